@@ -13,7 +13,7 @@ namespace {
 // What a program held is gone with its host.
 bool changes_values(gossip::EventKind kind) {
     return kind == gossip::EventKind::value_changed || kind == gossip::EventKind::member_joined ||
-           is_end_of_member(kind);
+           kind == gossip::EventKind::member_recalled || is_end_of_member(kind);
 }
 
 // Of patterns in the finding about a leaf's filter.
@@ -109,7 +109,9 @@ void ApiHub::handle_event(const gossip::Event& event) {
     have_rules_changed_ |=
         event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
     if (changes_values(event.kind)) values_.note_change();
-    if (event.kind == gossip::EventKind::value_changed) return;
+    if (event.kind == gossip::EventKind::value_changed ||
+        event.kind == gossip::EventKind::member_recalled)
+        return;
     const std::string line = event_line(event, messaging_.names(), now().wall);
     for (const Client& client : clients_) client.subscriber->tell(line);
 }

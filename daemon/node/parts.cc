@@ -68,7 +68,8 @@ bool changes_names(gossip::EventKind kind) {
     using gossip::EventKind;
     return kind == EventKind::member_joined || kind == EventKind::member_updated ||
            kind == EventKind::member_failed || kind == EventKind::member_left ||
-           kind == EventKind::admitted || kind == EventKind::banned;
+           kind == EventKind::member_recalled || kind == EventKind::admitted ||
+           kind == EventKind::banned;
 }
 
 }  // namespace
@@ -633,6 +634,7 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         case EventKind::accepted:
         case EventKind::pinged:
         case EventKind::value_changed:
+        case EventKind::member_recalled:
             return;
         case EventKind::member_joined:
             are_members_dirty = true;

@@ -7,7 +7,7 @@ import time
 import unittest
 
 from support.harness import Case, alive
-from support.waiting import eventually
+from support.waiting import PATIENCE, eventually
 from support.years import Calendar, Events, add_seen_hosts, let_hosts_pass
 
 
@@ -82,6 +82,34 @@ class Years(Case):
         fresh.call("network.join", token=server.call("network.token")["token"], seeds=[server.address()])
         eventually(lambda: len(fresh.members()) == 12, "all rows, by name")
         self.assertEqual(events.close(), [("member_joined", "server")])
+
+    def test_a_watch_is_told_of_values_whose_offline_hosts_are_listed_late(self):
+        (server,) = self.network_of("server")
+        join = {"token": server.call("network.token")["token"], "seeds": [server.address()]}
+        names = [f"pod{number}" for number in range(80)]  # their records take more than one round
+        for first in range(0, len(names), 8):
+            pods = [self.daemon(name).start(wait=False) for name in names[first:first + 8]]
+            for pod in pods:
+                eventually(pod.answers, f"{pod.name} to answer")
+                pod.call("network.join", **join)
+                pod.call("set", key="k", value="v")
+            eventually(lambda count=first + 8: len(server.call("get")["values"]) == count, "the values")
+            for pod in pods:
+                pod.process.terminate()
+            for pod in pods:
+                pod.process.wait(PATIENCE)
+        fresh = self.daemon("fresh").start()
+        with fresh.api() as api:
+            api.call("events")
+            api.call("get", watch=True)
+            fresh.call("network.join", **join)
+
+            def told(kind):
+                api.call("ping")
+                return {event["name"] for event, _ in api.events if event["event"].startswith(kind)}
+
+            eventually(lambda: told("value") == set(names), "the watch to tell of all")
+            self.assertEqual(told("member_"), {"server"})
 
     def test_the_first_ban_after_4096_hosts_shuts_out_no_server(self):
         (keeper,) = self.network_of("keeper")

@@ -251,6 +251,7 @@ bool Membership::accept_past(const Record& record, Duration age, Now now) {
     if (member == nullptr) return true;
     if (is_last_presence(record.header, *member)) {
         take_presence(*member, record, std::move(*presence));
+        tell(core_, EventKind::member_recalled, *member);
         return true;
     }
     const Instant signed_at = now.monotonic - age;
@@ -261,7 +262,8 @@ bool Membership::accept_past(const Record& record, Duration age, Now now) {
         take_goodbye(*member, record);
         records_.put(record);
         accusations_.forgive(*member);
-        if (!member->is_gone()) tell(core_, EventKind::member_left, *member);
+        tell(core_, member->is_gone() ? EventKind::member_recalled : EventKind::member_left,
+             *member);
         set_state(*member, MemberState::left, member->is_gone() ? signed_at : now.monotonic);
         return true;
     }
@@ -271,6 +273,7 @@ bool Membership::accept_past(const Record& record, Duration age, Now now) {
     take_presence(*member, record, std::move(*presence));
     const bool had_left = member->state == MemberState::left;  // and has run again since
     set_state(*member, had_left ? MemberState::failed : member->state, signed_at);
+    tell(core_, EventKind::member_recalled, *member);
     if (!member->is_gone() ||
         (member->is_probed() && std::chrono::abs(age_by_date(record, now.wall)) < kProbedWithin))
         accusations_.plan_recheck(*member, now.monotonic);

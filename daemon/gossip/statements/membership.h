@@ -28,8 +28,9 @@ namespace hearsay::gossip {
 //      with the record (PastRecord), so it expires everywhere at once and nobody fetches it back.
 //   8. A record makes a member alive only if it is current: a neighbour vouches for it, or its date
 //      is within its lifetime, or it follows one that came within kFollowsWithin. Any other is of
-//      the past: it is listed as failed or left, raises no event, and is not relayed. Releases up
-//      to 0.3.0 vouch for nothing and offer expired records for ever, so those are remembered.
+//      the past: it is listed as failed or left, raises no event that programs see, and is not
+//      relayed. Releases up to 0.3.0 vouch for nothing and offer expired records for ever, so
+//      those are remembered.
 class Membership {
 public:
     static constexpr Duration kAloneAfter = std::chrono::seconds(5);

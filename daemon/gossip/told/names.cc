@@ -20,6 +20,8 @@ std::string_view name_of(EventKind kind) {
             return "member_failed";
         case EventKind::member_left:
             return "member_left";
+        case EventKind::member_recalled:
+            return "member_recalled";
         case EventKind::link_up:
             return "link_up";
         case EventKind::link_lost:

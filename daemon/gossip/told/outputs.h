@@ -91,6 +91,7 @@ enum class EventKind : std::uint8_t {
     // rule for topics, the invitation `other`, a step of a change of the secret.
     decided,
     messages_missed,  // `missed`, published by `member`, have not arrived and nobody offers them
+    member_recalled,  // a record of the past has added or changed `member`; for the host alone
 };
 
 std::string_view name_of(EventKind kind);

@@ -12,7 +12,8 @@ constexpr Duration kNamesRefreshMin = std::chrono::milliseconds(250);
 constexpr Duration kNamesRefreshMinOfFew = std::chrono::milliseconds(10);
 
 bool changes_names(gossip::EventKind kind) {
-    return kind == gossip::EventKind::member_joined || kind == gossip::EventKind::member_updated;
+    return kind == gossip::EventKind::member_joined || kind == gossip::EventKind::member_updated ||
+           kind == gossip::EventKind::member_recalled;
 }
 
 }  // namespace

@@ -34,7 +34,8 @@ TEST_CASE("an old record from an older release makes nobody alive", "[past_recor
     const bool is_listed = age > 0s && age < 24h;
     CHECK(stage.state() == (is_listed ? std::optional(MemberState::failed) : std::nullopt));
     CHECK(only<wire::Chunk>(stage.flush_to(3, after(0s))).empty());
-    CHECK(stage.put.events.empty());
+    CHECK(stage.put.events.size() == (is_listed ? 1U : 0U));
+    CHECK(stage.put.count(EventKind::member_recalled) == stage.put.events.size());
     if (is_listed) stage.membership.handle_timeout(kStart + 24h - age);
     CHECK_FALSE(stage.state());
     stage.receive(3, presence.chunk(), after(is_listed ? 24h - age : 0s));
