@@ -1,5 +1,6 @@
 #include "daemon/gossip/messages/intake.h"
 
+#include "daemon/gossip/statements/clock.h"
 #include "wire/plaintext.h"
 #include "wire/signed_bytes.h"
 
@@ -163,6 +164,16 @@ Intake::Gate Intake::check_message(Link& from, const wire::Chunk& chunk, Now now
 bool Intake::is_vouched_for(const wire::BatchHeader& record, const Link* from) const {
     return parts_.links.find(record.publisher) != nullptr ||
            (from != nullptr && from->reads(wire::Extra::past_record));
+}
+
+// By a clock that is not set yet, every living member has signed in the future. Nobody knows which
+// side is right, so a record is current if it is by either.
+std::optional<Duration> Intake::age_if_past(const Record& record, const Link* from, Now now) const {
+    const bool is_vouched = is_vouched_for(record.header, from);
+    const auto age = parts_.membership.age_if_past(record, is_vouched, now);
+    if (!age || !is_clock_skewed(core_, parts_.links)) return age;
+    return parts_.membership.age_if_past(record, is_vouched,
+                                         {now.monotonic, neighbours_time(parts_.links, now.wall)});
 }
 
 Intake::Gate Intake::check_record(Link& from, const wire::Chunk& chunk, Instant now) {
@@ -520,8 +531,7 @@ void Intake::accept_record(PendingBatch& pending, Now now) {
     const ParkedChunk& chunk = pending.chunks.front();
     const Record record{pending.header, pending.uid, pending.signature, pending.tree.root(),
                         chunk.bytes};
-    const bool is_vouched = is_vouched_for(record.header, parts_.links.find(pending.first_link));
-    if (const auto age = parts_.membership.age_if_past(record, is_vouched, now)) {
+    if (const auto age = age_if_past(record, parts_.links.find(pending.first_link), now)) {
         if (!parts_.membership.accept_past(record, *age, now))
             core_.count(Counter::refused_bad_record);
         return;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "daemon/gossip/neighbour/links.h"
@@ -16,6 +17,12 @@ constexpr std::uint64_t whole_ms(Duration duration) {
 inline bool is_clock_skewed(const Core& core, const Links& links) {
     const auto apart = static_cast<std::uint64_t>(std::abs(links.clock_offset_ms().value_or(0)));
     return apart > whole_ms(core.config.flood.clock_skew_max);
+}
+
+// By the median of the neighbours' clocks; without one, by this host's.
+inline WallTime neighbours_time(const Links& links, WallTime now) {
+    return {static_cast<std::uint64_t>(std::max<std::int64_t>(
+        static_cast<std::int64_t>(now.ms) + links.clock_offset_ms().value_or(0), 0))};
 }
 
 // Notices when this host's clock is set, and when it begins or ceases to be skewed.

@@ -327,8 +327,7 @@ void Kept::refuse(const KeptName& name) {
 
 Kept::Clocks Kept::clocks(Now now) const {
     if (!is_clock_skewed(core_, links_)) return {now.wall.ms, now.wall.ms};
-    const auto theirs = static_cast<std::uint64_t>(std::max<std::int64_t>(
-        static_cast<std::int64_t>(now.wall.ms) + *links_.clock_offset_ms(), 0));
+    const std::uint64_t theirs = neighbours_time(links_, now.wall).ms;
     return {std::min(now.wall.ms, theirs), std::max(now.wall.ms, theirs)};
 }
 

@@ -50,6 +50,19 @@ TEST_CASE("a host with a wrong clock is alive by its next record", "[past_record
     CHECK(stage.state() == MemberState::alive);
 }
 
+TEST_CASE("a host whose clock disagrees with its neighbours' lists the living at once",
+          "[past_records]") {
+    Offered stage;
+    const Duration apart = GENERATE(-1h, 1h, -24h * 365, 24h * 365);
+    const bool is_own_wrong = GENERATE(false, true);
+    wire::Heartbeat heartbeat;
+    heartbeat.wall_ms = kWallMs + static_cast<std::uint64_t>(apart / 1ms);
+    for (const unsigned number : {2U, 3U})
+        stage.link(number).handle_heartbeat(heartbeat, after(0s));
+    stage.receive_and_check(2, Offered::presence(1, is_own_wrong ? apart : 0s).chunk(), after(0s));
+    CHECK(stage.state() == MemberState::alive);
+}
+
 TEST_CASE("a neighbour that vouches is believed whatever the date", "[past_records]") {
     Offered stage;
     stage.link(2).set_extras_read(wire::kExtrasRead);
