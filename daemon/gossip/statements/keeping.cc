@@ -73,7 +73,7 @@ Bytes Keeping::save() const {
         ByteWriter(item).u64(host.since_ms);
         ByteWriter(item).bytes(bytes_of(host.name));
         write_item(writer, Item::seen, item);
-        if (host.last_ms == host.since_ms) continue;
+        if (host.last_ms == 0) continue;
         item.resize(crypto::NodeId::kSize);
         ByteWriter(item).u64(host.last_ms);
         write_item(writer, Item::last_seen, item);
@@ -102,7 +102,7 @@ void Keeping::restore(ByteView saved, Now now) {
             const auto id = fields.fixed<crypto::NodeId>();
             const std::uint64_t at_ms = fields.u64();
             if (fields.ok() && item == Item::seen)
-                seen_.restore(id, {std::string(text_of(fields.rest())), at_ms, at_ms});
+                seen_.restore(id, {std::string(text_of(fields.rest())), at_ms, 0});
             if (fields.ok() && item == Item::last_seen) seen_.restore_last(id, at_ms);
         }
         if (item != Item::decision || !is_of_keeper) continue;

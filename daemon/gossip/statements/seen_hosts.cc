@@ -7,10 +7,19 @@ namespace {
 
 constexpr std::uint64_t kSeenDayMs = 86'400'000;
 
-double unlikeliness_of_return(const SeenHosts::Host& host, WallTime now) {
+// Higher is evicted first.
+using Rank = std::pair<bool, double>;
+
+// Of hosts without a last day, the earliest have founded the network and the latest may have been
+// here yesterday, so those in between go first. `first_ms`: when the earliest host was seen.
+Rank unlikeliness_of_return(const SeenHosts::Host& host, std::uint64_t first_ms, WallTime now) {
+    if (host.last_ms == 0) {
+        const std::uint64_t ago = now.ms - std::min(now.ms, host.since_ms);
+        return {true, static_cast<double>(std::min(host.since_ms - first_ms, ago))};
+    }
     const std::uint64_t away = now.ms - std::min(now.ms, host.last_ms);
     const std::uint64_t known = host.last_ms - std::min(host.last_ms, host.since_ms);
-    return static_cast<double>(away) / (static_cast<double>(known) + kSeenDayMs);
+    return {false, static_cast<double>(away) / (static_cast<double>(known) + kSeenDayMs)};
 }
 
 }  // namespace
@@ -37,11 +46,13 @@ void SeenHosts::restore_last(const crypto::NodeId& id, std::uint64_t last_ms) {
 
 bool SeenHosts::evict(const Membership& membership, WallTime now) {
     if (hosts_.size() <= kAbsentMax) return false;
-    std::vector<std::pair<double, crypto::NodeId>> absent;
+    std::uint64_t first_ms = UINT64_MAX;
+    for (const auto& [id, host] : hosts_) first_ms = std::min(first_ms, host.since_ms);
+    std::vector<std::pair<Rank, crypto::NodeId>> absent;
     for (const auto& [id, host] : hosts_) {
         const Member* const member = membership.find(id);
         if (member == nullptr || member->is_gone())
-            absent.emplace_back(unlikeliness_of_return(host, now), id);
+            absent.emplace_back(unlikeliness_of_return(host, first_ms, now), id);
     }
     if (absent.size() <= kAbsentMax) return false;
     const auto surplus = absent.begin() + kAbsentMax;

@@ -20,7 +20,8 @@ public:
     struct Host {
         std::string name;
         std::uint64_t since_ms = 0;  // Unix time
-        std::uint64_t last_ms = 0;   // when it was last a member, to the day
+        // When it was last a member, to the day. Zero: unknown, as in the files of 0.3.0.
+        std::uint64_t last_ms = 0;
     };
 
     // Both return true if there is something to save.

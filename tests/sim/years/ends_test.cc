@@ -164,11 +164,19 @@ TEST_CASE("the first ban shuts out no living host, and stops nobody, however man
     network.stop_and_wait(1);  // a server that is away, and was known before all others
     network.stop_and_wait(0);
     ByteWriter file(network.disk(0).decisions);
-    for (int pod = 0; pod < 4096; ++pod) {  // as 0.3.0 wrote them: type, size, key, since, no name
+    // As 0.3.0 wrote them: type, size, key, since, no name. It replaces what the file said before.
+    const auto add_seen = [&](ByteView key, Duration ago) {
         file.u8(3);
         file.u16(40);
-        for (int word = 0; word < 4; ++word) file.u64(network.random().next());
-        file.u64(network.wall_ms(0));
+        file.bytes(key);
+        file.u64(network.wall_ms(0) - static_cast<std::uint64_t>(ago / 1ms));
+    };
+    const bool is_server_of_release = GENERATE(false, true);
+    if (is_server_of_release) add_seen(network.node(1).id.view(), 24h * 30);
+    for (int pod = 0; pod < 4096; ++pod) {
+        Bytes key;
+        for (int word = 0; word < 4; ++word) ByteWriter(key).u64(network.random().next());
+        add_seen(key, 10min * pod);
     }
     pass(network, 24h * 30);
     network.restart(0);
