@@ -382,8 +382,12 @@ void Overlay::dial_lost(Instant now) {
     if ((owner != nullptr && !owner->is_gone()) || links_.is_linked_at(place.at) ||
         shunned_.contains(place.owner) ||
         std::ranges::count(membership_.own().says().addresses, place.at) > 0)
-        lost_.remove(place.at);
-    else if (!is_avoided(place.owner, now) && !links_.is_full() && core_.outbox.has_room())
+        return lost_.remove(place.at);
+    // All nodes keep much the same places, and whoever has such an address now hears them all.
+    const std::size_t alive = membership_.alive_count();
+    if (links_.size() > 0 && alive > kLostTogether && core_.random.below(alive) >= kLostTogether)
+        return;
+    if (!is_avoided(place.owner, now) && !links_.is_full() && core_.outbox.has_room())
         handshakes_.dial(place.at, 2, now);
 }
 

@@ -71,6 +71,7 @@ public:
     static constexpr Duration kSeedBackoffMax = std::chrono::seconds(10);
     static constexpr Duration kLostAfter = std::chrono::minutes(2);  // a reboot. A guess
     static constexpr Duration kLostPause = std::chrono::seconds(5);  // 1 s without a link
+    static constexpr std::size_t kLostTogether = 30;                 // of all nodes in that time
     static constexpr Duration kAvoidTime = std::chrono::minutes(1);
     static constexpr Duration kFullTime = std::chrono::seconds(20);
     // For a place that has led to this node itself. One that a person has named may be a load

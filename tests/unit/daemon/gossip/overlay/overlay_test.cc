@@ -210,6 +210,21 @@ TEST_CASE("a table full of remembered dead hosts empties, and a few are dialled 
     CHECK(scene.hellos.size() == LostPlaces::kCountMax);
 }
 
+TEST_CASE("the more members there are, the more rarely each dials a lost place", "[overlay]") {
+    const auto count_hellos = [](unsigned members) {
+        Scene scene;
+        scene.link_up(2);
+        scene.add_members(members);
+        scene.overlay.handle_reaped({{node_of(900), {place(900)}}, 1h});
+        scene.run_for(400 * Overlay::kLostPause, 1s);
+        return scene.to(900).size();
+    };
+    const std::size_t of_few = count_hellos(Overlay::kLostTogether);
+    const std::size_t of_many = count_hellos(10 * Overlay::kLostTogether);
+    CHECK(of_many > of_few / 20);
+    CHECK(of_many < of_few / 5);
+}
+
 TEST_CASE("a node between two networks keeps links on both", "[overlay]") {
     Scene scene;
     std::vector<Interface> interfaces(2);  // places 8 to 15, and 16 to 23
