@@ -90,8 +90,12 @@ private:
             network_.run_until([&] { return count_values(2, "group") == kPassingInRound; }, 15s));
         CHECK(count_values(2, "round") == 1);
         if (!is_closed) weigh("bytes for ten to join", network_.traffic().bytes - before);
-        for (std::size_t host = first; host < network_.size(); ++host)
-            host % 2 == 0 ? witness_.crash(host) : witness_.stop(host);
+        for (std::size_t host = first; host < network_.size(); ++host) {
+            // A goodbye may reach nobody if all neighbours end at the same moment.
+            const bool is_heard = std::ranges::any_of(
+                network_.neighbours(host), [](std::size_t node) { return node < kServers; });
+            host % 2 == 1 && is_heard ? witness_.stop(host) : witness_.crash(host);
+        }
         REQUIRE(witness_.settle());
         CHECK(count_values(2, "group") == 0);
         for (std::size_t host = first; host < network_.size(); ++host) network_.disk(host) = {};
