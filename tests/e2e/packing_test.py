@@ -46,7 +46,7 @@ class Packing(Case):
     @unittest.skipUnless(shutil.which("podman") and os.geteuid() == 0, "needs podman and root")
     def test_the_image_is_made_twice(self):
         """By podman, with a store of its own; one file stands for Debian."""
-        tree = self.copy("packaging/image/image.sh")
+        tree = self.copy("packaging/image/image.sh", "config/version.txt")
         (tree / "build/deb").mkdir(parents=True)
         (tree / "build/deb/hearsay_0.deb").touch()
         for name, script in {

@@ -29,7 +29,7 @@ PERIODIC = {"members", "hosts"}
 # Operation, keys, and the files that it promises. A word in angle brackets is that key of an earlier reply.
 OPERATIONS = [
     *((op, {}, "") for op in """ping version status members links key topics config.show doctor tags select runs get
-                                kept groups events reload network.show network.rules network.token""".split()),
+                                kept groups events rights reload network.show network.rules network.token""".split()),
     ("recipients", {"to": ["<beta>"]}, ""),
     ("member.ping", {"member": "beta"}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
@@ -70,6 +70,7 @@ OPERATIONS = [
     ("network.open", {"name": "fair"}, "network"),
     ("network.keeper", {"step": "create"}, "keeper-* decisions"),
     ("network.leave", {}, "network"),
+    ("network.plan", {"topic": "t", "roles": ["web"]}, ""),
     ("network.create", {"name": "second"}, "network keeper-*"),
     ("network.leave", {}, "network"),
     ("network.join", {"token": "<network.invite>", "seeds": ["<beta_address>"]}, "network pass seeds"),
