@@ -125,8 +125,10 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
         // What came behind it before a crash may have come again before it.
         if (entry != nullptr && (entry->is_kept || !entry->is_displaced)) {
             // Whatever index was given, that message is read no second time.
-            const std::uint32_t last = std::min(start.after->index, entry->message_count - 1);
-            cursor.position_ = position_at(entry->number, last + 1);
+            const std::uint32_t index = start.after->index;
+            cursor.position_ = index < entry->message_count - 1
+                                   ? position_at(entry->number, index + 1)
+                                   : position_at(entry->number + 1);
             cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
         } else {
             cursor.position_ = position_at(0);
