@@ -51,9 +51,7 @@ void JobReader::note_catching_up(Instant until, Now now) {
     caught_up_from_ = node_.begin_replay(start).position();
 }
 
-bool JobReader::has_unread() const {
-    return is_readable(cursor_) || std::max(cursor_.position(), read_before_) < end();
-}
+bool JobReader::has_unread() const { return std::max(cursor_.position(), read_before_) < end(); }
 
 bool JobReader::has_more_ahead() const {
     if (jobs_.readable_count() >= kAheadReadableMax) return false;
