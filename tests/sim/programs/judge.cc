@@ -171,9 +171,6 @@ void Judge::check_job_start(const ReaderHistory& worker, std::size_t number, boo
 bool Judge::may_have_lost(const ReaderHistory& reader) const {
     const HostHistory& host = history_.hosts[reader.host];
     if (!host.crashed.empty()) return true;
-    // A group that is stopped while its store comes back cannot know what it has yet to read.
-    for (std::size_t i = 1; i < host.down.size() && reader.kind == Kind::worker; ++i)
-        if (host.down[i].from < host.down[i - 1].until + kNewsTime) return true;
     for (std::size_t number = 0; number < history_.messages.size(); ++number) {
         const MessageHistory& message = history_.messages[number];
         const auto delivered = message.delivered.find(reader.host);

@@ -69,7 +69,8 @@ void ReadingProgram::subscribe(Connection& connection) {
 
 void ReadingProgram::join_group(Connection& connection) {
     host::QueueGroups& groups = connection.daemon().messaging().groups();
-    INSIST(!groups.subscribe({std::string(kGroup), reader_.patterns, {}, limit_, 10s}, connection));
+    INSIST(!groups.subscribe({std::string(kGroup), reader_.patterns, reader_.since, limit_, 10s},
+                             connection));
     const auto note_began = [this](const std::string&) {
         reader_.began = reader_.began.value_or(around_.network.time());
         around_.history.group_began = around_.history.group_began.value_or(*reader_.began);

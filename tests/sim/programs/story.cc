@@ -69,7 +69,8 @@ void Story::tell() {
     }
     network_.run_for(2s);
     for (const Episode& episode : episodes_) {
-        work_for(random_.between(500ms, 4s));
+        // Some stories begin with empty stores, in which nothing stands before the episode's own.
+        if (!happened_.empty() || one_in(2)) work_for(random_.between(500ms, 4s));
         if (one_in(2)) add_any_reader(any_host());
         hosts_.trace(episode.name);
         happened_.insert(episode.name);
@@ -259,25 +260,40 @@ void Story::restart_all() {
 // The hosts with workers stop, and one that has just restarted takes over. It has only their
 // farewells to say which jobs are done, and those come back from its neighbours.
 void Story::move_workers() {
+    add_reader(ReaderKind::worker, any_host());
     std::set<std::size_t> former;
     for (const ReadingProgram* const reader : readers_)
         if (reader->reader().kind == ReaderKind::worker) former.insert(reader->host());
-    const std::size_t next = any_host();
-    if (former.contains(next) || former.contains(kKeeper) || next == kKeeper) return;
-    network_.run_for(5s);
+    std::size_t next = 0;
+    while (former.contains(next)) ++next;
+    if (next == outcast() || history_.hosts[outcast()].is_outcast) return;
+    // The store waits for five seconds, and so long the group must wait too. Durable jobs are on
+    // its disk, and would be done again after that. Others come back with the farewells.
+    const bool is_late = !has_kept_ && one_in(2);
+    has_kept_ |= !is_late;
+    network_.run_for(2s);
+    const Instant first_job = network_.time();
+    for (int i = 0; i < 40; ++i) {
+        hosts_.publish({outcast(), "jobs/a", !is_late && i < 5 ? 2h : 1h, 1, {}, 4000});
+        network_.run_for(10ms);
+    }
+    network_.run_for(8s);
     for (const std::size_t host : former) stop_host(host);
     work_for(random_.between(0s, 1s));
     stop_host(next);
-    // The store waits for five seconds, and so long the group must wait too.
     history_.cuts.push_back({network_.time()});
     network_.fabric().set_group(next, 1);
     network_.restart(next);
-    add_reader(ReaderKind::worker, next);
-    network_.run_for(random_.between(0s, 4s));
+    readers_.push_back(&hosts_.add<ReadingProgram>(
+        ReaderHistory{ReaderKind::worker, next, {"jobs/*"}, false, network_.time() - first_job}));
+    network_.run_for(is_late ? random_.between(6s, 8s) : random_.between(3500ms, 4500ms));
+    // The backlog takes longer than a group waits after its first link.
+    if (is_late) network_.bottlenecks().set_access(next, {kMbit});
     network_.heal();
-    network_.connect(next, network_.node(kKeeper).at);
+    network_.connect(next, network_.node(outcast()).at);
     history_.cuts.back().until = network_.time();
-    work_for(3s);
+    work_for(4s);
+    if (is_late) network_.bottlenecks().set_access(next, {});
     for (const std::size_t host : former) network_.restart(host);
 }
 
