@@ -244,7 +244,7 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     const bool is_news =
         (entry.number >= cursor.read_to_ || cursor.unfinished_.contains(entry.number)) &&
         (entry.is_loss() || entry.deadline > cursor.began_);
-    const bool may_come = entry.is_awaited && cursor.takes_late_ && !awaited_.empty();
+    const bool may_come = cursor.takes_late_ && may_come_back(entry);
     if (cursor.has_revisited_ || !(is_news || may_come)) return;
     if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
     if (!may_be_wanted(entry, from, filter)) return;
@@ -261,8 +261,7 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
 void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
     cursor.unfinished_.erase(entry.number);
     (cursor.has_revisited_ ? cursor.revisit_ : cursor.position_) = position_at(entry.number + 1);
-    if (cursor.has_revisited_ && (!entry.is_awaited || awaited_.empty()))
-        cursor.passed_.erase(entry.number);
+    if (cursor.has_revisited_ && !may_come_back(entry)) cursor.passed_.erase(entry.number);
 }
 
 ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks,
@@ -306,7 +305,11 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
 
 void Deliveries::handle_timeout(Instant now) {
     order_.handle_timeout(now);
-    if (patient_until_ && *patient_until_ <= now) patient_until_.reset();
+    if (patient_until_ && *patient_until_ <= now) {
+        patient_until_.reset();
+        waited_until_ = now;
+        ++late_batches_;
+    }
     if (awaited_.empty() || awaited_until_ > now) return;
     awaited_.clear();
     ++late_batches_;

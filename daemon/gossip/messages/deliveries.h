@@ -108,6 +108,9 @@ private:
     void note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                       const ReplayFilter& filter) const;
     bool yields(const Cursor& cursor, const DeliveryLog::Entry& entry, const Load& load) const;
+    bool may_come_back(const DeliveryLog::Entry& entry) const {
+        return entry.is_awaited && !awaited_.empty() && entry.deadline > waited_until_;
+    }
     // Not if it had already expired when the wait was last renewed.
     bool is_waited_for(const DeliveryLog::Entry& entry) const {
         return entry.is_awaited && patient_until_ && entry.deadline > *patient_until_ - kPatience;
@@ -123,7 +126,8 @@ private:
     std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<Instant> patient_until_;
-    // Rises when a batch comes back after readers have stopped waiting, and when no more can.
+    Instant waited_until_ = Instant::min();  // what had expired by then does not come back
+    // Rises when a batch comes back after readers have stopped waiting, and when fewer can.
     std::uint64_t late_batches_ = 0;
 };
 
