@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ struct MessageHistory {
     bool is_accepted = false;
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
+    std::set<std::size_t> spared{};  // automatic leaves that have fetched it only later
 
     bool is_kept() const { return lifetime > std::chrono::hours(1); }
     // It outlives every story.
@@ -104,6 +106,7 @@ struct History {
     std::vector<Period> noise;            // datagrams are lost, late or damaged, or a link is full
     std::vector<std::string> restricted;  // topics that an ACL has covered at some time
     std::optional<Instant> group_began;
+    std::uint64_t jobs_waiting = 0;  // at the end, by the host that counts most
     bool has_failing_jobs = false;
     bool has_had_faults = false;  // anything but workers that come and go
     std::vector<MessageHistory> messages;

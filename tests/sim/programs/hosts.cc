@@ -96,8 +96,9 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
         if (one.topic.starts_with(api::kGroupPrefix) ||
             (one.letter != nullptr && one.letter->kind != gossip::Letter::Kind::message))
             continue;
-        auto& delivered = history_.messages.at(number_in(one.payload)).delivered;
-        delivered.try_emplace(node, Period{now}).first->second.until = now;
+        MessageHistory& message = history_.messages.at(number_in(one.payload));
+        message.delivered.try_emplace(node, Period{now}).first->second.until = now;
+        if (one.spared_at != Instant::max()) message.spared.insert(node);
     }
     auto& crashed = history_.hosts[node].crashed;
     for (const gossip::Event& event : outputs.events)

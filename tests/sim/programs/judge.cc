@@ -126,10 +126,13 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
         object("repeat", gets() + " again");
 }
 
-// Order is given up after five seconds, and a crash forgets it. Kept messages have none.
+// Order is given up after five seconds, and a crash forgets it. Kept messages have none, nor has
+// what an automatic leaf fetches for a reader that was away.
 void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
-    if (message.is_kept() || message.published < reader.began || is_exempt(message)) return;
+    if (message.is_kept() || message.published < reader.began || is_exempt(message) ||
+        message.spared.contains(reader.host))
+        return;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];
         if (other.publisher != message.publisher || other.connection != message.connection ||
@@ -224,6 +227,8 @@ void Judge::check_reader(const ReaderHistory& reader) {
 
 void Judge::check_jobs() {
     if (!history_.group_began) return;
+    // A job whose message has gone waits until it expires, which is after the story.
+    std::uint64_t unheard = 0;
     for (std::size_t number = 0; number < history_.messages.size(); ++number) {
         const MessageHistory& message = history_.messages[number];
         const JobHistory& job = history_.jobs[number];
@@ -244,7 +249,8 @@ void Judge::check_jobs() {
                 is_known(message, worker.host) &&
                 !touches(history_.hosts[worker.host].crashed, message.published, message.published);
         }
-        if (!is_told && is_owed) object("lost", "no worker hears of " + describe(number));
+        if (!is_told && is_owed && (!message.lives_long() || ++unheard > history_.jobs_waiting))
+            object("lost", "no worker hears of " + describe(number));
         if (has_worker && is_held(message)) object("missing", "no worker does " + describe(number));
     }
 }

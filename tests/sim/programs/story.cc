@@ -79,6 +79,9 @@ void Story::tell() {
     }
     work_for(1s);
     calm_down();
+    for (std::size_t host = 0; host < network_.size(); ++host)
+        for (const api::Group& group : hosts_.daemon(host)->messaging().groups().list(true))
+            history_.jobs_waiting = std::max(history_.jobs_waiting, group.waiting.value_or(0));
     hosts_.judge().check_end();
     check_traffic_ends();
 }
@@ -286,7 +289,7 @@ void Story::move_workers() {
     network_.restart(next);
     readers_.push_back(&hosts_.add<ReadingProgram>(
         ReaderHistory{ReaderKind::worker, next, {"jobs/*"}, false, network_.time() - first_job}));
-    network_.run_for(is_late ? random_.between(6s, 8s) : random_.between(3500ms, 4500ms));
+    network_.run_for(is_late ? random_.between(6s, 8s) : random_.between(3200ms, 3800ms));
     // The backlog takes longer than a group waits after its first link.
     if (is_late) network_.bottlenecks().set_access(next, {kMbit});
     network_.heal();
