@@ -25,6 +25,7 @@ inline bool touches(const std::vector<Period>& periods, Instant from, Instant un
 struct HostHistory {
     std::vector<Period> down;     // from the beginning of a stop until the next start
     std::vector<Period> crashed;  // from a crash until the guarantee covers the host again
+    bool has_missed = false;      // its engine has reported a loss
     bool is_outcast = false;      // it is banned at some time
 };
 

@@ -101,9 +101,11 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
         if (one.spared_at != Instant::max()) message.spared.insert(node);
     }
     auto& crashed = history_.hosts[node].crashed;
-    for (const gossip::Event& event : outputs.events)
+    for (const gossip::Event& event : outputs.events) {
+        history_.hosts[node].has_missed |= event.kind == gossip::EventKind::messages_missed;
         if (event.kind == gossip::EventKind::link_up && !crashed.empty())
             crashed.back().until = std::min(crashed.back().until, now + kCoveredAfter);
+    }
     daemons_[node]->handle_outputs(outputs);
 }
 

@@ -173,7 +173,8 @@ void Judge::check_job_start(const ReaderHistory& worker, std::size_t number, boo
 // Whether the reader's host has had a message that the reader had yet to finish.
 bool Judge::may_have_lost(const ReaderHistory& reader) const {
     const HostHistory& host = history_.hosts[reader.host];
-    if (!host.crashed.empty()) return true;
+    // A group saves a gap that no worker has had yet, but not its reason.
+    if (!host.crashed.empty() || (reader.kind == Kind::worker && host.has_missed)) return true;
     for (std::size_t number = 0; number < history_.messages.size(); ++number) {
         const MessageHistory& message = history_.messages[number];
         const auto delivered = message.delivered.find(reader.host);

@@ -28,6 +28,7 @@ std::vector<Story::Episode> Story::all_episodes() {
             {"a publisher restarts", &Story::restart_publisher},
             {"all hosts restart", &Story::restart_all},
             {"the workers move", &Story::move_workers},
+            {"a group begins beside a waiting store", &Story::begin_group_late},
             {"workers come and go", &Story::change_workers},
             {"wires are cut", &Story::cut_wires},
             {"a host pauses", &Story::pause_host},
@@ -61,7 +62,8 @@ Story::Story(Plan plan) : episodes_(std::move(plan.episodes)), hosts_(std::move(
 void Story::tell() {
     history_.has_failing_jobs = one_in(2);
     add_reader(ReaderKind::durable, any_host());
-    if (!one_in(4)) add_reader(ReaderKind::worker, any_host());
+    if (episodes_.front().happen != &Story::begin_group_late && !one_in(4))
+        add_reader(ReaderKind::worker, any_host());
     for (std::uint64_t left = 2 + random_.below(5); left > 0; --left) add_any_reader(any_host());
     for (std::uint64_t left = random_.below(3); left > 0; --left) {
         hosts_.add<Responder>(any_host());
@@ -271,13 +273,12 @@ void Story::move_workers() {
     while (former.contains(next)) ++next;
     if (next == outcast() || history_.hosts[outcast()].is_outcast) return;
     // The store waits for five seconds, and so long the group must wait too. Durable jobs are on
-    // its disk, and would be done again after that. Others come back with the farewells.
-    const bool is_late = !has_kept_ && one_in(2);
-    has_kept_ |= !is_late;
+    // its disk, and would be done again after that. Others come back before their farewell.
+    const bool is_late = !has_kept_;
     network_.run_for(2s);
     const Instant first_job = network_.time();
     for (int i = 0; i < 40; ++i) {
-        hosts_.publish({outcast(), "jobs/a", !is_late && i < 5 ? 2h : 1h, 1, {}, 4000});
+        hosts_.publish({*former.begin(), "jobs/a", !is_late && i < 5 ? 2h : 1h, 1, {}, 4000});
         network_.run_for(10ms);
     }
     network_.run_for(8s);
@@ -298,6 +299,30 @@ void Story::move_workers() {
     work_for(4s);
     if (is_late) network_.bottlenecks().set_access(next, {});
     for (const std::size_t host : former) network_.restart(host);
+}
+
+// A restarted host waits for a batch that nobody has any more. Meanwhile a group begins on another
+// host, does some jobs, and leaves its farewell behind that wait.
+void Story::begin_group_late() {
+    const std::size_t next = any_host();
+    const std::size_t first = (next + 1) % outcast();
+    history_.cuts.push_back({network_.time()});
+    if (history_.group_began) history_.splits.push_back({network_.time(), network_.time() + 10s});
+    network_.fabric().set_group(next, 1);
+    hosts_.publish({next, "metrics", 1h});
+    stop_host(next);
+    network_.heal();
+    network_.restart(next);
+    network_.run_for(1s);
+    history_.cuts.back().until = network_.time();
+    add_reader(ReaderKind::worker, first).job_time = 1ms;
+    network_.run_for(1s);
+    for (int i = 0; i < 3; ++i) hosts_.publish({next, "jobs/a", 2h});
+    network_.run_for(1s);
+    stop_host(first);
+    add_reader(ReaderKind::worker, next);
+    work_for(5s);
+    network_.restart(first);
 }
 
 void Story::pause_host() {

@@ -44,6 +44,7 @@ private:
     void restart_publisher();
     void restart_all();
     void move_workers();
+    void begin_group_late();
     void change_workers();
     void cut_wires();
     void pause_host();
