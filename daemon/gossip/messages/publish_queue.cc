@@ -111,14 +111,16 @@ std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const Group
 // A batch is short for the sake of order if more of its programs' messages wait behind it.
 void PublishQueue::charge(const Draft& batch, std::uint64_t programs, Instant now) {
     const std::uint64_t cut_short = programs & programs_ & ordered_;
-    if (cut_short == 0 || batch.size() > kMixedMax / 2 || short_batches_.take(1, now)) return;
+    if (cut_short == 0 || batch.size() > kMixedMax / 2) return;
+    separations_.take(1, now);
+    if (short_batches_.take(1, now)) return;
     ordered_ &= ~cut_short;
     ++orders_given_up_;
 }
 
 void PublishQueue::set_store_size(std::uint64_t bytes) {
     const std::uint64_t count = bytes / kStoreBytesPerShortBatch;
-    const double most = std::max(static_cast<double>(count), 2 * kSeparationsMax);
+    const double most = std::max(static_cast<double>(count), kShortBatchRate);
     if (std::exchange(short_batches_max_, most) != most) short_batches_ = {kShortBatchRate, most};
 }
 

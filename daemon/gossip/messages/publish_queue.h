@@ -60,8 +60,10 @@ public:
     // allows each topic, and its burst takes at most a quarter of a store.
     static constexpr double kShortBatchRate = 500;
     static constexpr std::uint64_t kStoreBytesPerShortBatch = 2048;
-    // Of those, so many may be spent at once on keeping quiet topics apart from busy ones.
-    static constexpr double kSeparationsMax = 250;
+    // Of those, so many may be spent on keeping quiet topics apart from busy ones. That is enough
+    // for alarms and orders, and a store spares the quiet topics of a mixed batch anyway.
+    static constexpr double kSeparationRate = 50;
+    static constexpr double kSeparationsMax = 100;
 
     // Those with the same answer may be mixed; nullopt: it stays alone.
     using GroupOf = std::function<std::optional<std::uint64_t>(const Draft&)>;
@@ -84,9 +86,7 @@ public:
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
     void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
     void set_store_size(std::uint64_t bytes);
-    bool may_separate_topics(Instant now) const {
-        return short_batches_.level(now) > short_batches_max_ - kSeparationsMax;
-    }
+    bool may_separate_topics(Instant now) const { return separations_.can_take(1, now); }
     // How often a program has used up the budget since the last call.
     std::uint64_t take_orders_given_up() { return std::exchange(orders_given_up_, 0); }
     std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
@@ -146,6 +146,7 @@ private:
     std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics
     double short_batches_max_ = kMessagesMax;
     TokenBucket short_batches_{kShortBatchRate, short_batches_max_};
+    TokenBucket separations_{kSeparationRate, kSeparationsMax};
     std::uint64_t orders_given_up_ = 0;
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
     std::uint64_t batch_size_ = UINT64_MAX;

@@ -50,7 +50,7 @@ TEST_CASE("many topics take one batch in a turn, and two if some are busier", "[
         CHECK(batches_for(Topics::zipf, count) <= turns * 22 / 10);
         // A connection keeps its order, so parting its topics takes from the queue's budget.
         CHECK(batches_for(Topics::numbered, count, 1) <= turns * 11 / 10);
-        CHECK(batches_for(Topics::zipf, count, 1) <= turns * 3);
+        CHECK(batches_for(Topics::zipf, count, 1) <= turns * 15 / 10);
     }
 }
 
