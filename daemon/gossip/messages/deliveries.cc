@@ -33,7 +33,7 @@ DeliveryLog::Entry entry_of_kept(const KeptMessage& message, Instant at, Now now
     entry.at = at;
     entry.deadline = instant_of(message.ends_ms(), now);
     entry.is_kept = true;
-    entry.topics.add(message.topic, 1, 1);
+    entry.topics = PackedTopics(message.topic);
     return entry;
 }
 
@@ -71,8 +71,10 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     entry.message_count = static_cast<std::uint32_t>(content.payloads.size());
     entry.deadline = batch.deadline;
     entry.is_displaced = is_displaced;
+    TopicSummary topics;
     for (const Section& section : content.sections)
-        entry.topics.add(section.topic, DeliveryLog::kBatchPatternsMax, section.end);
+        topics.add(section.topic, DeliveryLog::kBatchPatternsMax, section.end);
+    entry.topics = PackedTopics(topics);
     arrived_.add(entry, now);
     const wire::BatchHeader& header = batch.header;
     order_.add(stream, {header.seq, header.flags, header.created_ms, batch.is_history},
@@ -99,7 +101,7 @@ void Deliveries::add_loss(std::uint64_t messages, Instant now) {
     entry.message_count =
         1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, 1 << 30));
     entry.deadline = now + kLifetimeMax;
-    entry.topics.add("*", 1);
+    entry.topics = PackedTopics("*");
     arrived_.add(entry, now);
     ordered_.add(entry, now);
 }
@@ -398,12 +400,12 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.is_kept = kept_.shelf().mark_of(batch.uid) != nullptr;
         entry.deadline = instant_of(batch.ends_ms, now);
         if (!entry.is_kept) entry.deadline = std::min(entry.deadline, now.monotonic + kLifetimeMax);
-        entry.topics = topics_of(batch);
+        entry.topics = PackedTopics(topics_of(batch));
         // Older releases have saved a kept message as if it had ended at its delivery.
         if (const KeptMessage* const kept = kept_.find_delivered(batch.uid);
             kept != nullptr && !batch.topics) {
             entry.deadline = instant_of(kept->ends_ms(), now);
-            entry.topics.add(kept->topic, 1, 1);
+            entry.topics = PackedTopics(kept->topic);
         }
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
         const std::uint64_t number = arrived_.restore(entry);

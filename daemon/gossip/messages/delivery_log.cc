@@ -77,7 +77,7 @@ std::vector<DeliveryLog::Entry> DeliveryLog::entries_with_forgotten() const {
                         kNoSlot};
             entry.message_count = 1;
             entry.deadline = item.deadline;
-            entry.topics.add(item.pattern, 1, 1);
+            entry.topics = PackedTopics(item.pattern);
             const auto next = std::ranges::upper_bound(all, item.number, {}, &Entry::number);
             entry.at = next == all.end() ? entries_.back().at : next->at;
             all.insert(next, std::move(entry));

@@ -16,7 +16,7 @@ namespace hearsay::gossip {
 //
 // Of those that are forgotten, a summary of the topics stays.
 //
-// Bound, at about 150 bytes each: twice as many as were stored, kept or awaited when the last was
+// Bound, at about 100 bytes each: twice as many as were stored, kept or awaited when the last was
 // added and kRemembered together.
 class DeliveryLog {
 public:
@@ -41,7 +41,7 @@ public:
         bool is_awaited = false;  // from the neighbours: restore()
         bool is_kept = false;     // a kept message, which is not in the store
         // Empty: nobody misses it. A pattern's number is the index behind its last message.
-        TopicSummary topics{};
+        PackedTopics topics{};
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
         // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.

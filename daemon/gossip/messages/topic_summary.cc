@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/byte_io.h"
+
 namespace hearsay::gossip {
 namespace {
 
@@ -79,6 +81,32 @@ void TopicSummary::merge(std::string pattern) {
         return true;
     });
     items_.push_back(std::move(merged));
+}
+
+PackedTopics::PackedTopics(const TopicSummary& summary) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    for (const TopicSummary::Item& item : summary.items()) {
+        writer.u8(static_cast<std::uint8_t>(item.pattern.size()));
+        writer.bytes(bytes_of(item.pattern));
+        writer.u16(static_cast<std::uint16_t>(std::min<std::uint64_t>(item.number, UINT16_MAX)));
+    }
+    bytes_ = text_of(bytes);
+}
+
+PackedTopics::PackedTopics(std::string_view topic) {
+    TopicSummary summary;
+    summary.add(topic, 1, UINT16_MAX);
+    *this = PackedTopics(summary);
+}
+
+std::vector<TopicSummary::Item> PackedTopics::items() const {
+    std::vector<TopicSummary::Item> items;
+    for (ByteReader reader(bytes_of(bytes_)); !reader.rest().empty();) {
+        const std::string_view pattern = text_of(reader.bytes(reader.u8()));
+        items.push_back({std::string(pattern), reader.u16()});
+    }
+    return items;
 }
 
 }  // namespace hearsay::gossip

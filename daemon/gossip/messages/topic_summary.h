@@ -40,4 +40,19 @@ private:
     std::vector<Item> items_;
 };
 
+// The summary of one batch, without deadlines. There is one for each stored batch, so it is a
+// single string, which needs no memory of its own for one topic of up to 12 bytes.
+class PackedTopics {
+public:
+    PackedTopics() = default;
+    // A number beyond 65,535 becomes that.
+    explicit PackedTopics(const TopicSummary& summary);
+    explicit PackedTopics(std::string_view topic);
+
+    std::vector<TopicSummary::Item> items() const;
+
+private:
+    std::string bytes_;  // for each: size u8 | pattern | number u16
+};
+
 }  // namespace hearsay::gossip

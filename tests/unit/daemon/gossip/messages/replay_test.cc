@@ -203,13 +203,13 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
         header.topic = "t";
         StoredBatch& batch = store.add(header, uid_of(number), {}, {}, now.monotonic + lifetime);
         DeliveryLog::Entry entry{0, batch.uid, batch.slot, batch.generation, 1, {}, batch.deadline};
-        entry.topics.add(header.topic, 1);
+        entry.topics = PackedTopics(header.topic);
         log.add(entry, now.monotonic);
         store.expire(now.monotonic, removed);
     };
     add(1, 1h);  // stays, and must neither be forgotten nor keep the others
     DeliveryLog::Entry gone{0, uid_of(0), DeliveryLog::kNoSlot, 0, 1, {}, after(1h).monotonic};
-    gone.topics.add("t", 1);
+    gone.topics = PackedTopics("t");
     log.add(gone, after(1ms).monotonic);
     for (std::uint64_t number = 2; number < 100'000; ++number) {
         add(number, 1s);
