@@ -22,7 +22,7 @@ struct RightsOptions {
 };
 
 std::string gid_of_word(const std::string& word) {
-    const std::string name = word.substr(word.starts_with('@') ? 1 : 0);
+    std::string name = word.substr(word.starts_with('@') ? 1 : 0);
     if (const group* const found = getgrnam(name.c_str())) return std::to_string(found->gr_gid);
     if (config::account_number(name)) return name;
     throw Stop{kExitRefused, "there is no group " + printable(name) + " on this host"};

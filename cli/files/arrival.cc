@@ -309,6 +309,7 @@ std::vector<std::string> Arrival::problems() const {
     for (const Host& host : all())
         if (verdict(host) == Verdict::failed) by_reason[words_for(host)].push_back(host.label);
     std::vector<std::string> lines;
+    lines.reserve(by_reason.size());
     for (const auto& [reason, names] : by_reason) lines.push_back(all_of(names) + ": " + reason);
     return lines;
 }

@@ -54,6 +54,7 @@ std::vector<NeededFile> stated_files(client::Client& daemon, const api::RunOrder
             by_need[file.need] = {file, true, is_offered_here};
     }
     std::vector<NeededFile> needed;
+    needed.reserve(by_need.size());
     for (auto& [need, file] : by_need) needed.push_back(std::move(file));
     return needed;
 }

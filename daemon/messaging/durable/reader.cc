@@ -160,7 +160,7 @@ bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
 }
 
 // A batch is finished with the last of its messages.
-void NamedReader::take_out(std::deque<Sent>::iterator taken) {
+void NamedReader::take_out(const std::deque<Sent>::iterator& taken) {
     const Sent sent = *taken;
     sent_bytes_ -= sent.size;
     has_confirmed_kept_ |= sent.stream.publisher.is_zero();

@@ -125,7 +125,7 @@ private:
         gossip::Gap gap_before;
     };
     void end_batch();
-    void take_out(std::deque<Sent>::iterator sent);
+    void take_out(const std::deque<Sent>::iterator& taken);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
     void trim_ranges();
 
