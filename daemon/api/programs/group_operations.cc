@@ -56,6 +56,7 @@ void GroupOperations::unsubscribe(const ApiRequest& request, SocketProgram& clie
     client.output().reply_result(request);
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
 void GroupOperations::leave_group(const ApiRequest& request, SocketProgram& client) {
     std::string warning;
     if (const auto error = groups_.leave_group(*request.group, warning))
@@ -68,6 +69,7 @@ void GroupOperations::leave_group(const ApiRequest& request, SocketProgram& clie
             send(line);
         });
 }
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 // The request takes effect on all its jobs that are valid, even if the reply is an error.
 template <typename Act>

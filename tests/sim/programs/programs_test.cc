@@ -15,7 +15,8 @@ TEST_CASE("programs get what they were promised, whatever befalls their hosts", 
             FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " [programs]");
         for (const std::string& mark : story.marks()) missing.erase(mark);
     }
-    if (count >= kSeedsForMarks) CHECK(missing == std::set<std::string>());
+    CAPTURE(missing);
+    if (count >= kSeedsForMarks) CHECK(missing.empty());
 }
 
 }  // namespace hearsay::sim

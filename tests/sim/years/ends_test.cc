@@ -7,7 +7,6 @@ namespace hearsay::sim {
 namespace {
 
 using gossip::MemberState;
-using Texts = std::vector<std::string>;
 
 constexpr std::int64_t kYearMs = 365LL * 86'400'000;
 
@@ -75,7 +74,7 @@ TEST_CASE("a host that has gone is listed for one day everywhere, whatever the c
         is_listed_as(std::nullopt);
         restart(network, witness, 1);
     }
-    CHECK(witness.take_false_events() == Texts{});
+    CHECK_THAT(witness.take_false_events(), Catch::Equals(std::vector<std::string>()));
 }
 
 TEST_CASE("a host that wakes after half a year brings no dead one back", "[sim][years]") {
@@ -109,7 +108,7 @@ TEST_CASE("after hundreds of short-lived hosts a new one takes none for alive, a
     network.run_for(1min);
     const std::uint64_t idle_at_first = bytes_in(network, 2min);
     let_hosts_pass(network, witness, count);
-    CHECK(witness.take_false_events() == Texts{});
+    CHECK_THAT(witness.take_false_events(), Catch::Equals(std::vector<std::string>()));
     const std::size_t fresh = network.add_node({0});
     CHECK(network.run_until(
         [&] {
@@ -127,7 +126,7 @@ TEST_CASE("after hundreds of short-lived hosts a new one takes none for alive, a
         CHECK(network.snapshot(node).candidates.size() <= 2);
     pass(network, 25h);
     CHECK(bytes_in(network, 2min) < idle_at_first * 3 / 2);
-    CHECK(witness.take_false_events() == Texts{});
+    CHECK_THAT(witness.take_false_events(), Catch::Equals(std::vector<std::string>()));
 }
 
 TEST_CASE("a partition heals after a month, without seeds and though many hosts have passed",

@@ -33,7 +33,7 @@ TEST_CASE("members and streams that the dead have filled make room for the livin
         network.skip(10min);  // their messages expire
         network.run_for(10s);
     }
-    CHECK(witness.take_false_events() == std::vector<std::string>{});
+    CHECK_THAT(witness.take_false_events(), Catch::Equals(std::vector<std::string>()));
     CHECK(network.snapshot(0).members.size() == 16);
     const std::uint64_t evicted = network.counter_sum(gossip::Counter::members_evicted);
     CHECK(evicted > 0);

@@ -34,7 +34,7 @@ public:
         if (is_closed && (round - closed_from) % 3 == 0) ban_invite_and_rotate();
         let_hosts_pass(round, is_closed);
         if (round % std::max<std::size_t>(rounds_ / 40, 3) == 0) weigh_idle_traffic();
-        REQUIRE(witness_.take_false_events() == std::vector<std::string>{});
+        REQUIRE_THAT(witness_.take_false_events(), Catch::Equals(std::vector<std::string>()));
     }
 
     std::array<Weights, 4> by_quarter;
