@@ -69,11 +69,9 @@ TEST_CASE("the address of a host is found wherever an inventory gives it") {
           "[db]\ndb1\tnote=\"a #b\" ansible_host='db1.test' # ansible_host=old\n",
           "[db]\ndb1 old_ansible_host=x\n[db:vars]\nansible_host = db1.test\n",
           "[db]\ndb[1:1]\n[all:vars]\nansible_host=\"{{ inventory_hostname }}.test\"\n",
-          "[db]\ndb1\n[app:children]\ndb\n[app:vars]\nansible_host=db1.test\n[all:vars]\nansible_"
-          "host=x\n",
+          "[d]\ndb1\n[a:children]\nd\n[a:vars]\nansible_host=db1.test\n[all:vars]\nansible_host=x",
           "[db]\ndb1 ansible_host=db1.test\n[db:vars]\nansible_host=x\n",
-          "all:\n  hosts:\n    db1:\n      ansible_host: db1.test\n      peer:\n        "
-          "ansible_host: x\n",
+          "all:\n hosts:\n  db1:\n   ansible_host: db1.test\n   peer:\n    ansible_host: x\n",
           "all:\n  hosts:\n    db1: {ansible_port: 22, \"ansible_host\": \"db1.test\"}\n",
           "db:\n  vars:\n    ansible_host: '{{inventory_hostname}}.test'\n  hosts:\n    db1:\n"})
         CHECK(words_in(file) == std::vector<std::string>{"db1 at db1.test"});
