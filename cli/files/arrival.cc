@@ -14,6 +14,8 @@
 namespace hearsay::client {
 namespace {
 
+constexpr const char* kOfferWithdrawn = "the offer was withdrawn";
+
 // The service holds its answer back while it is at work, so this only paces a daemon that restarts.
 constexpr std::chrono::milliseconds kOwnCopyPause{50};
 
@@ -138,6 +140,7 @@ std::string Arrival::await_own_copy(const std::string& own_key, bool is_held) co
     own.published_ = published_;
     const Host& host = own.hosts_[own_key] = {own_key, "silent", 0, "", Clock::now()};
     for (own.look(); !own.is_over(); own.look()) std::this_thread::sleep_for(kOwnCopyPause);
+    if (own.why_ended_ == kOfferWithdrawn) return "";  // nobody is going to fetch it
     // A copy that cannot be put under its name here is still served to the others.
     const bool is_stored = verdict(host) == Verdict::done || host.state == "replaced" ||
                            host.state == "changed" || (host.state == "stuck" && !is_held);
@@ -171,7 +174,7 @@ void Arrival::find_out_if_ended() {
         try {
             const std::string members = R"("message":)" + json_of(published_.message);
             if (ask_for<api::Kept>(visit_.client(), members).messages.empty())
-                why_ended_ = "the offer was withdrawn";
+                why_ended_ = kOfferWithdrawn;
         } catch (const Error& error) {
             if (error.code() != HEARSAY_CLOSED) throw;  // the next daemon is asked
         }
