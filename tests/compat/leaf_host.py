@@ -119,7 +119,10 @@ def automatic_leaf(old: Build, new: Build) -> str:
         logs, alarms = Publisher(source, "logs", 500, size=1000), Publisher(old1, "alarm/old", 10, burst=1)
         flows = (logs, [Reader(old2, "logs")]), (alarms, [Reader(slow, "alarm/*")])
         with logs, alarms:
-            eventually(lambda: neighbours(slow) == {"new1", "new2"}, "the slow host keeps two new hubs", 40)
+            # From 0.3.0 on, a host can be the hub of an automatic leaf.
+            hubs = {"new1", "new2", "old1", "old2"} if old.has_headers else {"new1", "new2"}
+            eventually(lambda: counter(slow, "became_leaf") and len(kept := neighbours(slow)) == 2 and kept <= hubs,
+                       "the slow host keeps two hubs that can serve it", 40)
             time.sleep(3)
             assert counter(slow, "became_leaf") == 1 and counter(slow, "became_full") == 0
         eventually(lambda: counter(slow, "became_full"), "it is a full host again", 60)
