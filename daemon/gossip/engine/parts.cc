@@ -278,7 +278,7 @@ void Engine::Parts::settle(Now now) {
         sweep.handle_departure(now.monotonic);
     for (const crypto::NodeId& id : membership.take_news())
         learn_addresses(id, now.monotonic);
-    for (const Membership::Reaped& reaped : membership.take_reaped()) overlay.handle_reaped(reaped);
+    for (const Whereabouts& reaped : membership.take_reaped()) overlay.handle_reaped(reaped);
     if (core.epoch != last_epoch) intake.start_own_stream();
     last_epoch = core.epoch;
     for (const Publication& publication : membership.take_publications())
@@ -770,6 +770,7 @@ void Engine::Parts::follow_early_forgets(Instant now) {
 
 bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {
     if (!membership.forget(id)) return false;
+    overlay.forget_places_of(id);
     const std::uint64_t epoch = membership.find(id)->epoch;
     note_forgotten(id, epoch);
     has_forgotten_more = true;
@@ -783,6 +784,7 @@ bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {
 void Engine::Parts::forget_absent(const crypto::NodeId& id, std::uint64_t epoch,
                                   LinkMask known_by) {
     if (!note_forgotten(id, epoch)) return;
+    overlay.forget_places_of(id);
     has_forgotten_more = true;
     links.for_each([&](Link& link) {
         if ((known_by & link.mask()) == 0) tell_forgotten(link, id, epoch);
@@ -832,9 +834,7 @@ void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, b
     else if (!is_first_start)
         deliverer.history().note_restart(now.monotonic);
     if (state && core.config.discovery.remember)
-        for (const Whereabouts& member : state->members)
-            for (const Endpoint& at : member.addresses)
-                overlay.add(at, LearntFrom::remembered, member.id, now.monotonic);
+        for (const Whereabouts& member : state->members) overlay.restore(member, now.monotonic);
     if (!state || !state->has_streams) {
         saved_epoch.reset();
         if (!is_first_start) expect_repeats(now);

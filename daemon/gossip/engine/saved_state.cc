@@ -17,7 +17,10 @@ bool read_member(ByteReader& reader, Whereabouts& member) {
         const ByteView address = reader.bytes(at.address.size());
         std::copy(address.begin(), address.end(), at.address.begin());
         at.port = reader.u16();
-        member.addresses.push_back(at);
+        if (at.port != 0)
+            member.addresses.push_back(at);
+        else
+            member.known_for = std::chrono::seconds(ByteReader(at.address).u32());
     }
     return reader.ok();
 }
@@ -46,11 +49,16 @@ Bytes encode_state(const SavedState& state) {
     writer.u32(static_cast<std::uint32_t>(state.members.size()));
     for (const Whereabouts& member : state.members) {
         writer.bytes(member.id.view());
-        writer.u8(static_cast<std::uint8_t>(member.addresses.size()));
+        const auto known_for_s =
+            static_cast<std::uint32_t>(member.known_for / std::chrono::seconds(1));
+        writer.u8(static_cast<std::uint8_t>(member.addresses.size() + (known_for_s > 0 ? 1 : 0)));
         for (const Endpoint& at : member.addresses) {
             writer.bytes(at.address);
             writer.u16(at.port);
         }
+        if (known_for_s == 0) continue;
+        writer.u32(known_for_s);
+        writer.bytes(std::array<std::uint8_t, 12 + 2>{});
     }
     writer.u8(state.has_streams ? 1 : 0);
     writer.u64(state.repeats_until_ms);

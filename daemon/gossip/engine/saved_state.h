@@ -12,6 +12,7 @@ namespace hearsay::gossip {
 //   "hearsay-state-2\n" | member_count u32 | member... | has_streams u8 | repeats_until_ms u64
 //   | stream_count u32 | stream... | checksum[32]
 //   member: id[32] | address_count u8 | (address[16] | port u16)...
+//           Among them, with port 0, which older releases skip: known_for_s u32 | zero[12]
 //   stream: publisher[32] | epoch u64 | floor u64 | range_count u32 | (first u64 | last u64)...
 // with checksum = BLAKE2b-256 of all before it. Damaged or foreign bytes are no state at all.
 struct SavedState {

@@ -19,4 +19,8 @@ void LostPlaces::remove(const Endpoint& at) {
     std::erase_if(places_, [&](const Place& place) { return place.at == at; });
 }
 
+void LostPlaces::remove_all_of(const crypto::NodeId& owner) {
+    std::erase_if(places_, [&](const Place& place) { return place.owner == owner; });
+}
+
 }  // namespace hearsay::gossip

@@ -22,6 +22,7 @@ public:
 
     void add(Place place);
     void remove(const Endpoint& at);
+    void remove_all_of(const crypto::NodeId& owner);
     // Each in turn. Precondition: there is one.
     Place next() { return places_[turn_++ % places_.size()]; }
     const std::vector<Place>& all() const { return places_; }

@@ -189,16 +189,41 @@ void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant 
         }
 }
 
-void Overlay::handle_reaped(const Membership::Reaped& reaped) {
-    for (const Endpoint& at : reaped.whereabouts.addresses)
-        if (at.is_dialable()) lost_.add({at, reaped.whereabouts.id, reaped.known_for});
+void Overlay::handle_reaped(const Whereabouts& reaped) {
+    for (const Endpoint& at : reaped.addresses)
+        if (at.is_dialable())
+            lost_.add({at, reaped.id, known_before(reaped.id) + reaped.known_for});
+}
+
+void Overlay::forget_places_of(const crypto::NodeId& id) {
+    lost_.remove_all_of(id);
+    for (auto next = candidates_.begin(); next != candidates_.end();)
+        if (const auto each = next++; each->second.id == id && !is_named(each->second))
+            forget(each);
 }
 
 std::vector<Whereabouts> Overlay::remembered() const {
     std::vector<Whereabouts> all = membership_.remembered();
+    for (Whereabouts& member : all) member.known_for += known_before(member.id);
     for (const LostPlaces::Place& place : lost_.all())
-        if (membership_.find(place.owner) == nullptr) all.push_back({place.owner, {place.at}});
+        if (membership_.find(place.owner) == nullptr)
+            all.push_back({place.owner, {place.at}, place.known_for});
+    // Or a second restart would lose those that have not been given up yet.
+    for (const auto& [at, candidate] : candidates_)
+        if (candidate.source == LearntFrom::remembered && candidate.id &&
+            membership_.find(*candidate.id) == nullptr)
+            all.push_back({*candidate.id, {at}, known_before(*candidate.id)});
     return all;
+}
+
+void Overlay::restore(const Whereabouts& member, Instant now) {
+    known_before_[member.id] = member.known_for;
+    for (const Endpoint& at : member.addresses) add(at, LearntFrom::remembered, member.id, now);
+}
+
+Duration Overlay::known_before(const crypto::NodeId& id) const {
+    const auto found = known_before_.find(id);
+    return found != known_before_.end() ? found->second : Duration{};
 }
 
 void Overlay::dial_all(Instant now) {
@@ -369,7 +394,7 @@ void Overlay::give_up(const Endpoint& at) {
     const auto found = candidates_.find(at);
     if (const auto& id = found->second.id) {
         const Member* const owner = membership_.find(*id);
-        lost_.add({at, *id, owner != nullptr ? owner->heard - owner->known_since : 0s});
+        lost_.add({at, *id, known_before(*id) + (owner != nullptr ? owner->known_for() : 0s)});
     }
     forget(found);
 }
@@ -399,7 +424,8 @@ unsigned Overlay::hellos_for(const Candidate& candidate) const {
 std::vector<const Member*> Overlay::draw_to_dial(MemberState state, std::size_t count,
                                                  Instant now) const {
     return membership_.draw(count, [&](const Member& member) {
-        return member.state == state && !member.is_linked && !is_avoided(member.id, now) &&
+        return member.state == state && !member.is_linked && !member.is_forgotten &&
+               !is_avoided(member.id, now) &&
                (state != MemberState::alive ||
                 !(has_no_room(member.id, now) || is_spared_leaf(member)));
     });

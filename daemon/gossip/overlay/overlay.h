@@ -111,9 +111,12 @@ public:
     void handle_link_up(const crypto::NodeId& id, const Endpoint& at);
     // Dialled again soon, unless it said that it leaves.
     void handle_link_down(const ClosedLink& closed, bool has_left, Instant now);
-    void handle_reaped(const Membership::Reaped& reaped);
+    void handle_reaped(const Whereabouts& reaped);
+    // It is gone for good, so it is dialled only where a person has named the place.
+    void forget_places_of(const crypto::NodeId& id);
     // Everybody worth dialling after a restart.
     std::vector<Whereabouts> remembered() const;
+    void restore(const Whereabouts& member, Instant now);
     // Core::is_auto_leaf has changed.
     void handle_mode_changed(Now now);
     // Somebody at this address has answered a stateless HELLO.
@@ -174,6 +177,7 @@ private:
         return candidate.source == LearntFrom::seed || candidate.source == LearntFrom::operator_;
     }
     bool is_lost(const Candidate& candidate, Instant now) const;
+    Duration known_before(const crypto::NodeId& id) const;
     void give_up(const Endpoint& at);
     void dial_lost(Instant now);
     Duration pause_after_self(Candidate& candidate) const;
@@ -255,6 +259,7 @@ private:
     };
     std::map<crypto::NodeId, Avoided> avoided_;
     std::set<crypto::NodeId> shunned_;  // as many as the keeper has banned
+    std::map<crypto::NodeId, Duration> known_before_;  // this start; as many as were restored
     LostPlaces lost_;
     Instant dial_lost_at_;
     std::map<Endpoint, Instant> hinted_;  // addresses that had a HELLO for a hint, until when

@@ -68,6 +68,7 @@ struct Member {
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     bool is_probed() const { return !is_gone() || (is_secondhand && state == MemberState::failed); }
+    Duration known_for() const { return std::max(heard - known_since, Duration{}); }
     void become(MemberState next, Instant now) {
         if (state != next) since = now;
         state = next;

@@ -29,7 +29,7 @@ bool is_last_presence(const wire::BatchHeader& header, const Member& member) {
 }
 
 Whereabouts whereabouts_of(const Member& member) {
-    Whereabouts entry{member.id, {}};
+    Whereabouts entry{member.id, {}, member.known_for()};
     if (member.reached_at.port != 0) entry.addresses.push_back(member.reached_at);
     for (const Endpoint& at : member.presence().addresses)
         if (at != member.reached_at) entry.addresses.push_back(at);
@@ -282,7 +282,7 @@ bool Membership::accept_past(const Record& record, Duration age, Now now) {
 
 void Membership::reap(Member& member, Instant now) {
     expired_.put(member.id, {member.epoch, member.version, member.heard}, now);
-    reaped_.push_back({whereabouts_of(member), member.heard - member.known_since});
+    if (!member.is_forgotten) reaped_.push_back(whereabouts_of(member));
     forget(member);
 }
 
@@ -357,8 +357,8 @@ void Membership::set_state(Member& member, MemberState state, Instant now) {
 // When the member changes though nobody speaks of it: it has lapsed, or is forgotten. Mostly that
 // only moves away, each time it is heard of, so no order is kept of it.
 Instant Membership::lapse_of(const Member& member) {
-    if (member.is_gone()) return member.signed_at + kReapAfter;
-    return member.is_linked ? Instant::max() : member.lapse_at;
+    if (member.is_linked) return Instant::max();
+    return member.is_gone() ? member.signed_at + kReapAfter : member.lapse_at;
 }
 
 void Membership::handle_link_up(const crypto::NodeId& id, std::size_t slot, const Endpoint& at,
@@ -530,7 +530,7 @@ std::vector<Whereabouts> Membership::remembered() const {
     std::vector<Whereabouts> result;
     for (const auto& [id, member] : members_) {
         Whereabouts entry = whereabouts_of(member);
-        if (!entry.addresses.empty() && member.state != MemberState::left)
+        if (!entry.addresses.empty() && member.state != MemberState::left && !member.is_forgotten)
             result.push_back(std::move(entry));
     }
     return result;

@@ -108,12 +108,8 @@ public:
     std::vector<crypto::NodeId> take_news() { return std::exchange(news_, {}); }
     // Members that have failed, left or restarted since the last call.
     std::size_t take_departures() { return std::exchange(departures_, 0); }
-    // A member that has expired, and for how long it was known to live.
-    struct Reaped {
-        Whereabouts whereabouts;
-        Duration known_for{};
-    };
-    std::vector<Reaped> take_reaped() { return std::exchange(reaped_, {}); }
+    // Members that have expired, but for the forgotten.
+    std::vector<Whereabouts> take_reaped() { return std::exchange(reaped_, {}); }
     Publications take_publications() { return std::exchange(publications_, {}); }
 
     // This node was not running for so long: what others said meanwhile is still to be heard, and
@@ -179,7 +175,7 @@ private:
     Instant judge_at_{};               // nobody fails or is accused earlier
     Instant awake_at_{};               // kWaking after a long sleep
     std::vector<crypto::NodeId> news_;
-    std::vector<Reaped> reaped_;
+    std::vector<Whereabouts> reaped_;
     FadingMap<crypto::Signature, Duration> ages_{kAgeKeptFor, kAgesMax};
     struct Expired {
         std::uint64_t epoch = 0;

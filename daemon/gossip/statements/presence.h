@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/time.h"
 #include "config/settings/config.h"
 #include "crypto/ids.h"
 
@@ -47,6 +48,7 @@ struct Presence {
 struct Whereabouts {
     crypto::NodeId id;
     std::vector<Endpoint> addresses;
+    Duration known_for{};  // how long it was known to live
 };
 
 inline constexpr std::size_t kSuspectSize = 48;  // encoded

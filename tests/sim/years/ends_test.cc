@@ -153,6 +153,62 @@ TEST_CASE("a partition heals after a month, without seeds and though many hosts 
     CHECK(witness.settle(2min));
 }
 
+TEST_CASE("restarts during a partition do not let passing hosts push out the servers' addresses",
+          "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    Network network({.nodes = 2, .seed = base_seed(), .topology = Topology::none});
+    Witness witness(network);
+    const std::size_t seed = network.add_node({0, 1});
+    REQUIRE(witness.settle());
+    witness.stop(seed);
+    pass(network, 48h);
+    network.partition({{0}, {1}});
+    network.run_for(1min);
+    pass(network, 48h);
+    witness.crash(1);
+    network.heal();
+    for (int restarts = 0; restarts < 2; ++restarts) restart(network, witness, 0);
+    network.add_node({0});  // addresses are given up only while there is a link
+    let_hosts_pass(network, witness, 60);
+    network.run_for(3min);
+    pass(network, 48h);
+    network.disk(1).state.clear();  // so only the other side can find it
+    network.restart(1);
+    CHECK(witness.settle(2min));
+}
+
+TEST_CASE("a forgotten host is not dialled any more, by anybody", "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    const Duration gone_for = GENERATE(as<Duration>(), 30s, 1h, 48h);
+    CAPTURE(gone_for.count());
+    Network network({.nodes = 3, .seed = base_seed()});
+    Witness witness(network);
+    const std::size_t gone = network.add_node({0});
+    REQUIRE(witness.settle());
+    witness.crash(gone);
+    REQUIRE(witness.settle());
+    pass(network, gone_for);
+    // Whoever has that address now only counts.
+    const std::size_t heir = network.add_host({.at = network.node(gone).at});
+    std::size_t hellos = 0;
+    network.intercept = [&](std::size_t node, const Arrival&) {
+        hellos += node == heir ? 1 : 0;
+        return node == heir;
+    };
+    network.run_for(30s);
+    REQUIRE(hellos > 0);
+    REQUIRE(network.engine(0).forget(network.node(gone).id, network.now_of(network.node(0))));
+    network.settle(0);
+    network.run_for(10s);
+    hellos = 0;
+    network.run_for(3min);
+    for (const std::size_t node : {0U, 1U, 2U}) network.stop_and_wait(node);
+    for (const std::size_t node : {0U, 1U, 2U}) network.restart(node);
+    network.run_for(1min);
+    pass(network, 48h);
+    CHECK(hellos == 0);
+}
+
 TEST_CASE("the first ban shuts out no living host, and stops nobody, however many were seen",
           "[sim][years]") {
     INFO(replay_hint(base_seed()));

@@ -13,6 +13,7 @@ constexpr std::string_view kMagic = "hearsay-state-2\n";
 SavedState sample() {
     SavedState state;
     state.members.push_back({ground::node_of(1), {ground::place(1), ground::place(2)}});
+    state.members[0].known_for = std::chrono::hours(24 * 730);
     state.members.push_back({ground::node_of(2), {}});
     state.has_streams = true;
     state.repeats_until_ms = 1'700'000'000'123;
@@ -33,6 +34,7 @@ TEST_CASE("saved state comes back as it was", "[saved]") {
     REQUIRE(read->members.size() == 2);
     CHECK(read->members[0].id == ground::node_of(1));
     CHECK(read->members[0].addresses == sample().members[0].addresses);
+    CHECK(read->members[0].known_for == sample().members[0].known_for);
     CHECK(read->members[1].addresses.empty());
     CHECK(read->has_streams);
     CHECK(read->repeats_until_ms == sample().repeats_until_ms);

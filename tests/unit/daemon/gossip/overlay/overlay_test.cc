@@ -215,7 +215,7 @@ TEST_CASE("the more members there are, the more rarely each dials a lost place",
         Scene scene;
         scene.link_up(2);
         scene.add_members(members);
-        scene.overlay.handle_reaped({{node_of(900), {place(900)}}, 1h});
+        scene.overlay.handle_reaped({node_of(900), {place(900)}, 1h});
         scene.run_for(400 * Overlay::kLostPause, 1s);
         return scene.to(900).size();
     };

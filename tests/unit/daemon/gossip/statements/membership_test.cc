@@ -335,6 +335,18 @@ TEST_CASE("the members worth dialling after a restart are those with a place tha
     }
 }
 
+TEST_CASE("a member that has left expires only when its link is gone too", "[membership]") {
+    Scene scene;
+    scene.join(2);
+    scene.link(2);
+    scene.accept(Author(2).leave(kEpoch, 2));
+    scene.timeout(25h);
+    REQUIRE(scene.membership.find(node_of(2)) != nullptr);
+    scene.membership.handle_link_down(node_of(2), 2, false, kStart + 25h);
+    scene.timeout(26h);
+    CHECK(scene.membership.find(node_of(2)) == nullptr);
+}
+
 TEST_CASE("a full table lets the gone go first, then strangers, and keeps neighbours",
           "[membership]") {
     config::Gossip config;
