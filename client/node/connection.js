@@ -8,6 +8,7 @@ const { HearsayError } = require("./errors");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/API.md. */
 /** @typedef {{line: Line, payload: Buffer}} Frame */
+/** @typedef {{take: (frame: Frame) => void, reject: (error: unknown) => void}} Waiter */
 
 const LINE_MAX = 64 << 10;
 const RETRY_PAUSE_MS = 100;
@@ -97,7 +98,7 @@ class Connection {
   }
 }
 
-/** Matches the replies of one connection, which come in any order, to concurrent requests. */
+/** Matches the replies and answers of one connection, which come in any order, to concurrent requests. */
 class Multiplexer {
   /** @param {Connection} connection */
   constructor(connection) {
@@ -105,7 +106,7 @@ class Multiplexer {
     this.lastId = 0;
     /** @type {unknown} Why it has ended. */
     this.error = undefined;
-    /** @type {Map<number, {resolve: (reply: Line) => void, reject: (error: unknown) => void}>} */
+    /** @type {Map<number | string, Waiter>} By the id of a request, or of a question. */
     this.waiting = new Map();
     this.dispatch().catch((error) => this.close(error));
   }
@@ -116,21 +117,53 @@ class Multiplexer {
 
   async dispatch() {
     for (;;) {
-      const { line } = await this.connection.read();
+      const frame = await this.connection.read();
+      const { line } = frame;
       // A refusal of the whole connection, such as too_many_clients.
       if (line.id === undefined && line.error) throw new HearsayError(line.error.code, line.error.message);
-      this.waiting.get(line.id)?.resolve(line);
+      this.waiting.get(line.event ? line.question : line.id)?.take(frame);
       this.waiting.delete(line.id);
     }
   }
 
+  /** @param {Line} request @param {Buffer | undefined} payload @param {Waiter} waiter of the reply */
+  send(request, payload, waiter) {
+    if (!this.isOpen) throw this.error ?? new HearsayError("unavailable", "the daemon has just gone");
+    this.connection.send({ ...request, id: ++this.lastId }, payload);
+    this.waiting.set(this.lastId, waiter);
+  }
+
   /** @param {Line} request @param {Buffer} [payload] @returns {Promise<Line>} */
   call(request, payload) {
+    return new Promise((resolve, reject) => this.send(request, payload, { take: ({ line }) => resolve(line), reject }));
+  }
+
+  /**
+   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id.
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @returns {Promise<Frame[]>}
+   */
+  ask(request, payload, signal) {
+    let stopListening = () => {};
     return new Promise((resolve, reject) => {
-      if (!this.isOpen) throw this.error ?? new HearsayError("unavailable", "the daemon has just gone");
-      this.connection.send({ ...request, id: ++this.lastId }, payload);
-      this.waiting.set(this.lastId, { resolve, reject });
-    });
+      /** @type {Frame[]} */
+      const frames = [];
+      const take = (/** @type {Frame} */ frame) => {
+        const { ok, event, question } = frame.line;
+        frames.push(frame);
+        if (ok && !event) {
+          this.waiting.set(question, { take, reject });
+          stopListening = onAbort(signal, () => {
+            this.waiting.delete(question);
+            this.connection.send({ op: "cancel", id: 0, question });
+            reject(signal?.reason);
+          });
+        } else if (!event || event === "asked") {
+          this.waiting.delete(question);
+          resolve(frames);
+        }
+      };
+      this.send(request, payload, { take, reject });
+    }).finally(() => stopListening());
   }
 
   /** @param {unknown} error for the requests that wait */
@@ -153,14 +186,26 @@ function parse(text) {
   throw new HearsayError("protocol", "the socket does not speak the local API of hearsay");
 }
 
+/** @typedef {{listeners: Set<() => void>, handleEvent: () => void}} SharedListener */
+/** @type {WeakMap<AbortSignal, SharedListener>} */
+const abortListeners = new WeakMap();
+
 /**
- * Calls the listener on abort, also if that has happened. Returns a function that undoes this.
+ * Calls the listener on abort, also if that has happened. Returns a function that undoes this. Thousands of calls may
+ * share a signal, and addEventListener() takes linear time and warns beyond ten, so they share one listener.
  * @param {AbortSignal | undefined} signal @param {() => void} listener
  */
 function onAbort(signal, listener) {
   if (signal?.aborted) listener();
-  signal?.addEventListener("abort", listener);
-  return () => signal?.removeEventListener("abort", listener);
+  if (!signal || signal.aborted) return () => {};
+  /** @type {SharedListener} */
+  const shared = abortListeners.get(signal)
+    ?? { listeners: new Set(), handleEvent: () => shared.listeners.forEach((each) => each()) };
+  abortListeners.set(signal, shared);
+  if (shared.listeners.add(listener).size === 1) signal.addEventListener("abort", shared);
+  return () => {
+    if (shared.listeners.delete(listener) && shared.listeners.size === 0) signal.removeEventListener("abort", shared);
+  };
 }
 
 /**

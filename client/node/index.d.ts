@@ -28,7 +28,7 @@ export class HearsayError extends Error {
    * A refusal by the daemon (docs/API.md, Errors), or one of:
    * - `unavailable`: no daemon could be reached, and nothing was sent
    * - `disconnected`: the reply never came, and the request may have been carried out
-   * - `no_answer`: of askOne(); the responder may have started, and `answer` says how it ended
+   * - `no_answer`: of askOne(); `answer` says how it ended, and the responder may have started unless it is `retryable`
    * - `closed`: close() has been called
    * - `protocol`: the socket does not speak the local API
    */
@@ -79,13 +79,21 @@ export interface SubscribeOptions extends Abortable {
 }
 
 export interface AskOptions extends Addressed {
-  /** How long a host may be silent. The default is 10,000. */
+  /** How long a host may be silent, which responders get as their deadline. The default is 10,000. */
   timeoutMs?: number;
 }
 
 export interface AskOneOptions extends AskOptions {
   /** Another responder may be tried although the first may have started. */
   retry?: boolean;
+}
+
+export interface AnswerOptions extends Abortable {
+  /**
+   * How many handlers run at a time, up to 16,384. Further questions wait in the daemon, which refuses as `retryable`
+   * what it cannot hold. The default is 64, not counting handlers that run on after their deadline.
+   */
+  concurrency?: number;
 }
 
 export interface WorkOptions extends Abortable {
@@ -164,7 +172,9 @@ export interface Question extends Host {
   /** The key of the host that asks. */
   publisher: string;
   sealed: boolean;
-  /** Aborts when the asker stops waiting. */
+  /** When the asker's timeout runs out. */
+  deadline: Date;
+  /** Aborts at the deadline, when the asker gives up, or when the connection ends. */
   signal: AbortSignal;
 }
 
@@ -174,6 +184,8 @@ export interface Answer extends Host {
   payload: Buffer;
   headers: Record<string, string>;
   host: string;
+  /** No program has started on the question, as when all were overloaded. */
+  retryable: boolean;
 }
 
 export interface Answers {
@@ -225,6 +237,11 @@ export interface Registration {
   close(): Promise<void>;
 }
 
+export interface Responder extends Registration {
+  /** Stops without failing a question: takes no new ones, and waits for the running handlers and their replies. */
+  drain(): Promise<void>;
+}
+
 /** It warns of the group's jobs that have failed for good or expired. */
 export interface Worker extends Registration {
   /** Leaves without repeating a job: takes no new ones, and waits for the running handlers and their confirmations. */
@@ -245,13 +262,16 @@ export interface Client {
    */
   work(group: string, topics: string | string[], handler: (job: Job) => unknown,
     options?: WorkOptions): Promise<Worker>;
-  /** Returns when each host has answered or timed out. Beyond 32 concurrent calls, it waits for its turn. */
+  /**
+   * Returns when each host has answered or timed out. If the signal aborts, the responders are told. A client can have
+   * 16,384 questions or 32 MiB of them open; further calls wait for their turn.
+   */
   ask(topic: string, payload?: Payload, options?: AskOptions): Promise<Answers>;
   /** Asks one responder of many, chosen by load. Fails with `no_responders` at once, or with `no_answer`. */
   askOne(topic: string, payload?: Payload, options?: AskOneOptions): Promise<Answer>;
-  /** Up to 64 handlers run at a time. Each returns up to 1 MiB; the message of what it throws goes to the asker. */
+  /** Each handler returns up to 1 MiB; the message of what it throws goes to the asker. */
   answer(topics: string | string[], handler: (question: Question) => Payload | Promise<Payload>,
-    options?: Abortable): Promise<Registration>;
+    options?: AnswerOptions): Promise<Responder>;
   /** Key and value have at most 900 bytes together. */
   set(key: string, value: string, options?: SetOptions): Promise<void>;
   unset(key: string, options?: Abortable): Promise<void>;
@@ -265,6 +285,9 @@ export interface Client {
   members(options?: Abortable): Promise<Member[]>;
   /** Any operation that has neither a payload nor events, such as "status". Returns its reply. */
   call(op: string, keys?: Record<string, unknown>, options?: Abortable): Promise<Record<string, any>>;
-  /** Closes its subscriptions, watches and registrations, and fails calls that are under way. Drain workers first. */
+  /**
+   * Closes its subscriptions, watches and registrations, and fails calls that are under way. Drain workers and
+   * responders first.
+   */
   close(): Promise<void>;
 }

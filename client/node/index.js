@@ -2,10 +2,11 @@
 // index.d.ts documents what this module exports.
 
 const { setMaxListeners } = require("node:events");
-const { inspect, types } = require("node:util");
+const { Asker } = require("./asker");
 const { Connection, Multiplexer, abortable } = require("./connection");
 const { HearsayError } = require("./errors");
-const { checkOptions } = require("./options");
+const { bytesOf, checkOptions, headersOf } = require("./options");
+const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
 const { Stream, check, seconds } = require("./stream");
 const { subscribe } = require("./subscription");
@@ -16,9 +17,6 @@ const { Worker } = require("./worker");
 /** @typedef {import("./connection").Line} Line */
 /** @typedef {import("./connection").Frame} Frame */
 
-// Each open question has a connection, and the daemon allows 256 to all programs together.
-const ASKS_MAX = 32;
-const ANSWER_MAX = 1 << 20;
 const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
 
 /** @type {import("./index").connect} */
@@ -39,18 +37,17 @@ class Client {
   /** @type {import("./stream").Context} */
   #context;
   /** @type {Record<string, {open?: Multiplexer, opening?: Promise<Multiplexer>}>} */
-  #lanes = { control: {}, publishing: {} }; // backpressure stalls a whole connection
+  #lanes = { control: {}, publishing: {}, asking: {} }; // backpressure stalls a whole connection
   /** @type {Set<import("./index").Subscription>} */
   #subscriptions = new Set();
-  #asking = 0;
-  /** @type {(() => void)[]} */
-  #waitingToAsk = [];
+  #asker;
 
   /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
   constructor({ socket, restartWaitMs = 30000, onWarning }, first) {
     const warn = onWarning ?? ((/** @type {string} */ text) => process.emitWarning(text, "HearsayWarning"));
     this.#context = { socket, restartWaitMs, warn, closed: this.#closing.signal };
     this.#lanes.control.open = new Multiplexer(first);
+    this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
     setMaxListeners(0, this.#closing.signal);
   }
 
@@ -96,21 +93,12 @@ class Client {
     if (!answer || answer.status === "nobody") throw new HearsayError("no_responders", `no program answers ${topic}`);
     if (answer.status === "ok") return answer;
     const text = [answer.label, answer.status, answer.payload.toString()].filter(Boolean).join(": ");
-    throw Object.assign(new HearsayError("no_answer", text), { answer });
+    throw Object.assign(new HearsayError("no_answer", text), { answer, retryable: answer.retryable });
   }
 
   /** @type {Api["answer"]} */
   async answer(topics, handler, options = {}) {
-    checkOptions(options, "signal");
-    const { signal } = options;
-    const request = { op: "answer", topics: [topics].flat() };
-    return this.#register(request, signal, (frame, connection) => {
-      const { event, error, id } = frame.line;
-      if (event === "question") respond(connection, handler, frame);
-      if (error) this.#context.warn(`an answer was refused: ${error.message}`);
-      // Or the asker would wait until its timeout.
-      if (error && id && error.code !== "no_such_question") fail(connection, id, error.message);
-    });
+    return new Responder(this.#context, [topics].flat(), handler, options).start();
   }
 
   /** @type {Api["set"]} */
@@ -129,7 +117,10 @@ class Client {
   async hold(key, value, options = {}) {
     checkOptions(options, "signal");
     const { signal } = options;
-    return this.#register({ op: "set", key, value, while_connected: true }, signal, () => {});
+    const stream = new Stream(this.#context, () => ({ op: "set", key, value, while_connected: true }), signal);
+    const closed = stream.serve(await stream.start(), () => {});
+    const ended = closed.catch((error) => this.#context.warn(`set has ended: ${error.message}`));
+    return { closed, close: () => (stream.close(), ended) };
   }
 
   /** @type {Api["values"]} */
@@ -170,10 +161,16 @@ class Client {
   /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
   async #call(kind, request, payload, signal) {
     const lane = this.#lanes[kind];
-    if (!lane.open?.isOpen) lane.opening ??= this.#open(lane).finally(() => (lane.opening = undefined));
-    const open = /** @type {Multiplexer} */ (lane.opening ? await abortable(lane.opening, signal) : lane.open);
+    const open = lane.open?.isOpen && !lane.opening ? lane.open : await abortable(this.#multiplexer(kind), signal);
     signal?.throwIfAborted();
     return check(this.#context, await abortable(open.call(request, payload), signal));
+  }
+
+  /** @param {string} kind */
+  async #multiplexer(kind) {
+    const lane = this.#lanes[kind];
+    if (lane.open?.isOpen && !lane.opening) return lane.open;
+    return lane.opening ??= this.#open(lane).finally(() => (lane.opening = undefined));
   }
 
   /** @param {{open?: Multiplexer}} lane */
@@ -191,77 +188,8 @@ class Client {
       op: sealed ? "ask.sealed" : "ask", ...keys, size: bytes.length, headers: headersOf(headers),
       timeout: seconds(timeoutMs), ...selection(to, sealed),
     };
-    return abortable(this.#inTurn(() => collect(new Stream(this.#context, () => request, signal), bytes)), signal);
+    return abortable(this.#asker.ask(request, bytes, signal), signal);
   }
-
-  /** @template T @param {() => Promise<T>} ask */
-  async #inTurn(ask) {
-    if (++this.#asking > ASKS_MAX) await new Promise((resolve) => this.#waitingToAsk.push(() => resolve(null)));
-    try {
-      return await ask();
-    } finally {
-      this.#asking--;
-      this.#waitingToAsk.shift()?.();
-    }
-  }
-
-  /**
-   * Keeps a request in force.
-   * @param {Line} request
-   * @param {AbortSignal | undefined} signal
-   * @param {(frame: Frame, connection: Connection) => void} handle
-   */
-  async #register(request, signal, handle) {
-    const stream = new Stream(this.#context, () => request, signal);
-    const frames = stream.frames(await stream.start());
-    const closed = (async () => {
-      for await (const frame of frames) handle(frame, /** @type {Connection} */ (stream.connection));
-    })().catch((error) => {
-      if (!signal?.aborted) throw error;
-    });
-    const ended = closed.catch((error) => this.#context.warn(`${request.op} has ended: ${error.message}`));
-    return { closed, close: () => (stream.close(), ended) };
-  }
-}
-
-/** @param {Stream} stream @param {Buffer} question */
-async function collect(stream, question) {
-  try {
-    const tooOld = (await stream.start(question)).line.too_old;
-    for (const answers = []; ;) {
-      const { line: { event, status, headers = {}, host, name, label, missing }, payload } = await stream.read();
-      if (event === "answer") answers.push({ status, payload, headers, host, name, label });
-      if (event === "asked") return { answers, missing, tooOld };
-    }
-  } catch (error) {
-    throw stream.end(error);
-  } finally {
-    stream.close();
-  }
-}
-
-/** @param {Connection} connection @param {Parameters<Api["answer"]>[1]} handler @param {Frame} frame */
-async function respond(connection, handler, { line, payload }) {
-  const { question: id, topic, headers = {}, publisher, name, label, sealed = false } = line;
-  const waiting = new AbortController();
-  const { signal } = waiting;
-  const timer = setTimeout(() => waiting.abort(), line.timeout * 1000).unref();
-  try {
-    const question = { id, topic, payload, headers, publisher, name, label, sealed, signal, replyHeaders: {} };
-    const answer = bytesOf(await handler(question));
-    if (answer.length > ANSWER_MAX) throw new RangeError(`an answer has at most 1 MiB, not ${answer.length} bytes`);
-    const reply = { op: "reply", id, question: id, size: answer.length, headers: headersOf(question.replyHeaders) };
-    connection.send(reply, answer);
-  } catch (error) {
-    fail(connection, id, error instanceof Error ? error.message : inspect(error));
-  }
-  clearTimeout(timer);
-}
-
-/** @param {Connection} connection @param {string} question @param {string} text */
-function fail(connection, question, text) {
-  const bytes = Buffer.from(text).subarray(0, ANSWER_MAX);
-  connection.send({ op: "reply", question, size: bytes.length, failed: true }, bytes);
 }
 
 /**
@@ -294,26 +222,6 @@ async function *changes(stream, reply) {
 /** @param {Line} line @returns {Value} */
 function valueOf({ key, value, host, name, label, since }) {
   return { key, value, host, name, label, since: since ? new Date(since) : null };
-}
-
-/**
- * A copy, since it may be sent later.
- * @param {import("./index").Payload} payload
- */
-function bytesOf(payload) {
-  if (typeof payload === "string" || types.isUint8Array(payload)) return Buffer.from(payload);
-  throw new TypeError(`a payload is a string or a Uint8Array, not ${typeof payload}`);
-}
-
-/**
- * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. None is left out, for older daemons.
- * @param {import("./index").HeadersInit} [headers]
- */
-function headersOf(headers = {}) {
-  const entries = Symbol.iterator in headers ? /** @type {Map<string, string>} */ (headers) : Object.entries(headers);
-  const given = [...entries].filter(([, value]) => value !== undefined);
-  if (new Map(given).size < given.length) throw new HearsayError("bad_headers", "a header is given twice");
-  return given.length > 0 ? Object.fromEntries(given) : undefined;
 }
 
 /**

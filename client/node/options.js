@@ -1,6 +1,9 @@
 "use strict";
 
-const { inspect } = require("node:util");
+const { inspect, types } = require("node:util");
+const { HearsayError } = require("./errors");
+
+const PAYLOAD_MAX = 1 << 20;
 
 /** @type {Record<string, string>} The type of each option, whichever call takes it. */
 const TYPES = {
@@ -35,4 +38,24 @@ function checkOptions(options, ...names) {
   }
 }
 
-module.exports = { checkOptions };
+/**
+ * A copy, since it may be sent later.
+ * @param {import("./index").Payload} payload
+ */
+function bytesOf(payload) {
+  if (typeof payload === "string" || types.isUint8Array(payload)) return Buffer.from(payload);
+  throw new TypeError(`a payload is a string or a Uint8Array, not ${typeof payload}`);
+}
+
+/**
+ * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. None is left out, for older daemons.
+ * @param {import("./index").HeadersInit} [headers]
+ */
+function headersOf(headers = {}) {
+  const entries = Symbol.iterator in headers ? /** @type {Map<string, string>} */ (headers) : Object.entries(headers);
+  const given = [...entries].filter(([, value]) => value !== undefined);
+  if (new Map(given).size < given.length) throw new HearsayError("bad_headers", "a header is given twice");
+  return given.length > 0 ? Object.fromEntries(given) : undefined;
+}
+
+module.exports = { PAYLOAD_MAX, bytesOf, checkOptions, headersOf };

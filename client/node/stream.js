@@ -1,5 +1,6 @@
 "use strict";
 
+const { once } = require("node:events");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Connection, RETRY_PAUSE_MS, onAbort } = require("./connection");
 const { HearsayError } = require("./errors");
@@ -37,10 +38,13 @@ class Stream {
    * @param {Context} context
    * @param {() => Line} request is called for each connection
    * @param {AbortSignal} [signal]
+   * @param {string} [optional] a key of the request that is left out for a daemon that refuses it
    */
-  constructor(context, request, signal) {
+  constructor(context, request, signal, optional) {
     this.context = context;
     this.request = request;
+    this.signal = signal;
+    this.optional = optional;
     this.isClosed = false; // by close(), so that its loop ends without an error
     this.life = new AbortController();
     /** @type {(() => void)[]} */
@@ -48,25 +52,26 @@ class Stream {
     this.listeners.push(onAbort(signal, () => this.end(signal?.reason)), onAbort(context.closed, () => this.close()));
   }
 
-  /**
-   * Returns the reply once the daemon has accepted the request.
-   * @param {Buffer} [payload]
-   */
-  async start(payload) {
+  /** Returns the reply once the daemon has accepted the request. */
+  async start() {
     try {
-      return await this.connect(payload);
+      return await this.connect();
     } catch (error) {
       throw this.end(error);
     }
   }
 
-  /** @param {Buffer} [payload] */
-  async connect(payload) {
+  async connect() {
     this.connection?.close();
     this.connection = await Connection.open(this.context.socket, this.context.restartWaitMs, this.life.signal);
     this.life.signal.throwIfAborted();
-    this.connection.send(this.request(), payload);
-    const reply = await this.read();
+    const request = this.request();
+    this.connection.send(request);
+    let reply = await this.read();
+    if (this.optional && reply.line.error?.code === "bad_request") {
+      this.connection.send({ ...request, [this.optional]: undefined });
+      reply = await this.read();
+    }
     check(this.context, reply.line);
     return reply;
   }
@@ -97,6 +102,33 @@ class Stream {
       const reason = this.end(error);
       if (!this.isClosed) throw reason;
     }
+  }
+
+  /**
+   * Hands over each frame until the stream ends. That is an error unless close() or the signal has ended it.
+   * @param {Frame} reply of start() @param {(frame: Frame) => unknown} handle is awaited
+   */
+  async serve(reply, handle) {
+    try {
+      for await (const frame of this.frames(reply)) await handle(frame);
+    } catch (error) {
+      if (!this.signal?.aborted) throw error;
+    } finally {
+      this.close();
+    }
+  }
+
+  /**
+   * Sends a last request, and closes the stream once its connection has ended.
+   * @param {Line} request
+   */
+  async leave(request) {
+    const connection = /** @type {Connection} */ (this.connection);
+    if (!connection.life.signal.aborted) {
+      connection.send(request);
+      await once(connection.life.signal, "abort");
+    }
+    this.close();
   }
 
   async reconnect() {

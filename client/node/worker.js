@@ -1,6 +1,5 @@
 "use strict";
 
-const { once } = require("node:events");
 const { inspect } = require("node:util");
 const { HearsayError } = require("./errors");
 const { checkOptions } = require("./options");
@@ -54,23 +53,18 @@ class Worker {
     this.#stream = new Stream(context, () => request, signal);
     this.#group = group;
     this.#handler = handler;
-    this.#options = { concurrency, retryDelayMs, onGap, signal };
+    this.#options = { concurrency, retryDelayMs, onGap };
   }
 
   async start() {
-    this.closed = this.#read(await this.#stream.start());
+    this.closed = this.#stream.serve(await this.#stream.start(), (frame) => this.#handle(frame));
     this.closed.catch((error) => this.#warn(`a worker of the group ${this.#group} has ended: ${error.message}`));
     return this;
   }
 
   async drain() {
-    const connection = /** @type {Connection} */ (this.#stream.connection);
     this.#isLeaving = true;
-    if (!connection.life.signal.aborted) {
-      connection.send({ op: "unsubscribe", id: "leave" });
-      await once(connection.life.signal, "abort");
-    }
-    await this.close();
+    await this.#stream.leave({ op: "unsubscribe", id: "leave" });
     await Promise.all(this.#running); // they outlast a job that they have settled early, or the daemon
   }
 
@@ -78,20 +72,12 @@ class Worker {
     this.#stream.close();
   }
 
-  /** @param {import("./connection").Frame} reply */
-  async #read(reply) {
-    try {
-      for await (const { line, payload } of this.#stream.frames(reply)) {
-        if (line.event === "message") await this.#take(line, payload);
-        else if (line.event) this.#noteEvent(line);
-        else this.#noteReply(line);
-        if (this.#hasLeft && this.#unsettled === 0) break;
-      }
-    } catch (error) {
-      if (!this.#options.signal?.aborted) throw error;
-    } finally {
-      this.#stream.close();
-    }
+  /** @param {import("./connection").Frame} frame */
+  async #handle({ line, payload }) {
+    if (line.event === "message") await this.#take(line, payload);
+    else if (line.event) this.#noteEvent(line);
+    else this.#noteReply(line);
+    if (this.#hasLeft && this.#unsettled === 0) this.#stream.close();
   }
 
   /** @param {Line} line */

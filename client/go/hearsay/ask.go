@@ -2,16 +2,19 @@ package hearsay
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 )
 
 const (
-	// Each open question has a connection, and the daemon allows 256 to all programs together.
-	asksMax   = 32
-	answerMax = 1 << 20
+	payloadMax = 1 << 20
+	// The daemon's default, and the range that it accepts.
+	timeoutDefault = 10 * time.Second
+	timeoutMin     = 100 * time.Millisecond
+	timeoutMax     = time.Hour
+	// Deadlines travel in whole milliseconds, so they can pass this much sooner elsewhere.
+	deadlineRounding = 5 * time.Millisecond
 )
 
 // AskOptions configures Ask and AskOne.
@@ -21,7 +24,8 @@ type AskOptions struct {
 	To []string
 	// Sealed encrypts the question and its answers end to end, as in PublishOptions.
 	Sealed bool
-	// Timeout is how long a host may be silent. The default is 10 seconds.
+	// Timeout is how long a host may be silent. The default is until the context's deadline, an
+	// hour at most, or 10 seconds if it has none. Responders are told whichever comes first.
 	Timeout time.Duration
 	// Retry lets AskOne try another responder although the first may have started.
 	Retry bool
@@ -36,9 +40,12 @@ type Answer struct {
 	Headers Headers
 	HostID  string `json:"host"`
 	Host
+	// Retryable means that no program has started on the question, as when all were overloaded.
+	Retryable bool
 }
 
-// AnswerError is an answer to AskOne whose status is not "ok". The responder may have started.
+// AnswerError is an answer to AskOne whose status is not "ok". Unless it is Retryable, the
+// responder may have started.
 type AnswerError struct{ Answer }
 
 func (e *AnswerError) Error() string {
@@ -53,8 +60,8 @@ type Answers struct {
 }
 
 // Ask puts a question to all hosts, or the selected ones, and returns when each has answered or
-// timed out. With an error it returns the answers so far. Beyond 32 concurrent calls, Ask waits
-// for its turn.
+// timed out. With an error it returns the answers so far. If ctx ends, the responders are told.
+// A client can have 16,384 questions or 32 MiB of them open; further calls wait for their turn.
 func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answers, error) {
 	return c.ask(ctx, request{"topic": topic}, payload, orZero(options))
 }
@@ -78,7 +85,6 @@ func (c *Client) AskOne(ctx context.Context, topic string, payload []byte, optio
 
 func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOptions) (Answers, error) {
 	r["op"], r["size"] = "ask", len(payload)
-	r.setSeconds("timeout", o.Timeout)
 	r.setHeaders(o.Headers)
 	if o.Retry {
 		r["retry"] = true
@@ -87,142 +93,108 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 	if err := r.setRecipients(o.To, o.Sealed); err != nil {
 		return answers, err
 	}
-	if err := c.collect(ctx, r, payload, &answers); err != nil {
+	frames, err := c.collect(ctx, r, payload, o.Timeout)
+	for _, f := range frames {
+		if err := c.note(f, &answers); err != nil {
+			return answers, err
+		}
+	}
+	if err != nil {
 		return answers, c.explain(ctx, err)
+	}
+	// The daemon and the responders race the context to its deadline. The result is the same.
+	if deadline, ok := ctx.Deadline(); ok && len(answers.Missing) > 0 && time.Until(deadline) < deadlineRounding {
+		<-ctx.Done()
+		return answers, ctx.Err()
 	}
 	return answers, nil
 }
 
-func (c *Client) collect(ctx context.Context, r request, payload []byte, answers *Answers) error {
-	select {
-	case c.asking <- struct{}{}:
-		defer func() { <-c.asking }()
-	case <-ctx.Done():
-		return ctx.Err()
+func (c *Client) note(f *frame, answers *Answers) error {
+	if f.Event == "answer" {
+		answers.Answers = append(answers.Answers, Answer{Payload: f.payload})
+		return f.decode(&answers.Answers[len(answers.Answers)-1])
 	}
-	on, err := c.dial(ctx, c.ctx, c.options.RestartWait)
-	if err != nil {
+	if err := c.check(f); err != nil {
 		return err
 	}
-	defer on.close()
-	go func() {
-		select {
-		case <-ctx.Done():
-			on.close() // which cancels the question
-		case <-on.ctx.Done():
-		}
-	}()
-	for f, err := c.begin(on, r, payload); ; f, err = on.read() {
-		if err != nil {
-			return err
-		}
-		switch f.Event {
-		case "":
-			err = f.decode(answers)
-		case "answer":
-			answer := Answer{Payload: f.payload}
-			err = f.decode(&answer)
-			answers.Answers = append(answers.Answers, answer)
-		case "asked":
-			return f.decode(answers)
-		}
-		if err != nil {
-			return err
-		}
-	}
+	return f.decode(answers)
 }
 
-// Question is what a Handler answers.
-type Question struct {
-	ID        string `json:"question"`
-	Topic     string
-	Payload   []byte `json:"-"`
-	Headers   Headers
-	Publisher string // the key of the host that asks
-	Host
-	Sealed bool // it came encrypted end to end, and so does the answer go
-	// ReplyHeaders is an empty map for the handler to fill. It goes with the answer.
-	ReplyHeaders Headers `json:"-"`
-}
-
-// Handler returns an answer of up to 1 MiB, or an error whose text goes to the asker. Its context
-// ends when the asker stops waiting or the connection ends.
-type Handler func(context.Context, *Question) ([]byte, error)
-
-// AnswerOptions configures Answer. It has no fields yet.
-type AnswerOptions struct{}
-
-// Responder answers questions until it is closed.
-type Responder struct{ stream stream }
-
-// Answer returns once the daemon has registered the patterns. It calls the handler in a new
-// goroutine for each question, up to 64 at a time.
-func (c *Client) Answer(ctx context.Context, topics []string, handler Handler, _ *AnswerOptions) (*Responder, error) {
-	topics = append([]string{}, topics...)
-	r := &Responder{stream{
-		client:  c,
-		request: func() request { return request{"op": "answer", "topics": topics} },
-		handle: func(on *conn, f *frame) error {
-			if f.Error != nil {
-				c.logf("an answer was refused: %s", f.Error.Message)
-				var id string
-				if f.Error.Code != "no_such_question" && json.Unmarshal(f.ID, &id) == nil {
-					go fail(on, id, f.Error) // or the asker would wait until its timeout
-				}
-			}
-			if f.Event != "question" {
-				return nil
-			}
-			var event struct {
-				Question
-				Timeout float64
-			}
-			if err := f.decode(&event); err != nil {
-				return err
-			}
-			event.Payload, event.ReplyHeaders = f.payload, Headers{}
-			go respond(on, handler, &event.Question, time.Duration(event.Timeout*float64(time.Second)))
-			return nil
-		},
-	}}
-	if err := r.stream.start(ctx); err != nil {
+// collect returns the reply to a question and its events; with an error, those so far.
+func (c *Client) collect(ctx context.Context, r request, payload []byte, timeout time.Duration) ([]*frame, error) {
+	m, release, err := c.placeFor(ctx, len(payload))
+	if err != nil {
 		return nil, err
 	}
-	return r, nil
-}
-
-func respond(on *conn, handler Handler, question *Question, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(on.ctx, timeout)
-	defer cancel()
-	id := question.ID
-	answer, err := handler(ctx, question)
-	if err == nil && len(answer) > answerMax {
-		err = fmt.Errorf("an answer has at most 1 MiB, not %d bytes", len(answer))
+	r.setSeconds("timeout", timeoutFor(ctx, timeout, r["one"] == true))
+	if m.canCancel {
+		r["while_connected"] = true
 	}
-	if err == nil {
-		r := request{"op": "reply", "id": id, "question": id, "size": len(answer)}
-		r.setHeaders(question.ReplyHeaders)
-		err = on.send(on.ctx, r, answer)
-	}
+	x, err := m.begin(ctx, r, payload, true)
 	if err != nil {
-		fail(on, id, err)
+		release()
+		return nil, err
+	}
+	frames, err := m.wait(ctx, x)
+	if err != nil && m.canCancel {
+		go func() {
+			defer release()
+			m.cancel(x)
+		}()
+	} else {
+		release()
+	}
+	return frames, err
+}
+
+// placeFor waits for a question's turn, and returns its connection and a function that ends the
+// turn. A daemon before 0.4.0 cancels a question only when its connection closes, so there each
+// has its own. They count as the largest, 32 at a time, since all programs share 256 connections.
+func (c *Client) placeFor(ctx context.Context, size int) (*mux, func(), error) {
+	for {
+		m, err := c.muxOf(ctx, c.asking)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !m.canCancel {
+			size = payloadMax
+		}
+		release, err := c.turns.take(ctx, size)
+		if err != nil {
+			return nil, nil, err
+		}
+		if m.ctx.Err() != nil { // the daemon has gone meanwhile
+			release()
+			continue
+		}
+		if m.canCancel {
+			return m, release, nil
+		}
+		own, err := c.dial(ctx, c.ctx, c.options.RestartWait)
+		if err != nil {
+			release()
+			return nil, nil, err
+		}
+		return newMux(own), func() { own.close(); release() }, nil
 	}
 }
 
-func fail(on *conn, question string, err error) {
-	text := []byte(fmt.Sprintf("%.65536s", err))
-	// This fails only when the connection has ended, and the daemon then accounts for the question.
-	_ = on.send(on.ctx, request{"op": "reply", "question": question, "size": len(text), "failed": true}, text)
-}
-
-// Wait blocks until ctx ends or the responder does: with ErrClosed, or with a final refusal.
-func (r *Responder) Wait(ctx context.Context) error {
-	_, err := take[struct{}](ctx, &r.stream, nil)
-	return err
-}
-
-// Close stops answering. The daemon gives open questions to another responder of this host, if any.
-func (r *Responder) Close() error {
-	r.stream.stop()
-	return nil
+// timeoutFor returns the time that a question is given, or 0 for the daemon's default.
+func timeoutFor(ctx context.Context, timeout time.Duration, isForOne bool) time.Duration {
+	deadline, hasDeadline := ctx.Deadline()
+	left := time.Until(deadline)
+	if !hasDeadline || timeout != 0 && timeout < left {
+		return timeout
+	}
+	if timeout == 0 && !isForOne && left > timeoutDefault {
+		left -= left / 100 // so that Ask still has the time to report silent hosts as Missing
+	}
+	switch {
+	case left < timeoutMin:
+		return timeoutMin
+	case left > timeoutMax && timeout == 0:
+		return timeoutMax
+	}
+	return left
 }

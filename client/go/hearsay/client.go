@@ -34,9 +34,9 @@ type Client struct {
 	options Options
 	ctx     context.Context // ends with Close
 	close   context.CancelFunc
-	// Backpressure stalls a whole connection, so publishing has its own.
-	publishing, control lane
-	asking              chan struct{} // a semaphore
+	// Backpressure stalls a whole connection, so publishing and asking have their own.
+	publishing, asking, control lane
+	turns                       turns
 }
 
 // lane holds the current connection of a kind, or nil. Taking it from the channel locks it.
@@ -48,7 +48,8 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 		options:    orZero(options),
 		publishing: make(lane, 1),
 		control:    make(lane, 1),
-		asking:     make(chan struct{}, asksMax),
+		asking:     make(lane, 1),
+		turns:      newTurns(),
 	}
 	c.ctx, c.close = context.WithCancel(context.Background())
 	if c.options.Socket == "" {
@@ -63,6 +64,7 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 	first, err := c.dial(ctx, c.ctx, c.options.StartWait)
 	if err == nil {
 		c.publishing <- nil
+		c.asking <- nil
 		c.control <- newMux(first)
 		err = c.Call(ctx, "ping", nil, nil)
 	}
@@ -74,7 +76,7 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 }
 
 // Close ends all calls, subscriptions, workers, responders and watches of the client. First close
-// durable subscriptions and drain workers, so that their last confirmations are saved.
+// durable subscriptions and drain workers and responders, so that their last work is not lost.
 func (c *Client) Close() error {
 	c.close()
 	return nil
@@ -186,6 +188,12 @@ func (c *Client) muxOf(ctx context.Context, l lane) (*mux, error) {
 			return nil, err
 		}
 		m = newMux(fresh)
+		if l == c.asking {
+			if err := m.probe(ctx); err != nil {
+				m.close()
+				return nil, err
+			}
+		}
 	}
 	return m, nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"unicode/utf8"
 )
 
@@ -53,6 +52,7 @@ func isUTF8(value any) bool {
 type frame struct {
 	ID       json.RawMessage // of the request, or of the message
 	Event    string          // empty in a reply
+	Question string
 	Error    *Error
 	Warnings []string
 	Size     int
@@ -126,72 +126,4 @@ func (c *conn) read() (*frame, error) {
 		return nil, ErrDisconnected
 	}
 	return f, nil
-}
-
-// mux matches the replies of one connection, which come in any order, to concurrent requests.
-type mux struct {
-	*conn
-	mutex   sync.Mutex
-	lastID  int
-	waiting map[string]chan *frame
-	done    chan struct{}
-	err     error // set before done is closed
-}
-
-func newMux(c *conn) *mux {
-	m := &mux{conn: c, waiting: map[string]chan *frame{}, done: make(chan struct{})}
-	go func() {
-		m.err = m.dispatch()
-		m.close()
-		close(m.done)
-	}()
-	return m
-}
-
-func (m *mux) dispatch() error {
-	for {
-		f, err := m.read()
-		if err != nil {
-			return err
-		}
-		if f.ID == nil && f.Error != nil { // of the whole connection, such as too_many_clients
-			return f.Error
-		}
-		m.mutex.Lock()
-		if reply := m.waiting[string(f.ID)]; reply != nil {
-			delete(m.waiting, string(f.ID))
-			reply <- f
-		}
-		m.mutex.Unlock()
-	}
-}
-
-func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, error) {
-	reply := make(chan *frame, 1)
-	m.mutex.Lock()
-	m.lastID++
-	id := fmt.Sprint(m.lastID)
-	m.waiting[id] = reply
-	m.mutex.Unlock()
-	defer func() {
-		m.mutex.Lock()
-		delete(m.waiting, id)
-		m.mutex.Unlock()
-	}()
-
-	r["id"] = json.Number(id)
-	if err := m.send(ctx, r, payload); err != nil && err != ErrDisconnected {
-		return nil, err
-	}
-	select {
-	case f := <-reply:
-		return f, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-m.done:
-		if len(reply) > 0 {
-			return <-reply, nil
-		}
-		return nil, m.err
-	}
 }

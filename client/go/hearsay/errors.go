@@ -27,7 +27,8 @@ func Retryable(err error) bool {
 	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders":
 		return true
 	}
-	return errors.Is(err, ErrUnavailable)
+	var answer *AnswerError
+	return errors.Is(err, ErrUnavailable) || errors.As(err, &answer) && answer.Retryable
 }
 
 func codeOf(err error) string {

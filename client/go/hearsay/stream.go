@@ -14,6 +14,8 @@ var errResume = errors.New("hearsay: resume")
 type stream struct {
 	client  *Client
 	request func() request
+	// optional is a key of the request that is left out for a daemon that refuses it.
+	optional string
 	// handle gets the reply and then each event. While it blocks, nothing more is read.
 	handle func(*conn, *frame) error
 
@@ -72,7 +74,12 @@ func (s *stream) connect() (*conn, *frame, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	reply, err := s.client.begin(c, s.request(), nil)
+	r := s.request()
+	reply, err := s.client.begin(c, r)
+	if s.optional != "" && codeOf(err) == "bad_request" {
+		delete(r, s.optional)
+		reply, err = s.client.begin(c, r)
+	}
 	if err != nil {
 		c.close()
 		return nil, nil, err
@@ -108,9 +115,22 @@ func (s *stream) stop() {
 	<-s.done
 }
 
+// leave sends a last request, and stops the stream once its connection has ended, or ctx has.
+func (s *stream) leave(ctx context.Context, r request) error {
+	defer s.stop()
+	on := s.current.Load()
+	_ = on.send(ctx, r, nil) // a failure ends one of these two
+	select {
+	case <-on.ctx.Done():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // begin sends the first request of a connection, and reads its reply.
-func (c *Client) begin(on *conn, r request, payload []byte) (*frame, error) {
-	if err := on.send(on.ctx, r, payload); err != nil {
+func (c *Client) begin(on *conn, r request) (*frame, error) {
+	if err := on.send(on.ctx, r, nil); err != nil {
 		return nil, err
 	}
 	reply, err := on.read()

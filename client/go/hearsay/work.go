@@ -127,17 +127,11 @@ func (w *Worker) Wait(ctx context.Context) error {
 // Drain leaves the group without repeating a job: it takes no new ones, and waits for the running
 // handlers and their confirmations. If ctx ends first, it does what Close does.
 func (w *Worker) Drain(ctx context.Context) error {
-	defer w.stream.stop()
 	w.leave()
-	on := w.stream.current.Load()
-	_ = on.send(ctx, request{"op": "unsubscribe", "id": leaveID}, nil) // a failure ends one of these two
-	select {
-	case <-on.ctx.Done():
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := w.stream.leave(ctx, request{"op": "unsubscribe", "id": leaveID}); err != nil {
+		return err
 	}
 	// Handlers outlast their job if they have settled it early, or the daemon has gone.
-	w.stream.stop()
 	for i := 0; i < cap(w.running); i++ {
 		select {
 		case w.running <- struct{}{}:

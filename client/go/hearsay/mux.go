@@ -1,0 +1,152 @@
+package hearsay
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"sync"
+)
+
+// noQuestion is a well-formed id that no question has.
+const noQuestion = "00000000000000000000000000000000/0"
+
+// mux matches the replies and answers of one connection, which come in any order, to concurrent
+// requests. Its reader never waits for a caller, so a slow one holds up no other.
+type mux struct {
+	*conn
+	canCancel bool // set by probe
+	mutex     sync.Mutex
+	lastID    int
+	open      map[string]*exchange
+	done      chan struct{}
+	err       error // set before done is closed
+}
+
+// exchange is one request and what has come for it. The mutex of its mux guards it.
+type exchange struct {
+	key        string // the id of the request, and after the reply that of its question
+	isQuestion bool
+	frames     []*frame
+	replied    chan struct{}
+	complete   chan struct{}
+}
+
+func newMux(c *conn) *mux {
+	m := &mux{conn: c, open: map[string]*exchange{}, done: make(chan struct{})}
+	go func() {
+		m.err = m.dispatch()
+		m.close()
+		close(m.done)
+	}()
+	return m
+}
+
+func (m *mux) dispatch() error {
+	for {
+		f, err := m.read()
+		if err != nil {
+			return err
+		}
+		if f.ID == nil && f.Error != nil { // of the whole connection, such as too_many_clients
+			return f.Error
+		}
+		m.route(f)
+	}
+}
+
+func (m *mux) route(f *frame) {
+	isReply, key := f.Event == "", f.Question
+	if isReply {
+		key = string(f.ID)
+	}
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	x := m.open[key]
+	if x == nil {
+		return
+	}
+	x.frames = append(x.frames, f)
+	if isReply {
+		close(x.replied)
+	}
+	if isReply && x.isQuestion && f.Error == nil {
+		delete(m.open, key)
+		x.key, m.open[f.Question] = f.Question, x
+	} else if isReply || f.Event == "asked" {
+		delete(m.open, key)
+		close(x.complete)
+	}
+}
+
+// begin sends a request. Unless the exchange completes, the caller must forget or cancel it.
+func (m *mux) begin(ctx context.Context, r request, payload []byte, isQuestion bool) (*exchange, error) {
+	x := &exchange{isQuestion: isQuestion, replied: make(chan struct{}), complete: make(chan struct{})}
+	m.mutex.Lock()
+	m.lastID++
+	x.key = strconv.Itoa(m.lastID)
+	r["id"], m.open[x.key] = json.Number(x.key), x
+	m.mutex.Unlock()
+	if err := m.send(ctx, r, payload); err != nil && err != ErrDisconnected { // wait has the reason
+		m.forget(x)
+		return nil, err
+	}
+	return x, nil
+}
+
+// wait returns the frames of an exchange; with an error, those so far.
+func (m *mux) wait(ctx context.Context, x *exchange) (frames []*frame, err error) {
+	select {
+	case <-x.complete:
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-m.done:
+		err = m.err
+	}
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if m.open[x.key] != x { // it is complete, whatever else has happened
+		err = nil
+	}
+	return x.frames, err
+}
+
+// forget reports whether the exchange was still open.
+func (m *mux) forget(x *exchange) bool {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	wasOpen := m.open[x.key] == x
+	delete(m.open, x.key)
+	return wasOpen
+}
+
+// cancel ends a question in the daemon, once the reply has told its id.
+func (m *mux) cancel(x *exchange) {
+	select {
+	case <-x.replied:
+		if m.forget(x) {
+			// This fails only when the connection has ended, which cancels the question too.
+			_ = m.send(m.ctx, request{"op": "cancel", "id": 0, "question": x.key}, nil)
+		}
+	case <-m.done:
+	}
+}
+
+func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, error) {
+	x, err := m.begin(ctx, r, payload, false)
+	if err != nil {
+		return nil, err
+	}
+	frames, err := m.wait(ctx, x)
+	if err != nil {
+		m.forget(x)
+		return nil, err
+	}
+	return frames[0], nil
+}
+
+// probe finds out whether the daemon can cancel a question. Call it before the mux is shared.
+func (m *mux) probe(ctx context.Context) error {
+	reply, err := m.call(ctx, request{"op": "cancel", "question": noQuestion}, nil)
+	m.canCancel = err == nil && (reply.Error == nil || reply.Error.Code != "unknown_op")
+	return err
+}
