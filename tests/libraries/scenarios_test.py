@@ -14,11 +14,27 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     done, fail                  confirms that job, or ends it as a failed attempt
     drain                       leaves the group in order
     request TOPIC TRACEPARENT   asks one responder: `PAYLOAD TRACEPARENT` of its answer
+    send TOPIC COUNT MS         opens so many requests to one responder, each with that deadline, and does not wait
+    collect TOPIC               waits for those: how many were `ANSWERED RETRYABLE FAILED`
+    abandon TOPIC               cancels those, and keeps the client open
+    answer TOPIC LIMIT          responds in the background, with so many handlers at once
+    leave                       drains that responder
+
+The payload of a request tells the handler of `answer` what to do:
+
+    sleep MS                    sleeps whatever happens, and answers `done`
+    deadline                    answers the seconds that are left
+    wait                        waits until the request is cancelled or past its deadline
+    ask TOPIC                   asks one responder in turn, and passes its answer on
 """
+import contextlib
+import json
 import os
 import pathlib
 import select
 import signal
+import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
@@ -26,12 +42,13 @@ import threading
 import time
 import unittest
 
+from support.api import Api
 from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.host import BUILD
 from support.installed import GO_CACHE
 from support.python_client import hearsay
-from support.waiting import PATIENCE, eventually
+from support.waiting import PATIENCE, SLACK, eventually
 
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
@@ -39,6 +56,8 @@ import hearsay.testing as testing
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 LANGUAGE = sys.argv.pop(1)
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
+WITH_REQUESTS = []
+HOUR_MS = 3_600_000
 
 
 def build_driver(folder):
@@ -58,7 +77,7 @@ class Program:
     def __init__(self, case, host):
         self.errors = case.enterContext(tempfile.TemporaryFile("a+"))
         self.process = case.enterContext(subprocess.Popen(
-            case.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, text=True,
+            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, text=True,
             env={**os.environ, "HEARSAY_SOCKET": host.path, "PYTHONPATH": str(ROOT / "client/python")}))
         case.addCleanup(self.process.kill)
 
@@ -79,11 +98,57 @@ class Program:
         return "may be missing" in self.log
 
 
-class Scenarios(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.command = build_driver(cls.enterClassContext(tempfile.TemporaryDirectory()))
+class Peer(Api):
+    """The other side of a program's requests. It uses no library, so that each is tested alone."""
 
+    def send(self, payload=b"", **request):
+        self.sock.sendall(json.dumps({**request, "size": len(payload)}).encode() + b"\n" + payload)
+
+    def request(self, topic, text, timeout=3600):
+        self.send(text.encode(), op="ask", topic=topic, one=True, timeout=timeout)
+
+    def outcome(self):
+        """Of the next request that ends: its status or the code of its refusal, its text, and the line."""
+        while True:
+            line, payload = self.read_event()
+            if line.get("event") == "answer" or "error" in line:
+                return line.get("status") or line["error"]["code"], payload.decode(), line
+
+    def questions(self, count):
+        return [self.next_event("question")[0] for _ in range(count)]
+
+    def reply(self, questions, text=""):
+        for question in questions:
+            self.send(text.encode(), op="reply", question=question["question"])
+
+
+class OldDaemon(socketserver.ThreadingUnixStreamServer):
+    """Stands before a host's daemon, and makes it refuse `cancel` and `limit` as that of 0.2.0 does."""
+    daemon_threads = True
+    request_queue_size = 128
+
+    def __init__(self, host):
+        self.target, self.path, self.connections = host.path, host.path + ".old", set()
+        super().__init__(self.path, None)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, program, _):
+        self.connections.add(program)
+        with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
+            daemon.connect(self.target)
+            while ready := select.select([program, daemon], [], [])[0]:
+                if not (data := ready[0].recv(1 << 16)):
+                    break
+                data = data.replace(b'"cancel"', b'"unknown"').replace(b'"limit"', b'"unknown"')
+                (daemon if ready[0] is program else program).sendall(data)
+        self.connections.remove(program)
+
+
+def setUpModule():
+    Program.command = build_driver(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+
+
+class Scenarios(unittest.TestCase):
     def start_hosts(self, hosts, config=""):
         """Programs run on `self.host`. Messages are published on `self.last`."""
         network = self.enterContext(testing.Network(hosts, config=config))
@@ -271,6 +336,161 @@ class Scenarios(unittest.TestCase):
         threading.Thread(target=respond).start()
         self.assertEqual(program("request price trace"), "3.50 trace-back")
         self.assertRegex(program(f"request price {'x' * 2048}"), "refused bad_headers|at most 16 headers")  # C checks
+
+
+@unittest.skipUnless(LANGUAGE in WITH_REQUESTS, "its driver lacks the commands")
+class Requests(unittest.TestCase):
+    """The program runs on one host, and its peers on the other."""
+
+    def setUp(self):
+        self.here, self.there = self.enterContext(testing.Network(2)).hosts
+        self.program = Program(self, self.here)
+
+    def peer(self):
+        return self.enterContext(Peer(self.there.path, timeout=PATIENCE * SLACK))
+
+    def await_responder(self, host, topic):
+        with hearsay.Client(host.path) as client:
+            eventually(lambda: any(topic in value.value for value in client.values("hearsay/answers")), "a responder")
+
+    def responder(self, topic, limit=16_384):
+        peer = self.peer()
+        peer.call("answer", topics=[topic], limit=limit)
+        self.await_responder(self.here, topic)
+        return peer
+
+    def asker(self, limit):
+        self.assertEqual(self.program(f"answer service {limit}"), "ok")
+        self.await_responder(self.there, "service")
+        return self.peer()
+
+    def test_hanging_requests_hold_up_no_other(self):
+        hanging, healthy = self.responder("hanging"), self.responder("healthy")
+        self.assertEqual(self.program(f"send hanging 64 {HOUR_MS}"), "ok")
+        questions = hanging.questions(64)
+        self.assertEqual(self.program(f"send healthy 1 {HOUR_MS}"), "ok")
+        healthy.reply(healthy.questions(1))
+        self.assertEqual(self.program("collect healthy"), "1 0 0")
+        hanging.reply(questions)
+        self.assertEqual(self.program("collect hanging"), "64 0 0")
+
+    def test_10000_requests_are_open_at_once(self):
+        responder = self.responder("service")
+        self.assertEqual(self.program(f"send service 10000 {HOUR_MS}"), "ok")
+        responder.reply(reversed(responder.questions(10_000)))
+        self.assertEqual(self.program("collect service"), "10000 0 0")
+
+    def test_300_requests_at_once_wait_for_a_handler(self):
+        asker = self.asker(limit=64)
+        for _ in range(300):
+            asker.request("service", "sleep 20")
+        self.assertEqual([asker.outcome()[:2] for _ in range(300)], [("ok", "done")] * 300)
+
+    def test_40_handlers_ask_in_turn(self):
+        backend, asker = self.responder("backend"), self.asker(limit=64)
+        for _ in range(40):
+            asker.request("service", "ask backend")
+        backend.reply(backend.questions(40), "3.50")
+        self.assertEqual([asker.outcome()[:2] for _ in range(40)], [("ok", "3.50")] * 40)
+
+    def test_deadline_of_20_seconds_is_sent(self):
+        responder = self.responder("service")
+        began = time.monotonic()
+        self.assertEqual(self.program("send service 1 20000"), "ok")
+        left = responder.questions(1)[0]["timeout"]
+        self.assertTrue(19.99 - (time.monotonic() - began) <= left <= 20, left)
+
+    def test_deadline_of_20_seconds_reaches_the_handler(self):
+        asker = self.asker(limit=1)
+        began = time.monotonic()
+        asker.request("service", "deadline", timeout=20)
+        left = float(asker.outcome()[1])
+        self.assertTrue(19.98 - (time.monotonic() - began) <= left <= 20.01, left)
+
+    def test_asker_that_gives_up_tells_the_responder(self):
+        responder = self.responder("service")
+        for give_up in (lambda: self.program("abandon service"), self.program.process.kill):
+            self.assertEqual(self.program(f"send service 3 {HOUR_MS}"), "ok")
+            asked = {question["question"] for question in responder.questions(3)}
+            give_up()
+            self.assertEqual({responder.next_event("cancelled")[0]["question"] for _ in asked}, asked)
+
+    def test_handler_is_told_when_the_asker_gives_up_or_the_deadline_passes(self):
+        asker = self.asker(limit=1)
+        question = asker.call("ask", b"wait", topic="service", one=True, timeout=3600)["question"]
+        asker.call("ask", b"sleep 0", topic="service", one=True, timeout=3600)
+        self.assertTrue(asker.is_silent(0.3), "the only handler is busy")
+        asker.call("cancel", question=question)
+        self.assertEqual(asker.outcome()[:2], ("ok", "done"))
+        asker.request("service", "wait", timeout=0.3)
+        asker.outcome()
+        asker.request("service", "sleep 0")
+        self.assertEqual(asker.outcome()[:2], ("ok", "done"))
+
+    def test_request_that_no_handler_has_started_is_retryable(self):
+        responder = self.responder("service", limit=1)
+        self.assertEqual(self.program(f"send service 5 {HOUR_MS}"), "ok")
+        started = responder.questions(1)
+        responder.call("answer", topics=[])
+        responder.reply(started)
+        self.assertEqual(self.program("collect service"), "1 4 0")
+
+    def test_one_of_two_responders_drains_without_a_failure(self):
+        asker = self.asker(limit=4)
+        self.assertEqual(Program(self, self.there)("answer service 4"), "ok")
+        for _ in range(24):
+            asker.request("service", "sleep 200")
+        outcomes = [asker.outcome()[:2]]
+        self.assertEqual(self.program("leave"), "ok")
+        self.program.process.kill()
+        outcomes += [asker.outcome()[:2] for _ in range(23)]
+        self.assertEqual((outcomes, self.program.log), ([("ok", "done")] * 24, ""))
+
+    @unittest.skipUnless(LANGUAGE in ("go", "node"), "only these open a connection for each request")
+    def test_old_daemon_gets_32_connections_that_close_with_their_requests(self):
+        old = self.enterContext(OldDaemon(self.here))
+        self.addCleanup(old.shutdown)
+        self.program, responder = Program(self, old), self.responder("service")
+        self.assertEqual(self.program(f"send service 100 {HOUR_MS}"), "ok")
+        responder.questions(32)
+        self.assertTrue(responder.is_silent(0.2))
+        self.assertEqual(self.program("abandon service"), "ok")
+        eventually(lambda: len(old.connections) == 2, "only the idle connections to be left")
+        responder = self.responder("other")
+        self.assertEqual(self.program(f"send other 100 {HOUR_MS}"), "ok")
+        for _ in range(100):
+            responder.reply(responder.questions(1))
+        self.assertEqual(self.program("collect other"), "100 0 0")
+
+    @unittest.skipUnless(LANGUAGE in ("go", "node"), "only these have a limit of their own to fall back on")
+    def test_old_daemon_leaves_the_limit_to_the_library(self):
+        old = self.enterContext(OldDaemon(self.here))
+        self.addCleanup(old.shutdown)
+        self.program = Program(self, old)
+        asker = self.asker(limit=1)
+        began = time.monotonic()
+        for _ in range(5):
+            asker.request("service", "sleep 100")
+        self.assertEqual([asker.outcome()[:2] for _ in range(5)], [("ok", "done")] * 5)
+        self.assertGreater(time.monotonic() - began, 0.49)
+        self.assertEqual(self.program("leave"), "ok")
+
+    def test_overloaded_responder_works_at_its_capacity(self):
+        """It can do 20 requests a second, and gets 30. After two seconds a plain queue would be too long for all."""
+        asker = self.asker(limit=4)
+        began = time.monotonic()
+        for number in range(150):
+            time.sleep(max(0, began + number / 30 - time.monotonic()))
+            asker.send(b"sleep 200", op="ask", id=number, topic="service", one=True, timeout=1)
+        numbers, answered, ended = {}, [], 0
+        while ended < 150:
+            line, _ = asker.read()
+            ended += line.get("event") == "answer" or "error" in line
+            if "id" in line:
+                numbers[line.get("question")] = line["id"]
+            elif line.get("status") == "ok":
+                answered.append(numbers[line["question"]])
+        self.assertGreaterEqual(sum(number >= 60 for number in answered), 0.9 * 60 / SLACK, answered)
 
 
 if __name__ == "__main__":
