@@ -1,4 +1,5 @@
 // The order service: POST /orders?item=tea asks one host for the price, and queues the order.
+// GET /prices?item=tea only asks.
 package main
 
 import (
@@ -10,6 +11,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"time"
 
 	"hearsay.invalid/hearsay.git/client/go/hearsay"
 )
@@ -19,15 +21,22 @@ type order struct {
 	Price string `json:"price"`
 }
 
-func place(ctx context.Context, client *hearsay.Client, item, trace string) (id string, err error) {
-	price, err := client.AskOne(ctx, "price", []byte(item), &hearsay.AskOptions{
+// priceOf asks one responder. The deadline travels, and so does the end of the HTTP request.
+func priceOf(ctx context.Context, client *hearsay.Client, item, trace string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	answer, err := client.AskOne(ctx, "price", []byte(item), &hearsay.AskOptions{
 		Headers: hearsay.Headers{"traceparent": trace},
-		Retry:   true, // asking for a price twice is harmless
 	})
+	return string(answer.Payload), err
+}
+
+func place(ctx context.Context, client *hearsay.Client, item, trace string) (id string, err error) {
+	price, err := priceOf(ctx, client, item, trace)
 	if err != nil {
 		return "", err
 	}
-	payload, err := json.Marshal(order{item, string(price.Payload)})
+	payload, err := json.Marshal(order{item, price})
 	if err != nil {
 		return "", err
 	}
@@ -48,6 +57,21 @@ func traceOf(r *http.Request) string {
 	return fmt.Sprintf("00-%x-%x-01", id[:16], id[16:])
 }
 
+func reply(w http.ResponseWriter, status int, text string, err error) {
+	var answer *hearsay.AnswerError
+	switch {
+	case err == nil:
+		w.WriteHeader(status)
+		fmt.Fprintln(w, text)
+	case hearsay.Retryable(err):
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	case errors.As(err, &answer) && answer.Status == "error":
+		http.Error(w, string(answer.Payload), http.StatusBadRequest)
+	default:
+		http.Error(w, err.Error(), http.StatusBadGateway)
+	}
+}
+
 func main() {
 	client, err := hearsay.Connect(context.Background(), nil)
 	if err != nil {
@@ -59,18 +83,11 @@ func main() {
 			return
 		}
 		id, err := place(r.Context(), client, r.FormValue("item"), traceOf(r))
-		var answer *hearsay.AnswerError
-		switch {
-		case err == nil:
-			w.WriteHeader(http.StatusAccepted)
-			fmt.Fprintln(w, id)
-		case errors.As(err, &answer) && answer.Status == "error":
-			http.Error(w, string(answer.Payload), http.StatusBadRequest)
-		case hearsay.Retryable(err):
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		default:
-			http.Error(w, err.Error(), http.StatusBadGateway)
-		}
+		reply(w, http.StatusAccepted, id, err)
+	})
+	http.HandleFunc("/prices", func(w http.ResponseWriter, r *http.Request) {
+		price, err := priceOf(r.Context(), client, r.FormValue("item"), traceOf(r))
+		reply(w, http.StatusOK, price, err)
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -19,9 +19,9 @@ async function ship(job) {
 
 async function main() {
   const client = await connect();
-  await client.answer("price", price);
+  const responder = await client.answer("price", price);
   const worker = await client.work("shipping", "orders/*", ship);
-  process.once("SIGTERM", () => worker.drain().then(() => client.close()));
+  process.once("SIGTERM", () => Promise.all([responder.drain(), worker.drain()]).then(() => client.close()));
   console.log("node is ready");
 }
 
