@@ -70,7 +70,7 @@ func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options 
 // once with the code "no_responders". An answer that is not "ok" is an *AnswerError.
 func (c *Client) AskOne(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answer, error) {
 	answers, err := c.ask(ctx, request{"topic": topic, "one": true}, payload, orZero(options))
-	if len(answers.Answers) == 0 && err != nil {
+	if err != nil && (len(answers.Answers) == 0 || answers.Answers[0].Status != "ok") {
 		return Answer{}, err
 	}
 	if len(answers.Answers) == 0 || answers.Answers[0].Status == "nobody" {
@@ -93,7 +93,13 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 	if err := r.setRecipients(o.To, o.Sealed); err != nil {
 		return answers, err
 	}
-	frames, err := c.collect(ctx, r, payload, o.Timeout)
+	m, release, err := c.placeFor(ctx, len(payload))
+	if err != nil {
+		return answers, c.explain(ctx, err)
+	}
+	timeout, isDeadline := timeoutFor(ctx, o.Timeout, r["one"] == true)
+	r.setSeconds("timeout", timeout)
+	frames, err := collect(ctx, m, r, payload, release)
 	for _, f := range frames {
 		if err := c.note(f, &answers); err != nil {
 			return answers, err
@@ -102,12 +108,23 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 	if err != nil {
 		return answers, c.explain(ctx, err)
 	}
-	// The daemon and the responders race the context to its deadline. The result is the same.
-	if deadline, ok := ctx.Deadline(); ok && len(answers.Missing) > 0 && time.Until(deadline) < deadlineRounding {
+	if isDeadline && hasTimedOut(ctx, answers.Answers) {
 		<-ctx.Done()
 		return answers, ctx.Err()
 	}
 	return answers, nil
+}
+
+// hasTimedOut reports whether the daemon or a responder has noticed the context's deadline just
+// before the context itself. The caller's result must not depend on that race.
+func hasTimedOut(ctx context.Context, answers []Answer) bool {
+	deadline, _ := ctx.Deadline()
+	for _, answer := range answers {
+		if answer.Status == "silent" || answer.Status == "error" && time.Until(deadline) < deadlineRounding {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Client) note(f *frame, answers *Answers) error {
@@ -121,13 +138,9 @@ func (c *Client) note(f *frame, answers *Answers) error {
 	return f.decode(answers)
 }
 
-// collect returns the reply to a question and its events; with an error, those so far.
-func (c *Client) collect(ctx context.Context, r request, payload []byte, timeout time.Duration) ([]*frame, error) {
-	m, release, err := c.placeFor(ctx, len(payload))
-	if err != nil {
-		return nil, err
-	}
-	r.setSeconds("timeout", timeoutFor(ctx, timeout, r["one"] == true))
+// collect returns the reply to a question and its events; with an error, those so far. It calls
+// release once the question no longer counts in the daemon.
+func collect(ctx context.Context, m *mux, r request, payload []byte, release func()) ([]*frame, error) {
 	if m.canCancel {
 		r["while_connected"] = true
 	}
@@ -180,21 +193,20 @@ func (c *Client) placeFor(ctx context.Context, size int) (*mux, func(), error) {
 	}
 }
 
-// timeoutFor returns the time that a question is given, or 0 for the daemon's default.
-func timeoutFor(ctx context.Context, timeout time.Duration, isForOne bool) time.Duration {
+// timeoutFor returns the time that a question is given, or 0 for the daemon's default, and
+// whether that lasts until the context's deadline.
+func timeoutFor(ctx context.Context, timeout time.Duration, isForOne bool) (time.Duration, bool) {
 	deadline, hasDeadline := ctx.Deadline()
-	left := time.Until(deadline)
-	if !hasDeadline || timeout != 0 && timeout < left {
-		return timeout
-	}
-	if timeout == 0 && !isForOne && left > timeoutDefault {
-		left -= left / 100 // so that Ask still has the time to report silent hosts as Missing
-	}
-	switch {
+	switch left := time.Until(deadline); {
+	case !hasDeadline || timeout != 0 && timeout < left:
+		return timeout, false
 	case left < timeoutMin:
-		return timeoutMin
-	case left > timeoutMax && timeout == 0:
-		return timeoutMax
+		return timeoutMin, true
+	case timeout == 0 && left > timeoutMax:
+		return timeoutMax, false
+	case timeout == 0 && left > timeoutDefault && !isForOne:
+		return left - left/100, false // so that Ask still has the time to name silent hosts
+	default:
+		return left, true
 	}
-	return left
 }
