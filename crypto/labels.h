@@ -18,6 +18,8 @@ constexpr Label label(std::string_view text) {
 }
 
 inline constexpr Label kBatchLabel = label("hearsay/v1/batch");
+inline constexpr Label kDirectBatchLabel = label("hearsay/v1/direct/batch");
+inline constexpr Label kDirectIdLabel = label("hearsay/v1/direct/id");
 inline constexpr Label kInitiatorLabel = label("hearsay/v1/handshake/initiator");
 inline constexpr Label kResponderLabel = label("hearsay/v1/handshake/responder");
 inline constexpr Label kTranscriptLabel = label("hearsay/v1/transcript");

@@ -60,6 +60,7 @@ enum class Extra : std::uint8_t {
     // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
     // also says that its sender passes a presence on as a chunk only while it lists it as living.
     past_record = 52,
+    segment = 60,  // only on a direct link: wire/direct.h
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -94,6 +95,8 @@ inline constexpr std::uint16_t kFlagLeaf = 16;
 inline constexpr std::uint16_t kFlagTracksStreams = 32;
 // In a presence's header: it routes by sites (gossip::Sites).
 inline constexpr std::uint16_t kFlagHasSite = 128;
+// In the AuthPayload of AUTH_R: its sender accepts direct links. In that of AUTH_I: this is one.
+inline constexpr std::uint16_t kFlagDirect = 256;
 
 class PlaintextWriter {
 public:

@@ -129,7 +129,7 @@ bool Conversation::has_requests_to_serve() const {
 
 bool Conversation::is_finished() const {
     return is_closing_ || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
-                           hub_.questions().asked().count_of(program_) == 0);
+                           hub_.questions().count_of(program_) == 0);
 }
 
 void Conversation::advance() {

@@ -68,7 +68,19 @@ void ping(Conversation& from, const ApiRequest& request) {
 
 void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
+void cancel_question(Conversation& from, const ApiRequest& request) {
+    const auto id = message_id_from(*request.question);
+    if (!id)
+        return from.output().reply_error(
+            request, {"bad_request", R"("question" is not the id of a question)"});
+    from.hub().questions().cancel(*id, from.program());
+    from.output().reply_result(request);
+}
+
 void answer_questions(Conversation& from, const ApiRequest& request) {
+    // Releases up to 0.3.0 accepted any limit, and ignored it.
+    std::optional<std::size_t> limit;
+    if (request.limit) limit = std::clamp<std::uint64_t>(*request.limit, 1, Answering::kLimitMax);
     TopicPatterns topics;
     if (const auto error = add_patterns(topics, *request.topics))
         return from.output().reply_error(request, *error);
@@ -79,8 +91,9 @@ void answer_questions(Conversation& from, const ApiRequest& request) {
         if (aims_inside && topics.match(topic) && !topics.names(topic))
             warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
                                "services, and no wildcard matches it");
-    from.hub().questions().listen(std::move(topics), from.program());
+    // The reply comes first, as questions that wait are handed over at once.
     from.output().reply_result(request, std::nullopt, warnings);
+    from.hub().questions().listen(std::move(topics), from.program(), limit);
 }
 
 void record_run(Conversation& from, const ApiRequest& request) {
@@ -102,7 +115,8 @@ void leave(Conversation& from, const ApiRequest& request) {
 
 // `publish` takes "one" and "retry" only to refuse them, as `set` does "sealed".
 constexpr std::string_view kPublishKeys = "lifetime wait to where except sealed one retry";
-constexpr std::string_view kAskKeys = "timeout wait to where except sealed one retry";
+constexpr std::string_view kAskKeys =
+    "timeout wait to where except sealed one retry while_connected";
 constexpr std::string_view kRecordKeys =
     "command to sealed hosts labels state exit why cause wait_reboot wait_healthy wait_timeout on "
     "wait";
@@ -124,7 +138,9 @@ ApiOperations api_operations() {
         // Only who was handed the question can reply.
         {"reply", inspect, "question", "failed sealed wait",
          by_publisher<&Publisher::reply_to_question>, "", one},
-        {"answer", answer, "topics", "", answer_questions},
+        // Only who has asked the question can cancel it.
+        {"cancel", inspect, "question", "", cancel_question},
+        {"answer", answer, "topics", "limit", answer_questions},
         {"subscribe", read, "topics",
          "batch runs ordered since name keep group limit timeout attempts", subscribe},
         {"unsubscribe", inspect, "", "topics", unsubscribe},

@@ -20,6 +20,7 @@ void Messaging::handle_event(const gossip::Event& event) {
     groups_.handle_event(event);
     if (is_end_of_member(event.kind))
         questions_.asked().handle_gone(event.member, now_().monotonic);
+    questions_.handle_event(event);
     names_.handle_event(event);
     if (event.kind != gossip::EventKind::messages_missed) return;
     for (Subscriber* const subscriber : feed_.subscribers())

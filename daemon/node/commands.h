@@ -31,7 +31,7 @@ struct ReloadResult {
 class NodeInspection : public NodePort {
 public:
     virtual NodeStatus status() const = 0;
-    NodeIdentity identity() const final { return status(); }
+    NodeIdentity identity() const override { return status(); }
     virtual NodeFacts facts() const = 0;
     // By name: the living members, and as failed or left those that are expected back.
     virtual gossip::Snapshot expected_hosts() const = 0;

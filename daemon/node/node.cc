@@ -499,6 +499,10 @@ std::string node_name(const config::Config& config) {
     return config::is_valid_node_name(name) ? name : "unnamed";
 }
 
+NodeIdentity Node::identity() const {
+    return {parts_->signer.id(), parts_->started, parts_->started_wall};
+}
+
 NodeStatus Node::status() const {
     const Parts& p = *parts_;
     NodeStatus status;

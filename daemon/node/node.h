@@ -23,6 +23,7 @@ public:
                                    gossip::PublishTicket& ticket) override;
 
     void when_saved(std::string_view file, OnSaved on_saved) override;
+    NodeIdentity identity() const override;
     NodeStatus status() const override;
     // In a few words, for the service manager: members and links.
     std::string summary() const;

@@ -8,6 +8,7 @@ set(RUNS_acks 5000)
 set(RUNS_chunks 1000)
 set(RUNS_config 5000)
 set(RUNS_delivery 500)
+set(RUNS_direct 2000)
 set(RUNS_engine 100)
 set(RUNS_groups 10000)
 set(RUNS_handshake 500)
@@ -48,7 +49,7 @@ else()
 endif()
 
 # Whole nodes to play with, as the unit tests have them.
-foreach(NAME chunks_fuzz delivery_fuzz engine_fuzz groups_fuzz insider_fuzz repair_fuzz)
+foreach(NAME chunks_fuzz delivery_fuzz direct_fuzz engine_fuzz groups_fuzz insider_fuzz repair_fuzz)
   target_link_libraries(${NAME} PRIVATE fuzz_ground)
 endforeach()
 

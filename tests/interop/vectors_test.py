@@ -10,7 +10,7 @@ require("nacl", "flatbuffers")
 
 import vector_file
 from protocol import batch, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
-from protocol import headers, letters, records, sealed
+from protocol import direct, headers, letters, records, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
 
@@ -168,6 +168,23 @@ class Hints(unittest.TestCase):
     def test_each_bit(self):
         self.assertEqual(sealed.hints_frame(follows_probe=True) + sealed.hints_frame(ack_may_wait=True),
                          vector_file.read("hints.txt")["plaintext"])
+
+
+def direct_vectors():
+    network, sender, recipient = s(0x10, 32), s(0x40, 32), s(0x80, 32)
+    body = direct.entry(5, 1700000000000, "price", letters.Letter(letters.QUESTION, 2000).encoded(), b"A-17")
+    uid = direct.uid_of(sender, 5)
+    return {"body": body, "signed": direct.signed_bytes(network, sender, recipient, 0x0807060504030201, 3, body),
+            "last_segment": direct.segment(3, bytes(1142) + body, 1), "uid": uid,
+            "resent": direct.marked_question(2000, 7, recipient, 0x0807060504030201, 3, 5),
+            "cancellation": direct.cancellation(uid + bytes(4), [recipient])}
+
+
+class Direct(unittest.TestCase):
+    def test_each_is_made_again(self):
+        vectors = vector_file.read("direct.txt")
+        for name, made in direct_vectors().items():
+            self.assertEqual(made, vectors[name], name)
 
 
 class Packets(unittest.TestCase):

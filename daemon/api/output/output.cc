@@ -57,9 +57,10 @@ void Output::end_pending() {
     if (pending_-- == kPendingMax) wake();  // to be read on
 }
 
-bool Output::hand(std::string_view line, ByteView payload) {
+bool Output::hand(std::string_view line, ByteView payload, std::size_t more_room) {
     const std::size_t size = line.size() + payload.size();
-    if (backlog_.size() + size > std::max<std::uint64_t>(backlog_.limit(), 2 * kUnreadMax))
+    if (backlog_.size() + size >
+        std::max<std::uint64_t>(backlog_.limit(), 2 * kUnreadMax) + more_room)
         return false;
     backlog_.add_reply(line);
     backlog_.add_reply(text_of(payload));

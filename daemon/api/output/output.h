@@ -57,7 +57,7 @@ public:
     bool has_pending() const { return pending_ > 0; }
 
     // A question, an answer or a value. False: whoever reads there is too slow, and has no room.
-    bool hand(std::string_view line, ByteView payload);
+    bool hand(std::string_view line, ByteView payload, std::size_t more_room = 0);
     void add_event(std::string_view line);
 
     // `runs`: messages of one signed batch share one entry.

@@ -8,6 +8,12 @@
 namespace hearsay::host {
 namespace {
 
+// A program has asked for its answers, and all of its requests may share one connection. Short
+// lines get more, as they are what tells it that an answer found no room.
+constexpr std::size_t kAnswerRoom = std::size_t{32} << 20;
+constexpr std::size_t kNoticeRoom = kAnswerRoom + (std::size_t{16} << 20);
+constexpr std::size_t kNoticeSizeMax = 128;
+
 // The last keys of a question and of an answer.
 void end_with_size(JsonWriter& json, ByteView headers, std::size_t size) {
     if (const std::string text = headers_json(headers); !text.empty())
@@ -97,8 +103,18 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
     json.key("name").text(host.name).key("label").text(host.label);
     if (host.is_away()) json.key("state").text(name_of(host.state));
     json.key("took").seconds(answer.took);
+    if (answer.is_retryable) json.key("retryable").flag(true);
     end_with_size(json, answer.headers, answer.payload.size());
-    return output_.hand(line + '\n', answer.payload);
+    return output_.hand(line + '\n', answer.payload,
+                        answer.payload.size() > kNoticeSizeMax ? kAnswerRoom : kNoticeRoom);
+}
+
+void SocketProgram::cancel_question(const gossip::MessageId& id) {
+    std::string line;
+    JsonWriter json(line);
+    json.begin_object().key("event").text("cancelled");
+    json.key("question").text(message_id_text(id)).end_object();
+    output_.hand(line + '\n', {}, kNoticeRoom);
 }
 
 void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSummary& summary) {
@@ -109,7 +125,7 @@ void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSumm
     write_texts(json, "missing", summary.missing);
     write_texts(json, "left", summary.left);
     json.end_object();
-    output_.hand(line + '\n', {});
+    output_.hand(line + '\n', {}, kNoticeRoom);
 }
 
 }  // namespace hearsay::host

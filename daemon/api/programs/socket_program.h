@@ -54,6 +54,7 @@ public:
 
     bool hand_question(const IncomingQuestion& question, Instant now) override;
     bool hand_answer(const HostAnswer& answer) override;
+    void cancel_question(const gossip::MessageId& id) override;
     void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
 
     Output& output() const { return output_; }

@@ -18,6 +18,13 @@ constexpr Duration kTimeoutDefault = 10s;
 constexpr Duration kTimeoutMin = 100ms;
 constexpr Duration kTimeoutMax = 1h;
 
+// With a tag or a role each receiver decides, so only the flood reaches all that are meant.
+bool names_each_host(const gossip::Letter& letter) {
+    return !letter.to.empty() && std::ranges::all_of(letter.to, [](const std::string& word) {
+        return crypto::node_id_from_text(word).has_value();
+    });
+}
+
 void write_many(ApiReply& reply, const ApiPublish& publish) {
     JsonWriter& json = reply.json();
     json.key("accepted").number(publish.ids.size() - publish.refused);
@@ -44,8 +51,8 @@ Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller
 
 Publisher::~Publisher() {
     // It was about to answer, and whoever asked waits.
-    if (publish_ && publish_->kind == Kind::answer && publish_->letter && publish_->unread > 0)
-        questions_.answering().refuse(*publish_->letter, Answering::kEnded, now_().monotonic);
+    if (publish_ && publish_->answer && publish_->unread > 0)
+        questions_.answering().refuse(*publish_->answer, OutgoingAnswer::kEnded, now_().monotonic);
     shared_.leave(*this, program_);
 }
 
@@ -131,15 +138,19 @@ bool Publisher::publish_payload() {
     if (publish.for_one) return ask_one(), true;
 
     gossip::PublishTicket ticket = 0;
-    if (publish.kind == Kind::answer && answer_here(publish)) return true;
     const gossip::PublishOptions options{publish.lifetime,
                                          publish.sealed ? publish.sealed->letter : publish.letter,
-                                         program_, publish.headers};
+                                         program_, publish.headers, publish.named};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
-    const auto refusal = node_.publish(publish.topic, payload, options, ticket);
+    const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
+                                                          ticket, program_)
+                                        : node_.publish(publish.topic, payload, options, ticket);
+    if (!refusal && ticket == 0) {  // an answer to this host itself
+        --publish.unread;
+        answer_if_complete(publish);
+        return true;
+    }
     if (!refusal) {
-        if (publish.kind == Kind::answer)
-            questions_.answering().note_said(*options.letter, payload, publish.until);
         if (api::is_service_topic(publish.topic) || api::run_cancelled_by(publish.topic))
             record_order(publish, ticket);
         publish.sealed.reset();
@@ -169,13 +180,13 @@ std::optional<ApiError> Publisher::begin_for_one(const ApiRequest& request) {
     if (api::is_service_topic(topic) || topic == api::kLinksTopic)
         return ApiError{"bad_request", topic + " belongs to hearsay, and is not for \"one\""};
     if (!wire::is_valid_topic(topic)) return error_of(refusals::kBadTopic);
-    if (!node_.status().network) return error_of(refusals::kNoNetwork);
     publish_->for_one = {.asker = &client_,
                          .topic = topic,
                          .words = selection_words(request),
                          .is_sealed = request.op->is_sealed,
                          .may_retry = request.retry,
-                         .may_wait = request.wait};
+                         .may_wait = request.wait,
+                         .ends_with_connection = request.while_connected};
     return std::nullopt;
 }
 
@@ -202,9 +213,9 @@ void Publisher::ask_one() {
             sent = std::move(*sealed);
         }
         gossip::PublishTicket ticket = 0;
-        const auto refusal =
-            node_.publish(topic, is_sealed ? sent.payload : text,
-                          {letter_lifetime(patience), sent.letter, program_}, ticket);
+        const auto refusal = node_.publish(
+            topic, is_sealed ? sent.payload : text,
+            {letter_lifetime(patience), sent.letter, program_, {}, {&host.id, 1}}, ticket);
         if (!refusal) shared_.when_accepted(ticket, std::move(on_sent));
         return refusal;
     };
@@ -221,13 +232,12 @@ void Publisher::ask_one() {
         reply.end();
         if (!key_warning.empty()) add_warning(line, key_warning);
         output_.reply(line);
+        output_.end_pending();
     };
-    request.on_end = [this, id = publish_->id](const std::optional<ApiError>& error) {
-        if (error) {
-            std::string line;
-            append_error(line, id, *error);
-            output_.reply(line);
-        }
+    request.on_refused = [this, id = publish_->id](const ApiError& error) {
+        std::string line;
+        append_error(line, id, node_.status().network ? error : error_of(refusals::kNoNetwork));
+        output_.reply(line);
         output_.end_pending();
     };
     output_.begin_pending();
@@ -252,24 +262,25 @@ void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ti
     if (gossip::is_kept(publish.lifetime)) shared_.uses().runs.note_order();
     // The run has the id of the message, which is known when that has been signed.
     shared_.when_accepted(ticket, [record = caller_.recorder(), order = std::move(*entry),
-                                   to](const gossip::MessageId& id) {
-        record(AuditEntry(order).add("run", message_id_text(id)).add("to", to));
+                                   to](const gossip::Event& accepted) {
+        record(AuditEntry(order).add("run", message_id_text(accepted.id)).add("to", to));
     });
 }
 
 void Publisher::refuse_message(ApiError error) {
     publish_->sealed.reset();
     // Whoever asked hears why there is no answer.
-    if (publish_->kind == Kind::answer && publish_->letter)
-        questions_.answering().refuse(*publish_->letter, error.message, now_().monotonic);
+    if (publish_->answer)
+        questions_.answering().refuse(*publish_->answer, error.message, now_().monotonic);
     if (publish_->refused == 0) publish_->error = std::move(error);
     ++publish_->refused;
     --publish_->unread;
     answer_if_complete(*publish_);
 }
 
-void Publisher::accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id) {
-    publish.ids[index] = id;
+void Publisher::accept(ApiPublish& publish, std::size_t index, const gossip::Event& accepted) {
+    publish.ids[index] = accepted.id;
+    publish.is_direct = accepted.is_direct;
     --publish.unaccepted;
     output_.end_pending();
     answer_if_complete(publish);
@@ -285,7 +296,8 @@ void Publisher::answer_if_complete(const ApiPublish& publish) {
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = now_().monotonic;
     questions_.asked().begin(*publish.ids[0], publish.topic, client_, publish.meant, now,
-                             now + *publish.timeout);
+                             {now + *publish.timeout, !publish.named.empty(), !publish.is_direct,
+                              publish.ends_with_connection});
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
@@ -332,15 +344,15 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
 std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
     if (publish_->kind == Kind::answer) {
         const auto id = message_id_from(*request.question);
-        const auto answer = id ? questions_.answering().take(*id, client_) : std::nullopt;
+        std::optional<OutgoingAnswer>& answer = publish_->answer;
+        if (id)
+            answer = questions_.answering().take(*id, client_, request.failed, now_().monotonic);
         if (!answer)
-            return ApiError{"no_such_question", "it was already answered, or has timed out"};
+            return ApiError{"no_such_question",
+                            "it was already answered, has timed out, or was cancelled"};
         publish_->letter = answer->letter;
-        publish_->until = answer->until;
-        if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
-        publish_->lifetime = letter_lifetime(answer->until - now_().monotonic);
         if ((answer->letter.is_sealed || request.sealed) &&
-            answer->letter.asker != node_.status().id)
+            answer->letter.asker != node_.identity().id)
             publish_->recipients = {answer->letter.asker};
         return std::nullopt;
     }
@@ -360,9 +372,11 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);
         if (timeout < kTimeoutMin || timeout > kTimeoutMax)
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
-        if (questions_.asked().count_of(client_) + questions_.for_one().unsent_of(client_) >=
-            AskedQuestions::kOpenMax)
-            return ApiError{"busy", "this connection already has 64 open requests"};
+        if (questions_.count_of(client_) >= Questions::kOpenMax)
+            return ApiError{"busy", "this connection already has 16384 open requests"};
+        publish_->ends_with_connection = request.while_connected;
+        if (!publish_->recipients.empty() || names_each_host(letter))
+            for (const MeantHost& host : publish_->meant) publish_->named.push_back(host.id);
         letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
         publish_->timeout = timeout;
         publish_->lifetime = letter_lifetime(timeout);
@@ -387,14 +401,6 @@ std::optional<ApiError> Publisher::address(const ApiRequest& request) {
     if (publish.kept)
         return address_kept(node_, words, *publish.letter, *publish.kept, publish.warnings);
     return address_live(node_, words, *publish.letter, publish.meant, publish.warnings);
-}
-
-bool Publisher::answer_here(ApiPublish& publish) {
-    if (publish.letter->asker != node_.status().id) return false;
-    questions_.answer_here(*publish.letter, reader_.payload());
-    --publish.unread;
-    answer_if_complete(publish);
-    return true;
 }
 
 }  // namespace hearsay::host

@@ -24,7 +24,10 @@ struct ApiPublish {
     std::optional<gossip::Letter> letter;    // to some hosts, a question or an answer
     Bytes headers;                           // encoded; unless they are in the letter
     std::optional<Duration> timeout;         // of a question
-    Instant until{};                         // of an answer
+    bool ends_with_connection = false;       // likewise
+    bool is_direct = false;                  // likewise, once it is accepted
+    std::vector<crypto::NodeId> named;       // likewise: PublishOptions::recipients
+    std::optional<OutgoingAnswer> answer;
     std::vector<MeantHost> meant;            // of a message to some hosts and of a question
     std::optional<KeptReach> kept;           // in its place, of a kept message
     std::vector<crypto::NodeId> recipients;  // of a sealed one; else empty
@@ -59,7 +62,7 @@ public:
     void ask(const ApiRequest& request) { begin_publish(request, Kind::question); }
     void reply_to_question(const ApiRequest& request) { begin_publish(request, Kind::answer); }
     void take_payload();
-    void accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id);
+    void accept(ApiPublish& publish, std::size_t index, const gossip::Event& accepted);
     // After a reload: the rest of the request may be refused.
     void check_rights();
 
@@ -80,8 +83,6 @@ private:
     std::optional<ApiError> address(const ApiRequest& request);
     std::optional<ApiError> begin_for_one(const ApiRequest& request);
     void ask_one();
-    // Whether this host has asked itself: then nobody else need hear the answer.
-    bool answer_here(ApiPublish& publish);
     void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();

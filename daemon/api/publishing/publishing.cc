@@ -39,13 +39,13 @@ void Publishing::await(gossip::PublishTicket ticket, Publisher& publisher,
 }
 
 void Publishing::handle_accepted(const gossip::Event& event) {
-    if (const auto node = on_accepted_.extract(event.ticket)) node.mapped()(event.id);
+    if (const auto node = on_accepted_.extract(event.ticket)) node.mapped()(event);
     auto found = waiting_.upper_bound(event.ticket);
     if (found == waiting_.begin()) return;
     auto& [first, waiting] = *--found;
     if (event.ticket - first >= waiting.count) return;  // whoever published it has gone
     const std::size_t index = waiting.first_index + static_cast<std::size_t>(event.ticket - first);
-    waiting.publisher->accept(*waiting.publish, index, event.id);
+    waiting.publisher->accept(*waiting.publish, index, event);
     if (++waiting.accepted == waiting.count) waiting_.erase(found);
 }
 

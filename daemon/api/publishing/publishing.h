@@ -20,7 +20,7 @@ class Publishing {
 public:
     // Does the work on another thread, and what it returns in a later turn. False: it cannot.
     using RunAside = std::function<bool(std::function<Background::Finish()>)>;
-    using OnAccepted = std::function<void(const gossip::MessageId&)>;
+    using OnAccepted = std::function<void(const gossip::Event& accepted)>;
     struct Uses {
         NodeMessages& node;
         Questions& questions;

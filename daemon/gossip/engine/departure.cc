@@ -89,7 +89,8 @@ bool Departure::has_to_wait(bool has_unsent_batch, Instant now) const {
     // A newer link gets the statement while the goodbye spreads: is_serving().
     bool has_unsent = stated_at_.has_value();
     parts_.links.for_each([&](const Link& link) { has_unsent &= link.opened_at <= stated_at_; });
-    return has_unsent || has_unsent_batch || !gate_.is_empty() || !kept_.unsent().empty();
+    return has_unsent || has_unsent_batch || !gate_.is_empty() || !direct_.is_empty() ||
+           !kept_.unsent().empty();
 }
 
 bool Departure::is_serving(Instant now) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/messages/direct_letters.h"
 #include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/overlay/overlay.h"
@@ -24,11 +25,12 @@ public:
     // So long after its start, an answer to the node's first beacons may still come.
     static constexpr Duration kDiscoveryTime = std::chrono::seconds(2);
 
-    Departure(Core& core, MessageParts parts, const PublishGate& gate, const Kept& kept,
-              Inventory& inventory, Overlay& overlay)
+    Departure(Core& core, MessageParts parts, const PublishGate& gate, const DirectLetters& direct,
+              const Kept& kept, Inventory& inventory, Overlay& overlay)
         : core_(core),
           parts_(parts),
           gate_(gate),
+          direct_(direct),
           kept_(kept),
           inventory_(inventory),
           overlay_(overlay) {}
@@ -67,6 +69,7 @@ private:
     Core& core_;
     MessageParts parts_;
     const PublishGate& gate_;
+    const DirectLetters& direct_;
     const Kept& kept_;
     Inventory& inventory_;
     Overlay& overlay_;

@@ -229,9 +229,13 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         if (const auto refused =
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
             return *refused;
-    } else if (!parts.gate.push(topic, payload, static_cast<std::uint32_t>(lifetime), options,
-                                ++parts.last_ticket, now)) {
-        return refusals::kBusy;
+    } else {
+        const auto push = [&](auto& to) {
+            return to.push(topic, payload, static_cast<std::uint32_t>(lifetime), options,
+                           ++parts.last_ticket, now);
+        };
+        if (!(DirectLetters::takes(options) ? push(parts.direct) : push(parts.gate)))
+            return refusals::kBusy;
     }
     parts.is_due_now = true;
     parts.last_call = std::max(parts.last_call, now.monotonic);

@@ -2,6 +2,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "daemon/gossip/overlay/ways.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -83,11 +84,10 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      deliverer(core, store, streams, membership, keeping, kept),
+      deliverer(core, store, streams, membership, keeping, kept, direct_links),
       spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
-      handshakes(core, desk),
       beacons(core, now.monotonic),
       overlay(core, links, membership, handshakes, now.monotonic, &beacons),
       sweep(core, links, membership, handshakes),
@@ -95,7 +95,9 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       sources({}, core.hash_key),
       last_epoch(core.epoch),
       first_epoch(core.epoch),
-      last_call(now.monotonic) {}
+      last_call(now.monotonic) {
+    direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
+}
 
 void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,
                              Now now) {
@@ -129,16 +131,16 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
 
 void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now now) {
     const auto packet = wire::parse_sealed(datagram);
-    if (!packet) return core.count(Counter::refused_malformed_packet);
+    if (!packet || packet->sealed.size() > wire::kPlaintextSizeMax + crypto::kTagSize)
+        return core.count(Counter::refused_malformed_packet);
     Link* link = links.find(packet->session);
     if (link == nullptr) {
+        if (direct_links.handle_packet(from, *packet, now.monotonic)) return;
         links.answer_closed(packet->session, now);
         return core.count(Counter::refused_unknown_session);
     }
     Channel& channel = *link->channel(packet->session);
     if (from != channel.facts().at) return core.count(Counter::refused_unknown_session);
-    if (packet->sealed.size() > wire::kPlaintextSizeMax + crypto::kTagSize)
-        return core.count(Counter::refused_malformed_packet);
 
     alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax + crypto::kTagSize> plain;
     const auto opened = channel.open(*packet, plain);
@@ -165,6 +167,8 @@ void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now
             return kept.handle_verdict(claim.key, is_valid, now);
         case VerifyDesk::Purpose::value:
             return board.handle_verdict(claim.key, is_valid, now);
+        case VerifyDesk::Purpose::direct:
+            return direct.handle_verdict(claim.key, is_valid);
     }
 }
 
@@ -177,6 +181,7 @@ void Engine::Parts::handle_timeout(Now now) {
         if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::kept) kept.forget_check(claim.key);
+        if (claim.purpose == VerifyDesk::Purpose::direct) direct.handle_verdict(claim.key, false);
     }
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
@@ -210,6 +215,7 @@ void Engine::Parts::handle_timeout(Now now) {
     backpressure.update(now.monotonic);
     congestion.update(now.monotonic);
     links.flush(now);
+    direct_links.handle_timeout(now.monotonic, gate.paid_up_at());
     queue_watch.update(now.monotonic);
     gate.handle_links_flushed(now.monotonic);
 }
@@ -235,6 +241,8 @@ void Engine::Parts::run_commands(Now now) {
         if (Link* link = links.find(id)) {
             overlay.avoid(id, true, now.monotonic);
             links.close(*link, wire::CloseReason::asked, "an operator closed it", now);
+            direct_links.close_if([&](const Established& facts) { return facts.peer == id; },
+                                  wire::CloseReason::asked, now.monotonic);
         }
     if (std::exchange(secrets_changed, false)) {
         secrets.handle_network_set(now.monotonic);
@@ -243,16 +251,24 @@ void Engine::Parts::run_commands(Now now) {
                 links.close(link, wire::CloseReason::secret_removed,
                             "its network secret was removed", now);
         });
+        direct_links.close_if(
+            [&](const Established& facts) { return facts.uses_removed_secret(core.network); },
+            wire::CloseReason::secret_removed, now.monotonic);
     }
+    direct.handle_timeout(now);
     run_publishes(now);
     if (departure.is_asked()) pings.give_up();
     departure.handle_timeout(now);
+    if (departure.has_left())
+        direct_links.close_if([](const Established&) { return true; }, wire::CloseReason::leaving,
+                              now.monotonic);
 }
 
 // Carries from part to part what the last input caused, until nothing is left.
 void Engine::Parts::settle(Now now) {
     for (Established& established : handshakes.take_established())
-        open_link(std::move(established), now);
+        established.is_direct ? open_direct_link(std::move(established), now.monotonic)
+                              : open_link(std::move(established), now);
     for (const FailedDial& failed : handshakes.take_failed()) {
         if (failed.why == FailedDial::Why::self)
             membership.own().note_clone(failed.at, failed.epoch);
@@ -269,6 +285,8 @@ void Engine::Parts::settle(Now now) {
     if (decided != keeping.decisions().digest()) {
         decided = keeping.decisions().digest();
         board.handle_decided(now);
+        direct_links.close_if([&](const Established& to) { return !keeping.is_heard(to.peer); },
+                              wire::CloseReason::asked, now.monotonic);
         kept.judge_again(now);
         for (const auto& [key, lost] : intake.judge_again(now))
             gaps.report(key, lost, now.monotonic);
@@ -295,6 +313,7 @@ void Engine::Parts::begin(Now now) {
     const Duration lateness = now.monotonic - std::min(expected.value_or(due), due);
     if (lateness > kLateness) {
         links.forgive(now.monotonic);
+        direct_links.forgive(now.monotonic);
         sweep.note_slept(lateness);
     }
     if (lateness > core.config.link.dead_after / 2)
@@ -321,6 +340,8 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, offers.next_deadline());
     next = earliest(next, handshakes.next_deadline());
     next = earliest(next, desk.next_deadline());
+    next = earliest(next, direct_links.next_deadline());
+    next = earliest(next, direct.next_deadline());
     if (!departure.has_said_goodbye()) {
         next = earliest(next, overlay.next_deadline());
         next = earliest(next, beacons.next_deadline());
@@ -564,6 +585,19 @@ void Engine::Parts::open_link(Established established, Now now) {
     if (is_new) return introduce(*link, now);
     // After a long suspend every link may get new keys in place, so that none is new.
     sweep.handle_link_up(now.monotonic);
+}
+
+void Engine::Parts::open_direct_link(Established established, Instant now) {
+    const crypto::NodeId& id = established.peer;
+    if (!departure.has_said_goodbye() && keeping.is_heard(id) && !overlay.is_refused(id, now))
+        direct_links.establish(std::move(established), now);
+}
+
+// The way of a link is open, also through a NAT.
+std::vector<Endpoint> Engine::Parts::direct_addresses(const Member& member, Instant now) const {
+    if (overlay.is_refused(member.id, now)) return {};
+    if (const Link* const link = links.find(member.id)) return {link->at()};
+    return Ways(membership).to(member);
 }
 
 void Engine::Parts::introduce(Link& link, Now now) {

@@ -6,6 +6,7 @@
 #include "daemon/gossip/engine/saved_state.h"
 #include "daemon/gossip/messages/auto_leaf.h"
 #include "daemon/gossip/messages/congestion.h"
+#include "daemon/gossip/messages/direct_letters.h"
 #include "daemon/gossip/messages/gaps.h"
 #include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
@@ -84,6 +85,8 @@ struct Engine::Parts {
     void handle_closed(Instant now);
     std::optional<Instant> find_deadline() const;
     void open_link(Established established, Now now);
+    void open_direct_link(Established established, Instant now);
+    std::vector<Endpoint> direct_addresses(const Member& member, Instant now) const;
     void refuse_link(Established established, Now now);
     void introduce(Link& link, Now now);
     void learn_addresses(const crypto::NodeId& id, Instant now);
@@ -97,6 +100,8 @@ struct Engine::Parts {
     Pings pings;
     FailureReports failure_reports{core, links, membership};
     VerifyDesk desk;
+    Handshakes handshakes{core, desk};
+    DirectLinks direct_links{core, handshakes, desk};
     Keeping keeping;
     Secrets secrets;
     Board board;
@@ -120,7 +125,6 @@ struct Engine::Parts {
     Inventory inventory{core, message_parts(), repair};
     Gaps gaps{core, message_parts(), repair, deliverer.history()};
     AutoLeaf auto_leaf{core, message_parts(), repair};
-    Handshakes handshakes;
     Beacons beacons;
     Overlay overlay;
     Sweep sweep;
@@ -131,12 +135,13 @@ struct Engine::Parts {
 
     // Commands: they act at the next timeout.
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
+    DirectLetters direct{core, direct_links, membership, keeping, gate, deliverer};
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;
     std::vector<crypto::NodeId> disconnects;
     bool secrets_changed = false;
-    Departure departure{core, message_parts(), gate, kept, inventory, overlay};
+    Departure departure{core, message_parts(), gate, direct, kept, inventory, overlay};
     bool is_due_now = false;  // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when

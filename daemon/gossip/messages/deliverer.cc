@@ -38,9 +38,11 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
         return;
     }
     const std::optional<Letter>& letter = content_.letter;
-    if (letter && !is_for_us()) return deliveries_.note_skipped();
+    if (letter && !is_for_us(*letter)) return deliveries_.note_skipped();
     Delivery first = delivery_of(batch);
     if (letter) first.letter = &core_.outbox.hold(*letter);
+    if (letter && letter->kind == Letter::Kind::question && !judge_question(batch, first, now))
+        return deliveries_.note_skipped();
     bool has_delivered = false;
     for (const Section& section : content_.sections) {
         // Intake has checked only the topic in the header.
@@ -57,6 +59,29 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
         return deliveries_.note_skipped();
     deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
+}
+
+// A question that may repeat is refused, so the mark is as narrow as it can be. An asker that names
+// this run of the host has asked after its start. Of other askers only the clock tells, and that
+// what is fetched just after a start was published before the first link.
+bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
+    const Letter& letter = *question.letter;
+    if (letter.resent) {
+        const auto copy = direct_.judge(question.publisher, *letter.resent, now);
+        question.id.uid = wire::direct_uid(question.publisher, letter.resent->nonce);
+        question.may_repeat = copy == DirectLinks::Copy::unknown;
+        return copy != DirectLinks::Copy::repeat;
+    }
+    const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
+    question.may_repeat &= letter.epoch != 0
+                               ? letter.epoch != core_.epoch
+                               : batch.header.created_ms + skew <= repeats_until_ms_ ||
+                                     (!batch.is_age_known && deliveries_.has_just_restarted(now));
+    return true;
+}
+
+void Deliverer::deliver_direct(const Delivery& delivery) {
+    if (is_for_us(*delivery.letter)) put_out(delivery);
 }
 
 std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
@@ -210,10 +235,9 @@ void Deliverer::follow_clock(Now now) {
     started_after_crash_ = now;
 }
 
-// Precondition: a letter is open.
-bool Deliverer::is_for_us() const {
+bool Deliverer::is_for_us(const Letter& letter) const {
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
-    return is_for({core_.self_id, membership_.own().says().tags, roles}, *content_.letter);
+    return is_for({core_.self_id, membership_.own().says().tags, roles}, letter);
 }
 
 // Its first message, without the payload.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/direct/links.h"
 #include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/statements/keeping.h"
@@ -13,18 +14,21 @@ namespace hearsay::gossip {
 class Deliverer {
 public:
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
-              Keeping& keeping, Kept& kept)
+              Keeping& keeping, Kept& kept, DirectLinks& direct)
         : core_(core),
           store_(store),
           membership_(membership),
           keeping_(keeping),
           kept_(kept),
+          direct_(direct),
           deliveries_(core, store, streams, kept) {}
 
     // Precondition: its number is settled in `stream`.
     void deliver(StoredBatch& batch, Stream& stream, Instant now);
     // Returns the question if another host has asked it: the answer has to go on.
     std::optional<MessageId> deliver_answer(const StoredBatch& batch);
+    // Precondition: all that it views stays as long as the outputs.
+    void deliver_direct(const Delivery& delivery);
     // Those that are due. Nothing may change Kept until the outputs have been used.
     void deliver_kept(Now now);
     // See Engine.
@@ -54,7 +58,9 @@ private:
     bool open_replayed();
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
-    bool is_for_us() const;
+    bool is_for_us(const Letter& letter) const;
+    // False: it has come before, on a direct link.
+    bool judge_question(const StoredBatch& batch, Delivery& question, Instant now);
     Letter for_this_host(Letter letter) const;
     bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
     bool put_out(Delivery delivery);
@@ -64,6 +70,7 @@ private:
     Membership& membership_;
     Keeping& keeping_;
     Kept& kept_;
+    DirectLinks& direct_;
     Deliveries deliveries_;
     WallTime kept_repeats_until_;
     std::uint64_t repeats_until_ms_ = 0;

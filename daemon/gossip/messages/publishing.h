@@ -136,6 +136,8 @@ public:
     // The next batch to sign.
     std::optional<Draft> take(Instant now);
     bool is_empty() const { return queue_.is_empty() && !mixing_.has_copies() && !is_copy_due_; }
+    // When flood.rate has paid for all that has been sent.
+    Instant paid_up_at() const { return paid_at_ + debt(); }
     // That may have made room.
     void handle_links_flushed(Instant now);
     std::optional<Instant> next_deadline() const;

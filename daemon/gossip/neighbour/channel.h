@@ -13,6 +13,8 @@
 
 namespace hearsay::gossip {
 
+inline constexpr std::size_t kCableOverhead = 14 + 40 + 8;  // Ethernet, IPv6, UDP
+
 // The packet numbers received in one session, as ranges for acks.
 //
 // Bounded at kRangesMax ranges and allocates nothing: a peer that leaves gaps makes the oldest
@@ -65,10 +67,17 @@ struct Established {
     bool reads_extras = false;          // wire::kFlagReadsExtras
     bool tracks_streams = false;        // wire::kFlagTracksStreams
     bool is_leaf = false;               // wire::kFlagLeaf
+    bool is_direct = false;             // wire::kFlagDirect: for DirectLinks, and no neighbour
     std::size_t secret_place = 0;       // which network secret it was made under
     crypto::Secret network_secret;      // a copy, to see when that one is removed
     Bytes auth_i;                       // initiator: to send until the peer is heard
     std::optional<Duration> round_trip; // of the handshake
+
+    bool uses_removed_secret(const crypto::Network& network) const {
+        return std::ranges::none_of(network.secrets, [&](const crypto::Secret& secret) {
+            return secret.equals(network_secret);
+        });
+    }
 };
 
 // One session with a neighbour: keys, packet numbers, and which of our packets arrived. A link

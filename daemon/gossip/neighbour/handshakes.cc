@@ -14,6 +14,24 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     if (const auto under_way = dial_of_.find(at); under_way != dial_of_.end())
         return !std::exchange(dials_.at(under_way->second).makes_link, true);
     if (!has_room()) return false;
+    dial_of_.emplace(at, begin_dial(at, hello_max, now).session);
+    return true;
+}
+
+void Handshakes::dial_direct(const Endpoint& at, const crypto::NodeId& host, Instant now) {
+    if (dials_.size() - dial_of_.size() >= kDirectDialsMax) return;
+    Dial& dial = begin_dial(at, 2, now);
+    dial.makes_link = false;
+    dial.direct_to = host;
+}
+
+std::map<wire::SessionId, Handshakes::Dial>::iterator Handshakes::erase_dial(
+    std::map<wire::SessionId, Dial>::iterator dial) {
+    if (!dial->second.direct_to) dial_of_.erase(dial->second.at);
+    return dials_.erase(dial);
+}
+
+Handshakes::Dial& Handshakes::begin_dial(const Endpoint& at, unsigned hello_max, Instant now) {
     Dial dial;
     dial.at = at;
     dial.ephemeral = crypto::Ephemeral::make(core_.random);
@@ -24,10 +42,9 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     dial.begun_at = now;
     dial.expires_at = now + kDialWait;
     send_hello(dial, now);
-    dial_of_.emplace(at, dial.session);
     due_at_ = earliest(due_at_, dial.again_at);
     const wire::SessionId session = dial.session;
-    return dials_.emplace(session, std::move(dial)).second;
+    return dials_.emplace(session, std::move(dial)).first->second;
 }
 
 bool Handshakes::identify(const Endpoint& at, Instant now) {
@@ -84,13 +101,14 @@ void Handshakes::send_hello(Dial& dial, Instant now) {
 
 Bytes Handshakes::seal_auth(crypto::Role role, const crypto::Secret& key,
                             const crypto::Hash& transcript, const crypto::EphemeralKey& initiator,
-                            const crypto::EphemeralKey& responder) {
+                            const crypto::EphemeralKey& responder, bool is_direct) {
     wire::AuthPayload payload;
     payload.node = core_.self_id;
     payload.signature = core_.signer->sign(
         crypto::handshake_signed_bytes(role, core_.network.id, initiator, responder, transcript));
     payload.epoch = core_.epoch;
     payload.flags = wire::kFlagReadsExtras | wire::kFlagTracksStreams;
+    if (is_direct) payload.flags |= wire::kFlagDirect;
     if (core_.is_leaf()) payload.flags |= wire::kFlagLeaf;
     if (core_.aes_sealer != nullptr) payload.flags |= wire::kFlagAesGcm;
     payload.datagram_size = static_cast<std::uint16_t>(core_.config.wire.datagram_size);
@@ -193,8 +211,7 @@ void Handshakes::handle_verdict(std::uint64_t key, bool is_valid) {
     if (!is_valid) core_.count(Counter::refused_handshake);
     if (const auto dial = dials_.find(key); dial != dials_.end() && dial->second.keys) {
         finish_dial(key, dial->second, is_valid);
-        dial_of_.erase(dial->second.at);
-        dials_.erase(dial);
+        erase_dial(dial);
     } else if (const auto accept = accepts_.find(key); accept != accepts_.end()) {
         finish_accept(key, accept->second, is_valid);
         erase_accept(key);
@@ -227,8 +244,10 @@ Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
 
 void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid) {
     if (!is_valid) return fail(dial, FailedDial::Why::refused);
-    identities_.push_back({dial.at, dial.peer.payload.node});
-    if (!dial.makes_link) return;
+    if (!dial.direct_to) identities_.push_back({dial.at, dial.peer.payload.node});
+    const bool is_direct = dial.direct_to == dial.peer.payload.node &&
+                           (dial.peer.payload.flags & wire::kFlagDirect) != 0;
+    if (!dial.makes_link && !is_direct) return;
     if (dial.peer.payload.node == core_.self_id) {
         core_.count(Counter::refused_self);
         return fail(dial, FailedDial::Why::self);
@@ -239,10 +258,12 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
     facts.send_key = std::move(dial.keys->session_initiator);
     facts.receive_key = std::move(dial.keys->session_responder);
     facts.is_initiator = true;
+    facts.is_direct = is_direct;
     facts.round_trip = dial.round_trip;
     facts.auth_i = wire::write_auth_i_clear(dial.their_session);
-    const Bytes sealed = seal_auth(crypto::Role::initiator, dial.keys->handshake_initiator,
-                                   dial.keys->transcript, dial.ephemeral.public_key, dial.theirs);
+    const Bytes sealed =
+        seal_auth(crypto::Role::initiator, dial.keys->handshake_initiator, dial.keys->transcript,
+                  dial.ephemeral.public_key, dial.theirs, is_direct);
     facts.auth_i.insert(facts.auth_i.end(), sealed.begin(), sealed.end());
     core_.outbox.send_copy(dial.at, facts.auth_i);
     if (!has_codec_for(dial.peer, dial.at)) return fail(dial, FailedDial::Why::refused);
@@ -261,8 +282,7 @@ void Handshakes::handle_timeout(Instant now) {
         Dial& dial = it->second;
         if (dial.expires_at <= now) {
             fail(dial, FailedDial::Why::no_answer);
-            dial_of_.erase(dial.at);
-            it = dials_.erase(it);
+            it = erase_dial(it);
             continue;
         }
         if (dial.again_at <= now && !dial.keys) {
@@ -393,9 +413,8 @@ void Handshakes::answer_hello2(const Endpoint& from, ByteView datagram, const wi
         return;
     }
     accept.keys = std::move(*keys);
-    const Bytes sealed =
-        seal_auth(crypto::Role::responder, accept.keys.handshake_responder, transcript,
-                  hello.ephemeral, accept.ephemeral.public_key);
+    const Bytes sealed = seal_auth(crypto::Role::responder, accept.keys.handshake_responder,
+                                   transcript, hello.ephemeral, accept.ephemeral.public_key, true);
     accept.auth_r.insert(accept.auth_r.end(), sealed.begin(), sealed.end());
     core_.outbox.send_copy(from, accept.auth_r);
     accept_of_.emplace(accept.nonce, session);
@@ -439,6 +458,7 @@ void Handshakes::finish_accept(wire::SessionId session, Accept& accept, bool is_
     Established facts = facts_of(accept.peer, accept.at, accept.secret_place);
     facts.our_session = session;
     facts.their_session = accept.their_session;
+    facts.is_direct = (accept.peer.payload.flags & wire::kFlagDirect) != 0;
     facts.send_key = std::move(accept.keys.session_responder);
     facts.receive_key = std::move(accept.keys.session_initiator);
     established_.push_back(std::move(facts));

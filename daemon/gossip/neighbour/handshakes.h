@@ -40,6 +40,7 @@ class Handshakes {
 public:
     static constexpr std::size_t kAcceptsMax = 256;
     static constexpr std::size_t kDialsMax = 64;
+    static constexpr std::size_t kDirectDialsMax = 256;
     static constexpr double kAcceptRate = 500;
     static constexpr Duration kAcceptWait = std::chrono::seconds(5);
     static constexpr Duration kDialWait = std::chrono::milliseconds(2500);
@@ -64,8 +65,11 @@ public:
     // A dial that ends with the other side's AUTH_R: it tells who is there, and makes no link.
     // A real dial of that address tells the same, and takes its place. False: there is no room.
     bool identify(const Endpoint& at, Instant now);
+    // For a direct link, which is made only if that host answers there. Such dials are apart from
+    // the others, and nobody is told if one fails.
+    void dial_direct(const Endpoint& at, const crypto::NodeId& host, Instant now);
     bool is_dialling(const Endpoint& at) const;
-    bool has_room() const { return dials_.size() < kDialsMax; }
+    bool has_room() const { return dial_of_.size() < kDialsMax; }
     // Dials that may well lead to a link: answered, or begun so recently that an answer may still
     // be on its way.
     std::size_t hopeful_dials(Instant now) const;
@@ -101,7 +105,8 @@ private:
         crypto::Ephemeral ephemeral;
         crypto::Nonce nonce;
         wire::SessionId session = 0;
-        bool makes_link = true;
+        bool makes_link = true;  // with a neighbour
+        std::optional<crypto::NodeId> direct_to;
         unsigned hello_max = 0;
         unsigned hello_count = 0;
         std::size_t secret_place = 0;
@@ -134,6 +139,9 @@ private:
     static Instant soon_again(const Dial& dial, Instant now) {
         return now + std::max<Duration>(kRetryQuick, (now - dial.begun_at) / 4);
     }
+    Dial& begin_dial(const Endpoint& at, unsigned hello_max, Instant now);
+    std::map<wire::SessionId, Dial>::iterator erase_dial(
+        std::map<wire::SessionId, Dial>::iterator dial);
     Bytes make_hello(wire::Hello hello, std::size_t secret_place) const;
     void send_hello(Dial& dial, Instant now);
     std::optional<std::size_t> secret_of(const wire::Hello& hello, const Endpoint& from,
@@ -141,7 +149,8 @@ private:
     void answer_hello2(const Endpoint& from, ByteView datagram, const wire::Hello& hello,
                        std::size_t secret_place, Instant now);
     Bytes seal_auth(crypto::Role role, const crypto::Secret& key, const crypto::Hash& transcript,
-                    const crypto::EphemeralKey& initiator, const crypto::EphemeralKey& responder);
+                    const crypto::EphemeralKey& initiator, const crypto::EphemeralKey& responder,
+                    bool is_direct);
     // Reads the other side's AUTH; counts what is wrong with it.
     std::optional<Peer> open_auth(const crypto::Secret& key, const crypto::Hash& transcript,
                                   ByteView sealed, Instant now);
@@ -159,7 +168,7 @@ private:
     crypto::CookieJar cookies_;
     TokenBucket accept_rate_;
     std::map<wire::SessionId, Dial> dials_;       // our session numbers
-    std::map<Endpoint, wire::SessionId> dial_of_;
+    std::map<Endpoint, wire::SessionId> dial_of_;  // all but the direct ones
     std::map<wire::SessionId, Accept> accepts_;
     std::map<crypto::Nonce, wire::SessionId> accept_of_;
     bool has_proved_ = false;

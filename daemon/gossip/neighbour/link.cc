@@ -11,7 +11,6 @@ using namespace std::chrono_literals;
 constexpr Duration kRekeyInitiator = 120s;
 constexpr Duration kRekeyResponder = 150s;
 constexpr Duration kRekeyJitter = 10s;
-constexpr std::size_t kCableOverhead = 14 + 40 + 8;  // Ethernet, IPv6, UDP
 
 }  // namespace
 
@@ -112,13 +111,6 @@ std::vector<wire::SessionId> Link::retire_channels(Instant now) {
         touch();
     }
     return retired;
-}
-
-bool Link::uses_removed_secret() const {
-    const auto& secrets = core_.network.secrets;
-    return std::none_of(secrets.begin(), secrets.end(), [&](const crypto::Secret& secret) {
-        return secret.equals(current().facts().network_secret);
-    });
 }
 
 // Until the peer has been heard in a new session it may not have its keys yet.

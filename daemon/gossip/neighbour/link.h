@@ -87,7 +87,9 @@ public:
     std::vector<wire::SessionId> sessions() const;
     // Sessions that end now, oldest last; their unacknowledged chunks are queued again.
     std::vector<wire::SessionId> retire_channels(Instant now);
-    bool uses_removed_secret() const;
+    bool uses_removed_secret() const {
+        return current().facts().uses_removed_secret(core_.network);
+    }
     // Rekeying is the initiator's job at 120 s (jittered), the responder's only at 150 s.
     bool wants_rekey(Instant now) const { return rekey_at_ <= now; }
     // No session lives longer than this, whatever became of its rekeying.

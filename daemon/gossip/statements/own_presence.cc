@@ -11,7 +11,8 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
     presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
-                         kFeatureSweepsRing | kFeatureServesAutoLeaves | kFeatureReadsMixed;
+                         kFeatureSweepsRing | kFeatureServesAutoLeaves | kFeatureReadsMixed |
+                         kFeatureDirectLinks;
 }
 
 void OwnPresence::handle_timeout(Instant now) {

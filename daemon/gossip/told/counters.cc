@@ -96,6 +96,9 @@ constexpr std::array<Named, kCounterCount> kNames{{
     {Counter::links_lost, "links_lost"},
     {Counter::handshakes_failed, "handshakes_failed"},
     {Counter::clock_refused_publish, "clock_refused_publish"},
+    {Counter::direct_links_opened, "direct_links_opened"},
+    {Counter::direct_sent, "direct_sent"},
+    {Counter::direct_flooded, "direct_flooded"},
 }};
 
 constexpr bool is_in_order() {

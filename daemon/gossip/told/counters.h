@@ -102,6 +102,10 @@ enum class Counter : std::uint8_t {
     links_lost,
     handshakes_failed,
     clock_refused_publish,
+    // Direct links.
+    direct_links_opened,
+    direct_sent,     // letters, once for each recipient
+    direct_flooded,  // of those, left to the flood when their link broke
     count_,
 };
 

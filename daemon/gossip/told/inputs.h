@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,6 +45,9 @@ struct PublishOptions {
     std::uint8_t program = 0;
     // Encoded. Not for a sealed or kept message, a question or an answer: see Letter::headers.
     ByteView headers{};
+    // Of a question, an answer or a reminder: all hosts that it is for, if the letter names each.
+    // It may then go to them alone: see DirectLetters.
+    std::span<const crypto::NodeId> recipients{};
 };
 
 }  // namespace hearsay::gossip

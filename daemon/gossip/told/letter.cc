@@ -12,9 +12,11 @@ constexpr std::uint8_t kLetterFlagSealed = 1;
 constexpr std::uint8_t kLetterFlagMoreHosts = 2;
 constexpr std::uint8_t kLetterFlagNamed = 4;
 constexpr std::uint8_t kLetterFlagHeaders = 8;
-constexpr std::uint8_t kLetterFlagForOne = 16;
+constexpr std::uint8_t kLetterFlagForOne = 16;  // of an answer: is_unstarted
 // `is_again` of a question: its asker has sent it to this host before. An answer has a byte for it.
 constexpr std::uint8_t kLetterFlagAgain = 32;
+constexpr std::uint8_t kLetterFlagEpoch = 64;
+constexpr std::uint8_t kLetterFlagResent = 128;
 
 void write_letter_hosts(ByteWriter& writer, const std::vector<std::uint64_t>& hosts) {
     writer.u16(static_cast<std::uint16_t>(hosts.size()));
@@ -45,17 +47,26 @@ void write_letter_tail(ByteWriter& writer, const Letter& letter) {
                       (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
                       (letter.named.empty() ? 0 : kLetterFlagNamed) |
                       (letter.headers.empty() ? 0 : kLetterFlagHeaders) |
-                      (letter.is_for_one ? kLetterFlagForOne : 0) |
-                      (is_asked_again ? kLetterFlagAgain : 0);
+                      (letter.is_for_one || letter.is_unstarted ? kLetterFlagForOne : 0) |
+                      (is_asked_again ? kLetterFlagAgain : 0) |
+                      (letter.epoch != 0 ? kLetterFlagEpoch : 0) |
+                      (letter.resent ? kLetterFlagResent : 0);
     if (flags == 0 && letter.user.empty()) return;
     writer.u8(static_cast<std::uint8_t>(flags));
     write_user_name(writer, letter.user);
     if (letter.is_sealed) write_letter_hosts(writer, letter.recipients);
     if (!letter.more_hosts.empty()) write_letter_hosts(writer, letter.more_hosts);
     if (!letter.named.empty()) write_letter_names(writer, letter.named);
-    if (letter.headers.empty()) return;
-    writer.u16(static_cast<std::uint16_t>(letter.headers.size()));
-    writer.bytes(letter.headers);
+    if (!letter.headers.empty()) {
+        writer.u16(static_cast<std::uint16_t>(letter.headers.size()));
+        writer.bytes(letter.headers);
+    }
+    if (letter.epoch != 0) writer.u64(letter.epoch);
+    if (!letter.resent) return;
+    writer.u64(letter.resent->host);
+    writer.u64(letter.resent->session);
+    writer.u32(letter.resent->batch);
+    writer.u64(letter.resent->nonce);
 }
 
 // False: it is not known where they end.
@@ -78,7 +89,8 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
     letter.user = read_user_name(reader);
     letter.is_sealed = has_flag && reader.ok() &&
                        (letter.kind == Letter::Kind::answer || letter.to == sealed_words());
-    letter.is_for_one = (flags & kLetterFlagForOne) != 0 && reader.ok();
+    (letter.kind == Letter::Kind::answer ? letter.is_unstarted : letter.is_for_one) =
+        (flags & kLetterFlagForOne) != 0 && reader.ok();
     if (letter.kind == Letter::Kind::question)
         letter.is_again = letter.is_for_one && (flags & kLetterFlagAgain) != 0;
     if (has_flag) {
@@ -92,9 +104,15 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
         std::ranges::sort(letter.more_hosts);
         if ((flags & kLetterFlagNamed) != 0 && !read_letter_names(reader, letter.named)) return;
     }
-    if ((flags & kLetterFlagHeaders) == 0) return;
-    const ByteView headers = reader.bytes(reader.u16());
-    if (reader.ok()) letter.headers.assign(headers.begin(), headers.end());
+    if ((flags & kLetterFlagHeaders) != 0) {
+        const ByteView headers = reader.bytes(reader.u16());
+        letter.headers.assign(headers.begin(), headers.end());
+    }
+    if (letter.kind != Letter::Kind::question) return;
+    if ((flags & kLetterFlagEpoch) != 0) letter.epoch = reader.u64();
+    if ((flags & kLetterFlagResent) == 0) return;
+    const Letter::Resent resent{reader.u64(), reader.u64(), reader.u32(), reader.u64()};
+    if (reader.ok()) letter.resent = resent;
 }
 
 }  // namespace
@@ -137,6 +155,7 @@ Bytes encode_letter(const Letter& letter) {
         writer.u32(letter.question.index);
         writer.u8(static_cast<std::uint8_t>(letter.silent.size()));
         for (const std::uint64_t host : letter.silent) writer.u64(host);
+        if (letter.is_cancel) writer.u8(1);
         return bytes;
     }
     writer.u32(letter.patience_ms);
@@ -169,7 +188,9 @@ std::optional<Letter> decode_letter(ByteView bytes) {
         letter.question.index = reader.u32();
         const std::size_t count = reader.u8();
         for (std::size_t i = 0; i < count; ++i) letter.silent.push_back(reader.u64());
-        return reader.ok() ? std::optional(std::move(letter)) : std::nullopt;
+        if (!reader.ok()) return std::nullopt;
+        letter.is_cancel = reader.u8() == 1;
+        return letter;
     }
     if (letter.kind != Letter::Kind::message && letter.kind != Letter::Kind::question)
         return std::nullopt;
@@ -188,7 +209,9 @@ std::optional<Letter> decode_letter(ByteView bytes) {
 bool is_for(const Addressee& host, const Letter& letter) {
     if (letter.kind == Letter::Kind::answer) return letter.asker == host.id;
     if (letter.kind == Letter::Kind::reminder)
-        return std::ranges::find(letter.silent, first_bytes_of(host.id)) != letter.silent.end();
+        return (letter.is_cancel && letter.silent.empty()) ||
+               std::ranges::count(letter.silent, first_bytes_of(host.id)) > 0;
+    if (letter.resent && letter.resent->host != first_bytes_of(host.id)) return false;
     if (letter.is_sealed) return std::ranges::count(letter.recipients, first_bytes_of(host.id)) > 0;
     return is_meant(host, letter.to) ||
            std::ranges::binary_search(letter.more_hosts, first_bytes_of(host.id));

@@ -21,6 +21,7 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //     kind u8 | message and question: patience_ms u32 | count u8 | count x (size u8 | word)
 //             | answer: asker[32] | uid[16] | index u32 | outcome u8 | is_again u8
 //             | reminder: uid[16] | index u32 | count u8 | count x (first 8 bytes of a key)
+//                         | 1 u8, if it is a cancellation
 //
 // Then, if any of it is needed, what 25bfaef and fa1f5ea ignore:
 //
@@ -28,7 +29,9 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //                                    | bit 1: count u16 | count x more_hosts u64
 //                                    | bit 2: count u16 | count x (key[32] | name_size u8 | name)
 //                                    | bit 3: size u16 | headers
-//     bit 4: is_for_one
+//                                    | bit 6: epoch u64
+//                                    | bit 7: host u64 | session u64 | batch u32 | nonce u64
+//     bit 4: is_for_one of a question, is_unstarted of an answer; bit 5: is_again of a question
 //
 // The tail can only add recipients to those of the words, so a host that ignores it is never
 // selected by mistake.
@@ -56,6 +59,15 @@ struct Letter {
         bool operator==(const Named&) const = default;
     };
 
+    // Of a question that is flooded because its direct link has broken: how it was first sent.
+    struct Resent {
+        std::uint64_t host = 0;     // first_bytes_of() the one recipient that this copy is for
+        std::uint64_t session = 0;  // that host's number for the link
+        std::uint32_t batch = 0;    // on that link; 0: it had not left yet
+        std::uint64_t nonce = 0;    // from which its id follows
+        bool operator==(const Resent&) const = default;
+    };
+
     Kind kind = Kind::message;
     // "KEY=VALUE", "@ROLE" or a host's whole key; each fits some hosts, none: everybody.
     std::vector<std::string> to;
@@ -81,6 +93,13 @@ struct Letter {
     Bytes headers;
     // Of a question: one answer is wanted, so it is handed to no second program.
     bool is_for_one = false;
+    // Of an answer that has failed: no program has started on the question.
+    bool is_unstarted = false;
+    // Of a reminder: the asker has given up. Without `silent` it is for every host.
+    bool is_cancel = false;
+    // Of a question to one host: the epoch of that host as the asker knows it; 0: none is named.
+    std::uint64_t epoch = 0;
+    std::optional<Resent> resent;
 
     // Of `named`; null: none has that name.
     const crypto::NodeId* key_named(std::string_view name) const;

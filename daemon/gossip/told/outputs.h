@@ -48,6 +48,7 @@ struct Delivery {
     const Letter* letter = nullptr;  // for some hosts, a question or an answer; null: none of them
     std::uint8_t hops = 0;        // links crossed; 0: published here
     bool may_repeat = false;      // the last stop was no clean one and this is older than the start
+    bool is_direct = false;       // it has come on a direct link, and has no number
     // Of a kept message: what its publisher was called, and which of the kept messages it is that
     // this host has delivered, from 1 in each of its own epochs.
     std::string_view publisher_name{};
@@ -112,6 +113,7 @@ struct Event {
     Endpoint at;
     std::uint64_t ticket = 0;      // accepted, pinged
     MessageId id;                  // accepted
+    bool is_direct = false;        // accepted: it goes on direct links, which lose nothing
     std::string name;              // of the member, as it calls itself: member_*, equivocation
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer

@@ -137,6 +137,7 @@ bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
         for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
             letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
         std::ranges::sort(letter.more_hosts);
+        options.recipients = to;
     } else if (is_stopping_ && node_.snapshot().links.empty()) {
         return true;  // there is nobody to keep it
     }

@@ -37,6 +37,8 @@ struct IncomingQuestion {
     bool is_for_one = false;
     Bytes headers = {};     // encoded
     bool is_again = false;  // its asker wants a second program to get it
+    bool is_named = false;  // its asker has chosen this host, so the answer may take a direct link
+    bool is_direct = false;
 };
 
 // What has become of a request at one host, as the program that asked is told.
@@ -46,7 +48,8 @@ struct HostAnswer {
     std::string_view status;
     Duration took;
     ByteView payload;
-    ByteView headers = {};  // encoded
+    ByteView headers = {};      // encoded
+    bool is_retryable = false;  // it is certain that no program has started on the request
 };
 
 // The last that the program that asked hears of a request.
@@ -98,6 +101,7 @@ public:
     // The first two return false if there is no room.
     virtual bool hand_question(const IncomingQuestion& question, Instant now) = 0;
     virtual bool hand_answer(const HostAnswer& answer) = 0;
+    virtual void cancel_question(const gossip::MessageId& id) = 0;
     virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
 
     // Whether the payload may be shown. A sealed one that may not leaves a gap.

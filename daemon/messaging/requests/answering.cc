@@ -3,187 +3,331 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "base/deadline.h"
 
 namespace hearsay::host {
 namespace {
 
-gossip::Letter letter_for(const Answering::Question& question, gossip::Letter::Outcome outcome) {
-    gossip::Letter letter;
-    letter.kind = gossip::Letter::Kind::answer;
-    letter.asker = question.asker;
-    letter.question = question.id;
-    letter.outcome = outcome;
-    return letter;
+using Outcome = gossip::Letter::Outcome;
+
+// So many replies make a program's service time known. It is also the span of the moving mean.
+constexpr std::size_t kServiceSamples = 8;
+// A question that still waits is turned down this long before its deadline, or a tenth of its time,
+// so that the asker learns that it has not started.
+constexpr Duration kRefusalLead = std::chrono::milliseconds(100);
+constexpr Duration kFillPause = std::chrono::milliseconds(10);
+
+// Each attempt has an id of its own, so a copy is known by its content.
+std::size_t digest_of(const IncomingQuestion& question) {
+    const std::hash<std::string_view> hash;
+    return hash(text_of(question.asker.view())) + 31 * hash(question.topic) +
+           961 * hash(text_of(question.payload));
 }
 
 }  // namespace
 
-void Answering::listen(Program& program, TopicPatterns topics) {
-    std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
-    if (!topics.empty()) programs_.emplace_back(&program, std::move(topics));
+std::map<Answering::Number, Answering::Responder>::const_iterator Answering::find(
+    const Program& program) const {
+    return std::ranges::find(responders_, &program,
+                             [](const auto& entry) { return entry.second.program; });
 }
 
-std::size_t Answering::waiting_for(const Program* program) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        given_, [&](const auto& entry) { return entry.second.program == program; }));
-}
-
-// Each attempt has an id of its own, so a copy is known by its content.
-bool Answering::has_copy(const Program* program, const Question& question) const {
-    return std::ranges::any_of(given_, [&](const auto& entry) {
-        const Question& other = entry.second.question;
-        return entry.second.program == program && other.asker == question.asker &&
-               other.topic == question.topic && other.payload == question.payload;
-    });
-}
-
-Program* Answering::idlest_of(const std::vector<Program*>& programs, const std::string& topic,
-                              Instant now) {
-    Program* idlest = nullptr;
-    ResponderLoad least;
-    for (Program* const program : programs) {
-        const std::size_t waiting = waiting_for(program);
-        if (waiting >= kWaitingMax) continue;
-        const ResponderLoad load = unanswered_.load_of(program, waiting, topic, now);
-        if (idlest != nullptr && load >= least) continue;
-        least = load;
-        idlest = program;
-    }
-    return idlest;
-}
-
-bool Answering::has_room_for(const Question& question) const {
-    std::size_t bytes = question.payload.size();
-    for (const auto& [id, given] : given_) bytes += given.question.payload.size();
-    return bytes <= kWaitingBytesMax;
-}
-
-void Answering::say(const Question& question, gossip::Letter::Outcome outcome,
-                    std::string_view why) {
-    const ByteView text = bytes_of(why);
-    answers_.push_back(
-        {letter_for(question, outcome), Bytes(text.begin(), text.end()), question.until});
-}
-
-void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now) {
-    answer.outcome = gossip::Letter::Outcome::failed;
-    answer.is_sealed = false;  // the daemon's own words
-    answer.headers.clear();
-    const ByteView text = bytes_of(why);
-    answers_.push_back(
-        {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});
+void Answering::listen(Program& program, TopicPatterns topics, std::optional<std::size_t> limit,
+                       Instant now) {
+    const auto known = find(program);
+    Responder& responder = responders_[known == responders_.end() ? ++last_number_ : known->first];
+    responder.program = &program;
+    if (limit || !topics.empty()) responder.limit = limit;
+    responder.topics = std::move(topics);
+    dispatch_waiting(now);
 }
 
 std::vector<std::string> Answering::patterns_of(const Program& program) const {
-    for (const auto& [listener, topics] : programs_)
-        if (listener == &program) return topics.texts();
-    return {};
+    const auto found = find(program);
+    return found == responders_.end() ? std::vector<std::string>() : found->second.topics.texts();
 }
 
 std::set<std::string> Answering::patterns() const {
     std::set<std::string> all;
-    for (const auto& [program, topics] : programs_)
-        for (std::string& pattern : topics.texts()) all.insert(std::move(pattern));
+    for (const auto& [number, responder] : responders_)
+        for (std::string& pattern : responder.topics.texts()) all.insert(std::move(pattern));
     return all;
 }
 
-std::vector<Program*> Answering::listeners_for(const Question& question) const {
+void Answering::remove(const Program& program, Instant now) {
+    const auto found = find(program);
+    if (found == responders_.end()) return;
+    const Number number = found->first;
+    std::vector<Held*> left;
+    for (auto& [id, held] : held_)
+        if (held.responder == number) left.push_back(&held);
+    for (Held* const held : left) release(*held);
+    responders_.erase(found);
+    balancer_.remove(number);
+    for (Held* const held : left) {
+        if (held->is_over)
+            erase(*held);
+        else if (held->question.is_for_one || listeners_for(held->question).empty())
+            turn_down(*held, OutgoingAnswer::kEnded);
+        else
+            dispatch(*held, now);
+    }
+    dispatch_waiting(now);
+}
+
+// ---- from a question to a program ---------------------------------------------------------------
+
+void Answering::ask(Question question, Instant now) {
+    if (question.until <= now || held_.contains(question.id)) return;
+    const gossip::MessageId id = question.id;
+    const std::size_t digest = question.is_for_one ? digest_of(question) : 0;
+    const std::size_t bytes = question.payload.size() + question.headers.size() + kQuestionOverhead;
+    Held& held = held_.emplace(id, Held{std::move(question), ++last_number_, now, digest, bytes})
+                     .first->second;
+    bytes_ += bytes;
+    digests_.emplace(digest, id);
+    dispatch(held, now);
+}
+
+Answering::Takers Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
     const bool is_internal = api::is_service_topic(topic);
-    std::vector<Program*> listeners;
-    for (const auto& [program, topics] : programs_)
-        if ((is_internal ? topics.names(topic) : topics.match(topic)) &&
-            program->may(ApiRight::answer, topic))
-            listeners.push_back(program);
-    const auto is_service = [&](const Program* program) { return program->is_service(topic); };
+    Takers listeners;
+    for (const auto& [number, one] : responders_)
+        if ((is_internal ? one.topics.names(topic) : one.topics.match(topic)) &&
+            one.program->may(ApiRight::answer, topic))
+            listeners.push_back(number);
+    const auto is_service = [&](Number number) {
+        return responders_.at(number).program->is_service(topic);
+    };
     if (is_internal && std::ranges::any_of(listeners, is_service))
         std::erase_if(listeners, std::not_fn(is_service));
     return listeners;
 }
 
-void Answering::ask(Question question, Instant now) {
-    if (question.until <= now) return;
-    std::vector<Program*> listeners = listeners_for(question);
-    if (listeners.empty())
-        return say(question, gossip::Letter::Outcome::nobody,
-                   why_nobody ? why_nobody(question.topic) : "");
-    std::erase_if(listeners, [&](const Program* program) {
-        return question.is_sealed && !program->may(ApiRight::read_sealed, question.topic);
-    });
-    const auto untaken =
-        question.is_for_one ? gossip::Letter::Outcome::nobody : gossip::Letter::Outcome::failed;
-    if (listeners.empty())
-        return say(question, untaken,
-                   "the program that answers may not read sealed questions: it has to run as "
-                   "root, or be named in `read` of an [[api.topic]] table of that host");
-    if (question.is_again)
-        std::erase_if(listeners, [&](const Program* one) { return has_copy(one, question); });
-    if (listeners.empty()) return say(question, untaken, "");
-    Program* const idlest = idlest_of(listeners, question.topic, now);
-    if (idlest == nullptr || !has_room_for(question) || !idlest->hand_question(question, now))
-        return say(question, untaken, "busy: too many questions wait for the program that answers");
-    const gossip::MessageId id = question.id;
-    given_.insert_or_assign(id, Given{idlest, std::move(question)});
-}
-
-std::optional<Answering::Answer> Answering::take(const gossip::MessageId& id,
-                                                 const Program& program) {
-    const auto found = given_.find(id);
-    if (found == given_.end() || found->second.program != &program) return std::nullopt;
-    const Question& question = found->second.question;
-    Answer answer{letter_for(question, gossip::Letter::Outcome::answered), {}, question.until};
-    answer.letter.is_sealed = question.is_sealed;
-    unanswered_.note_answer(&program, question.topic);
-    given_.erase(found);
-    return answer;
-}
-
-void Answering::note_said(const gossip::Letter& answer, ByteView payload, Instant until) {
-    if (payload.size() > kSaidSizeMax || said_.size() >= kSaidMax) return;
-    said_.insert_or_assign(answer.question,
-                           Answer{answer, Bytes(payload.begin(), payload.end()), until});
-}
-
-void Answering::say_again(const gossip::MessageId& question) {
-    const auto said = said_.find(question);
-    if (said == said_.end()) return;
-    answers_.push_back(said->second);
-    answers_.back().letter.is_again = true;
-}
-
-void Answering::remove(const Program& program, Instant now) {
-    std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
-    unanswered_.remove(&program);
-    std::vector<Question> left;
-    std::erase_if(given_, [&](auto& entry) {
-        if (entry.second.program != &program) return false;
-        left.push_back(std::move(entry.second.question));
-        return true;
-    });
-    for (Question& question : left) {
-        if (!question.is_for_one && !listeners_for(question).empty())
-            ask(std::move(question), now);
-        else
-            say(question, gossip::Letter::Outcome::failed, kEnded);
+// A copy that still waits will go to any of them.
+void Answering::leave_out_holders_of_copies(Takers& takers, const Held& held) const {
+    for (auto entry = digests_.lower_bound({held.digest, {}});
+         entry != digests_.end() && entry->first == held.digest && !takers.empty(); ++entry) {
+        const Held& copy = held_.at(entry->second);
+        if (&copy == &held) continue;
+        std::erase_if(takers,
+                      [&](Number one) { return copy.responder == one || !copy.takers.empty(); });
     }
 }
 
-void Answering::handle_timeout(Instant now) {
-    std::erase_if(given_, [&](const auto& entry) {
-        const auto& [program, question] = entry.second;
-        if (question.until <= now) unanswered_.add(program, question.topic, now);
-        return question.until <= now;
+void Answering::dispatch(Held& held, Instant now) {
+    const Question& question = held.question;
+    Takers takers = listeners_for(question);
+    if (takers.empty() && !held.may_have_run) {
+        answers_.emplace_back(question, Outcome::nobody,
+                              why_nobody ? why_nobody(question.topic) : "");
+        return erase(held);
+    }
+    if (takers.empty()) return turn_down(held, OutgoingAnswer::kEnded);
+    std::erase_if(takers, [&](Number number) {
+        return question.is_sealed &&
+               !responders_.at(number).program->may(ApiRight::read_sealed, question.topic);
     });
-    std::erase_if(said_, [&](const auto& entry) { return entry.second.until <= now; });
+    if (takers.empty())
+        return turn_down(held,
+                         "the program that answers may not read sealed questions: it has to run as "
+                         "root, or be named in `read` of an [[api.topic]] table of that host");
+    if (question.is_again) leave_out_holders_of_copies(takers, held);
+    if (takers.empty()) return turn_down(held, "");
+    // Only a question for one reply lets go of its payload when it is handed over.
+    const bool has_room = bytes_ <= kBytesMax;
+    if ((has_room || question.is_for_one) && !queues_.contains(takers) &&
+        hand_to_idlest(held, takers, now))
+        return;
+    if (!has_room || !may_wait(held, takers, now)) return turn_down(held, OutgoingAnswer::kBusy);
+    Queue& queue = queues_[takers];
+    queue.questions.emplace(held.number, question.id);
+    queue.bytes += held.bytes;
+    held.takers = std::move(takers);
+    set_due(held, question.until - std::min(kRefusalLead, (question.until - held.came) / 10));
+}
+
+bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
+    std::vector<Balancer<Number>::Choice> choices;
+    for (const Number number : takers)
+        if (const Responder& one = responders_.at(number); one.open < one.places())
+            choices.push_back({number, one.open});
+    if (choices.empty()) return false;
+    return hand(held, choices[balancer_.pick(choices, 0, held.question.topic, now)].responder, now);
+}
+
+bool Answering::hand(Held& held, Number responder, Instant now) {
+    if (!responders_.at(responder).program->hand_question(held.question, now)) {
+        fill_at_ = earliest(fill_at_, now + kFillPause);
+        return false;
+    }
+    release(held);
+    ++responders_.at(responder).open;
+    held.responder = responder;
+    held.handed_at = now;
+    held.may_have_run = true;
+    set_due(held, held.question.until);
+    if (held.question.is_for_one) {
+        held.question.payload = Bytes();
+        bytes_ -= std::exchange(held.bytes, 0);
+    }
+    return true;
+}
+
+// Admission control: by Little's law a program finishes places / service time questions a second.
+bool Answering::may_wait(const Held& held, const Takers& takers, Instant now) const {
+    const auto queue = queues_.find(takers);
+    if (queue == queues_.end()) return true;
+    if (queue->second.bytes + held.bytes > kQueueBytesMax) return false;
+    using Seconds = std::chrono::duration<double>;
+    double rate = 0;
+    double places = 0;
+    for (const Number number : takers) {
+        const Responder& one = responders_.at(number);
+        if (one.samples < kServiceSamples) return true;
+        places += static_cast<double>(one.places());
+        rate += static_cast<double>(one.places()) / Seconds(one.service_time).count();
+    }
+    const Seconds needed((static_cast<double>(queue->second.questions.size()) + places) / rate);
+    return needed < (held.question.until - now) * 9 / 10;
+}
+
+// The oldest questions that it may take get its free places. One that would hardly be done in time
+// gives way to those behind it, or under overload every reply would come just too late.
+void Answering::fill(Number responder, Instant now) {
+    const Responder& taker = responders_.at(responder);
+    while (taker.open < taker.places()) {
+        const Queue* oldest = nullptr;
+        for (const auto& [takers, queue] : queues_)
+            if (std::ranges::binary_search(takers, responder) &&
+                (oldest == nullptr || *queue.questions.begin() < *oldest->questions.begin()))
+                oldest = &queue;
+        if (oldest == nullptr) return;
+        Held& held = held_.at(oldest->questions.begin()->second);
+        const Question& question = held.question;
+        const bool is_late = taker.samples >= kServiceSamples && oldest->questions.size() > 1 &&
+                             question.until - now < taker.service_time * 3 / 2;
+        if (is_late || question.until <= now) {
+            turn_down(held, OutgoingAnswer::kBusy);
+        } else if (!taker.program->may(ApiRight::answer, question.topic) ||
+                   (question.is_sealed &&
+                    !taker.program->may(ApiRight::read_sealed, question.topic))) {
+            release(held);  // the rights have changed while it waited
+            dispatch(held, now);
+        } else if (!hand(held, responder, now)) {
+            return;
+        }
+    }
+}
+
+// The programs have changed, and so have the queues.
+void Answering::dispatch_waiting(Instant now) {
+    std::map<Number, gossip::MessageId> waiting;
+    for (const auto& [takers, queue] : queues_)
+        waiting.insert(queue.questions.begin(), queue.questions.end());
+    for (const auto& [number, id] : waiting) release(held_.at(id));
+    for (const auto& [number, id] : waiting) dispatch(held_.at(id), now);
+}
+
+// ---- the end of a question ----------------------------------------------------------------------
+
+std::optional<OutgoingAnswer> Answering::take(const gossip::MessageId& id, const Program& program,
+                                              bool has_failed, Instant now) {
+    const auto found = held_.find(id);
+    if (found == held_.end() || found->second.responder == 0) return std::nullopt;
+    Held& held = found->second;
+    const Number number = held.responder;
+    Responder& responder = responders_.at(number);
+    if (responder.program != &program) return std::nullopt;
+    std::optional<OutgoingAnswer> answer;
+    if (!held.is_over) {
+        answer.emplace(held.question, has_failed ? Outcome::failed : Outcome::answered);
+        answer->letter.is_sealed = held.question.is_sealed;
+        const Duration took = std::max(now - held.handed_at, Duration(1));
+        responder.samples = std::min(responder.samples + 1, kServiceSamples);
+        responder.service_time +=
+            (took - responder.service_time) / static_cast<int>(responder.samples);
+        balancer_.note_reply(number, held.question.topic);
+        has_failed ? balancer_.note_failure(number, "", now) : balancer_.note_success(number, "");
+    }
+    erase(held);
+    fill(number, now);
+    return answer;
+}
+
+void Answering::refuse(OutgoingAnswer answer, std::string_view why, Instant now) {
+    answer.letter.outcome = Outcome::failed;
+    answer.letter.is_sealed = false;  // the daemon's own words
+    answer.payload.assign(why.begin(), why.end());
+    answer.until = now + std::chrono::seconds(1);
+    answers_.push_back(std::move(answer));
+}
+
+void Answering::cancel(const gossip::MessageId& id, const crypto::NodeId& asker) {
+    const auto found = held_.find(id);
+    if (found == held_.end() || found->second.question.asker != asker) return;
+    Held& held = found->second;
+    if (held.responder == 0) return erase(held);
+    const Responder& responder = responders_.at(held.responder);
+    if (responder.limit && !std::exchange(held.is_over, true))
+        responder.program->cancel_question(id);
+}
+
+// To an asker of one reply, `nobody` means that it may try another host.
+void Answering::turn_down(Held& held, std::string_view why) {
+    const bool is_nobody = held.question.is_for_one && !held.may_have_run;
+    OutgoingAnswer& answer =
+        answers_.emplace_back(held.question, is_nobody ? Outcome::nobody : Outcome::failed, why);
+    answer.letter.is_unstarted = !is_nobody && !held.may_have_run;
+    erase(held);
+}
+
+void Answering::set_due(Held& held, Instant due) {
+    deadlines_.erase({held.due, held.question.id});
+    held.due = due;
+    deadlines_.emplace(due, held.question.id);
+}
+
+void Answering::release(Held& held) {
+    if (held.responder != 0) --responders_.at(std::exchange(held.responder, 0)).open;
+    if (held.takers.empty()) return;
+    const auto queue = queues_.find(std::exchange(held.takers, {}));
+    queue->second.questions.erase(held.number);
+    queue->second.bytes -= held.bytes;
+    if (queue->second.questions.empty()) queues_.erase(queue);
+}
+
+void Answering::erase(Held& held) {
+    release(held);
+    const gossip::MessageId id = held.question.id;
+    deadlines_.erase({held.due, id});
+    digests_.erase({held.digest, id});
+    bytes_ -= held.bytes;
+    held_.erase(id);
+}
+
+void Answering::handle_timeout(Instant now) {
+    bool may_fill = fill_at_ && *fill_at_ <= now;
+    if (may_fill) fill_at_.reset();
+    while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+        Held& held = held_.at(deadlines_.extract(deadlines_.begin()).value().second);
+        if (held.responder == 0) {
+            turn_down(held, OutgoingAnswer::kBusy);
+            continue;
+        }
+        if (!std::exchange(held.is_over, true))
+            balancer_.note_silence(held.responder, held.question.topic, now);
+        if (responders_.at(held.responder).limit) continue;
+        erase(held);
+        may_fill = true;
+    }
+    if (!may_fill || queues_.empty()) return;
+    for (const auto& [number, responder] : responders_) fill(number, now);
 }
 
 std::optional<Instant> Answering::next_deadline() const {
-    std::optional<Instant> next;
-    for (const auto& [id, given] : given_)
-        next = next ? std::min(*next, given.question.until) : given.question.until;
-    for (const auto& [id, answer] : said_)
-        next = next ? std::min(*next, answer.until) : answer.until;
-    return next;
+    return deadlines_.empty() ? fill_at_ : earliest(deadlines_.begin()->first, fill_at_);
 }
 
 }  // namespace hearsay::host

@@ -1,98 +1,121 @@
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "daemon/gossip/told/outputs.h"
 #include "daemon/messaging/port/glob.h"
-#include "daemon/messaging/port/program.h"
-#include "daemon/messaging/requests/unanswered.h"
-#include "wire/limits.h"
+#include "daemon/messaging/requests/answers.h"
+#include "daemon/messaging/requests/balancer.h"
 
 namespace hearsay::host {
 
-// Of a question and its answers: while somebody waits for them, within what a batch may live.
-inline Duration letter_lifetime(Duration left) {
-    return std::clamp<Duration>(left, std::chrono::milliseconds(wire::kLifetimeMsMin),
-                                std::chrono::milliseconds(wire::kLifetimeMsMax));
-}
-
-// Questions that have come, and the programs of this host that answer them. Each goes to one: to
-// that with the fewest unanswered. Where there is none the asker is told so at once.
+// Questions that have come, and the programs of this host that answer them. Each question goes to
+// one program: to the least loaded that has a free place. If none has, it waits in the queue of
+// those programs, unless it could not be answered in time or the queue is full. Then the asker is
+// told at once that nothing has started, as it is where no program answers the topic.
 //
 // No wildcard takes the questions of runs and shared files, and hearsay's own service gets them
 // before any other program.
 class Answering {
 public:
-    static constexpr std::size_t kWaitingMax = 64;                         // for one program
-    static constexpr std::size_t kWaitingBytesMax = std::size_t{8} << 20;  // for all of them
-    // Answers that are kept until their question is over, and how long each may be: one chunk.
-    static constexpr std::size_t kSaidMax = 1024;
-    static constexpr std::size_t kSaidSizeMax = 900;
-    // Askers of other hosts compare it.
-    static constexpr std::string_view kEnded = "the program that answers has ended";
+    // Of a program's open questions.
+    static constexpr std::size_t kLimitDefault = 64;
+    static constexpr std::size_t kLimitMax = 16'384;
+    // Of one queue, so that a service that hangs leaves room for the others, and of all that is
+    // held. A question counts with kQuestionOverhead.
+    static constexpr std::size_t kQueueBytesMax = std::size_t{32} << 20;
+    static constexpr std::size_t kBytesMax = std::size_t{96} << 20;
+    static constexpr std::size_t kQuestionOverhead = 1024;
 
     using Question = IncomingQuestion;
-    // What this host has to say to a question.
-    struct Answer {
-        gossip::Letter letter;
-        Bytes payload;
-        Instant until;
-    };
 
     // The payload for a topic that no program answers.
     std::function<std::string_view(std::string_view topic)> why_nobody;
 
-    // Without patterns it answers nothing any more.
-    void listen(Program& program, TopicPatterns topics);
+    // Without patterns it gets no more questions, and may still answer those that it has. A program
+    // that states a limit is told of cancellations, and frees a place only by its reply.
+    void listen(Program& program, TopicPatterns topics, std::optional<std::size_t> limit,
+                Instant now);
     std::vector<std::string> patterns_of(const Program& program) const;
     std::set<std::string> patterns() const;
-    void ask(Question question, Instant now);
-    // By this host itself.
-    void answer(const Question& question, std::string_view text) {
-        say(question, gossip::Letter::Outcome::answered, text);
-    }
-    // By the program that was given it; nullopt: it is too late, or has been answered.
-    std::optional<Answer> take(const gossip::MessageId& id, const Program& program);
-    // The program's own answer could not be sent.
-    void refuse(gossip::Letter answer, std::string_view why, Instant now);
-    void note_said(const gossip::Letter& answer, ByteView payload, Instant until);
-    // Whoever asked has not heard it.
-    void say_again(const gossip::MessageId& question);
-    // Its questions go to others, but for those for one reply.
+    // Its questions go to others, but for those for one reply that it may have started.
     void remove(const Program& program, Instant now);
-    // What was not given to a program.
-    std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }
-    // There was no room for it yet.
-    void keep(Answer answer) { answers_.push_back(std::move(answer)); }
+
+    void ask(Question question, Instant now);
+    void cancel(const gossip::MessageId& id, const crypto::NodeId& asker);
+    // For the reply of the program that was given it; nullopt: nobody waits for that any more.
+    std::optional<OutgoingAnswer> take(const gossip::MessageId& id, const Program& program,
+                                       bool has_failed, Instant now);
+    // The program's own answer could not be sent.
+    void refuse(OutgoingAnswer answer, std::string_view why, Instant now);
+
+    // Answers that this host gives itself, until they are sent.
+    void add(OutgoingAnswer answer) { answers_.push_back(std::move(answer)); }
+    std::vector<OutgoingAnswer> take_answers() { return std::exchange(answers_, {}); }
     bool has_answers() const { return !answers_.empty(); }
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Given {
-        Program* program = nullptr;
-        Question question;
-    };
-    // Those that listen for it and may answer its topic.
-    std::vector<Program*> listeners_for(const Question& question) const;
-    std::size_t waiting_for(const Program* program) const;
-    bool has_copy(const Program* program, const Question& question) const;
-    // nullptr: all are full.
-    Program* idlest_of(const std::vector<Program*>& programs, const std::string& topic,
-                       Instant now);
-    bool has_room_for(const Question& question) const;
-    void say(const Question& question, gossip::Letter::Outcome outcome, std::string_view text);
+    using Number = std::uint64_t;  // of a responder or a question, in the order of their coming
+    using Takers = std::vector<Number>;
 
-    std::vector<std::pair<Program*, TopicPatterns>> programs_;  // oldest first
-    std::map<gossip::MessageId, Given> given_;
-    Unanswered<const Program*> unanswered_;
-    std::vector<Answer> answers_;
-    std::map<gossip::MessageId, Answer> said_;
+    struct Responder {
+        Program* program = nullptr;
+        TopicPatterns topics = {};
+        std::optional<std::size_t> limit = {};
+        std::size_t open = 0;
+        Duration service_time{};  // the moving mean from question to reply
+        std::size_t samples = 0;
+
+        std::size_t places() const { return limit.value_or(kLimitDefault); }
+    };
+    struct Queue {
+        std::map<Number, gossip::MessageId> questions;
+        std::size_t bytes = 0;
+    };
+    struct Held {
+        Question question;
+        Number number = 0;
+        Instant came;
+        std::size_t digest = 0;  // of its content
+        std::size_t bytes = 0;
+        Instant due{};
+        Takers takers = {};    // while it waits: the key of its queue
+        Number responder = 0;  // once it has been handed over
+        Instant handed_at{};
+        bool may_have_run = false;
+        bool is_over = false;  // cancelled or late: it only keeps its place
+    };
+
+    std::map<Number, Responder>::const_iterator find(const Program& program) const;
+    Takers listeners_for(const Question& question) const;
+    void leave_out_holders_of_copies(Takers& takers, const Held& held) const;
+    void dispatch(Held& held, Instant now);
+    bool hand_to_idlest(Held& held, const Takers& takers, Instant now);
+    bool hand(Held& held, Number responder, Instant now);
+    bool may_wait(const Held& held, const Takers& takers, Instant now) const;
+    void fill(Number responder, Instant now);
+    void dispatch_waiting(Instant now);
+    void turn_down(Held& held, std::string_view why);
+    void set_due(Held& held, Instant due);
+    // Takes it out of its queue, or out of its program's place.
+    void release(Held& held);
+    void erase(Held& held);
+
+    std::map<Number, Responder> responders_;
+    std::map<gossip::MessageId, Held> held_;
+    std::map<Takers, Queue> queues_;
+    std::set<std::pair<Instant, gossip::MessageId>> deadlines_;
+    std::set<std::pair<std::size_t, gossip::MessageId>> digests_;
+    std::optional<Instant> fill_at_;  // a program with a free place had too much to read
+    std::size_t bytes_ = 0;
+    Number last_number_ = 0;
+    Balancer<Number> balancer_;
+    std::vector<OutgoingAnswer> answers_;
 };
 
 }  // namespace hearsay::host

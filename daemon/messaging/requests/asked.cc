@@ -7,6 +7,9 @@
 namespace hearsay::host {
 namespace {
 
+// A responder gives up at the deadline by itself, so it needs no cancellation shortly before.
+constexpr Duration kCancelLead = std::chrono::milliseconds(20);
+
 std::string_view status_of(gossip::Letter::Outcome outcome) {
     switch (outcome) {
         case gossip::Letter::Outcome::answered:
@@ -22,18 +25,13 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
 }  // namespace
 
 std::size_t AskedQuestions::count_of(const Program& asker) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        questions_, [&](const auto& entry) { return entry.second.asker == &asker; }));
+    const auto found = counts_.find(&asker);
+    return found == counts_.end() ? 0 : found->second;
 }
 
 void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
-                           std::vector<MeantHost> hosts, Instant now, Instant until,
-                           Attempt attempt) {
-    Question question;
-    question.asker = &asker;
-    question.asked = now;
-    question.until = until;
-    question.attempt = std::move(attempt);
+                           std::vector<MeantHost> hosts, Instant now, Terms terms) {
+    Question question{&asker, now, std::move(terms), now + kRemindAfter};
     for (MeantHost& host : hosts) {
         if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
             question.summary.left.push_back(std::move(host.label));
@@ -42,104 +40,134 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
         else if (host.reads_letters)
             question.awaited.emplace(host.id, std::move(host));
     }
-    question.remind_at = now + kRemindAfter;
-    finish(questions_.insert_or_assign(id, std::move(question)).first, now);
+    if (!question.terms.on_outcome) ++counts_[&asker];
+    deadlines_.emplace(question.terms.until, id);
+    if (question.terms.needs_reminders) reminders_.emplace(question.remind_at, id);
+    const auto added = questions_.emplace(id, std::move(question)).first;
+    if (added->second.awaited.empty()) finish(added, now);
 }
 
-void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
-                          std::string_view status, ByteView payload, Instant now,
-                          ByteView headers) {
-    const Attempt& attempt = question.attempt;
-    question.is_withheld = attempt.is_final && !attempt.is_final(status, payload);
-    if (question.is_withheld) return;
-    const gossip::MessageId& known_as = attempt.is_final ? attempt.id : id;
-    const Duration took = now - (attempt.is_final ? attempt.asked : question.asked);
+AskedQuestions::Question AskedQuestions::extract(Questions::iterator question) {
+    auto node = questions_.extract(question);
+    Question& asked = node.mapped();
+    deadlines_.erase({asked.terms.until, node.key()});
+    reminders_.erase({asked.remind_at, node.key()});
+    if (!asked.terms.on_outcome && --counts_.at(asked.asker) == 0) counts_.erase(asked.asker);
+    return std::move(asked);
+}
+
+void AskedQuestions::tell(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+                          const Outcome& outcome, Duration took, QuestionSummary& summary) {
     constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
-    const bool has_room =
-        question.asker->hand_answer({known_as, host, status, took, payload, headers});
-    if (!has_room) question.asker->hand_answer({known_as, host, "error", took, bytes_of(kNoRoom)});
-    if (has_room && status == "ok") ++question.summary.answered;
-    if (!has_room || (status != "ok" && status != "nobody"))
-        question.summary.missing.push_back(host.label);
-}
-
-AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator question,
-                                                           Instant now) {
-    auto& [id, asked] = *question;
-    if (!asked.awaited.empty()) return std::next(question);
-    for (const MeantHost& host : asked.away) tell(id, asked, host, "gone", {}, now);
-    if (!asked.is_withheld)
-        asked.asker->end_question(asked.attempt.is_final ? asked.attempt.id : id, asked.summary);
-    return questions_.erase(question);
+    const std::string_view status = outcome.status;
+    const bool has_room = asker.hand_answer(
+        {id, host, status, took, outcome.payload, outcome.headers, outcome.is_retryable});
+    if (!has_room) asker.hand_answer({id, host, "error", took, bytes_of(kNoRoom)});
+    if (has_room && status == "ok") ++summary.answered;
+    if (!has_room || (status != "ok" && status != "nobody")) summary.missing.push_back(host.label);
 }
 
 void AskedQuestions::conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
-                              std::string_view status, ByteView payload, Instant asked,
-                              Instant now) {
-    Question question;
-    question.asker = &asker;
-    question.asked = asked;
-    tell(id, question, host, status, payload, now);
-    asker.end_question(id, question.summary);
+                              const Outcome& outcome, Duration took) {
+    QuestionSummary summary;
+    tell(id, asker, host, outcome, took, summary);
+    asker.end_question(id, summary);
 }
 
-// One that comes late, twice or unasked is nobody's.
-void AskedQuestions::handle_answer(const gossip::Delivery& answer, Instant now) {
-    const auto question = questions_.find(answer.letter->question);
+void AskedQuestions::finish(Questions::iterator question, Instant now) {
+    const gossip::MessageId id = question->first;
+    Question asked = extract(question);
+    for (const MeantHost& host : asked.away)
+        tell(id, *asked.asker, host, {"gone"}, now - asked.asked, asked.summary);
+    asked.asker->end_question(id, asked.summary);
+}
+
+// An answer that comes late, twice or unasked is nobody's.
+void AskedQuestions::settle(Questions::iterator question, const crypto::NodeId& host,
+                            const Outcome& outcome, Instant now) {
     if (question == questions_.end()) return;
-    const auto host = question->second.awaited.extract(answer.publisher);
-    if (host.empty()) return;
-    tell(question->first, question->second, host.mapped(), status_of(answer.letter->outcome),
-         answer.payload, now, answer.headers());
-    finish(question, now);
+    auto& [id, asked] = *question;
+    const auto meant = asked.awaited.extract(host);
+    if (meant.empty()) return;
+    if (asked.terms.on_outcome) return extract(question).terms.on_outcome(outcome);
+    tell(id, *asked.asker, meant.mapped(), outcome, now - asked.asked, asked.summary);
+    if (asked.awaited.empty()) finish(question, now);
 }
 
-void AskedQuestions::handle_gone(const crypto::NodeId& gone, Instant now) {
-    for (auto question = questions_.begin(); question != questions_.end();) {
-        const auto host = question->second.awaited.extract(gone);
-        if (!host.empty()) tell(question->first, question->second, host.mapped(), "gone", {}, now);
-        question = finish(question, now);
+void AskedQuestions::handle_answer(const gossip::Delivery& answer, Instant now) {
+    const gossip::Letter& letter = *answer.letter;
+    const bool is_retryable =
+        letter.outcome == gossip::Letter::Outcome::nobody ||
+        (letter.outcome == gossip::Letter::Outcome::failed && letter.is_unstarted);
+    settle(questions_.find(letter.question), answer.publisher,
+           {status_of(letter.outcome), answer.payload, answer.headers(), is_retryable}, now);
+}
+
+void AskedQuestions::handle_gone(const crypto::NodeId& host, Instant now) {
+    std::vector<gossip::MessageId> affected;
+    for (const auto& [id, question] : questions_)
+        if (question.awaited.contains(host)) affected.push_back(id);
+    for (const gossip::MessageId& id : affected) settle(questions_.find(id), host, {"gone"}, now);
+}
+
+bool AskedQuestions::is_asked_by(const gossip::MessageId& id, const Program& asker) const {
+    const auto found = questions_.find(id);
+    return found != questions_.end() && found->second.asker == &asker &&
+           !found->second.terms.on_outcome;
+}
+
+void AskedQuestions::cancel(const gossip::MessageId& id, bool tells_hosts, Instant now) {
+    const auto found = questions_.find(id);
+    if (found == questions_.end()) return;
+    if (tells_hosts && now + kCancelLead < found->second.terms.until)
+        add_notice(id, found->second, true);
+    extract(found);
+}
+
+void AskedQuestions::cancel_all(const Program& asker, bool is_gone, Instant now) {
+    if (count_of(asker) == 0) return;
+    std::vector<std::pair<gossip::MessageId, bool>> ended;
+    for (const auto& [id, question] : questions_)
+        if (question.asker == &asker && !question.terms.on_outcome &&
+            (is_gone || question.terms.ends_with_connection))
+            ended.emplace_back(id, question.terms.ends_with_connection);
+    for (const auto& [id, tells_hosts] : ended) cancel(id, tells_hosts, now);
+}
+
+void AskedQuestions::add_notice(const gossip::MessageId& id, const Question& question,
+                                bool is_cancel) {
+    Notice& notice = notices_.emplace_back();
+    notice.letter.kind = gossip::Letter::Kind::reminder;
+    notice.letter.question = id;
+    notice.letter.is_cancel = is_cancel;
+    if (is_cancel && question.awaited.size() > gossip::Letter::kSilentMax) return;
+    for (const auto& [host, facts] : question.awaited) {
+        if (notice.letter.silent.size() == gossip::Letter::kSilentMax) return;
+        notice.letter.silent.push_back(gossip::first_bytes_of(host));
+        if (question.terms.is_named) notice.recipients.push_back(host);
     }
-}
-
-void AskedQuestions::remove(const Program& asker) {
-    std::erase_if(questions_, [&](const auto& entry) { return entry.second.asker == &asker; });
-}
-
-gossip::Letter AskedQuestions::remind(const gossip::MessageId& id, const Question& question) {
-    gossip::Letter letter;
-    letter.kind = gossip::Letter::Kind::reminder;
-    letter.question = id;
-    for (const auto& [host, facts] : question.awaited)
-        if (letter.silent.size() < gossip::Letter::kSilentMax)
-            letter.silent.push_back(gossip::first_bytes_of(host));
-    return letter;
 }
 
 void AskedQuestions::handle_timeout(Instant now) {
-    for (auto question = questions_.begin(); question != questions_.end();) {
-        if (question->second.until > now) {
-            auto& remind_at = question->second.remind_at;
-            if (remind_at <= now) {
-                reminders_.push_back(remind(question->first, question->second));
-                remind_at = now + (now - question->second.asked);
-            }
-            ++question;
-            continue;
-        }
-        for (const auto& [id, host] : std::exchange(question->second.awaited, {}))
-            tell(question->first, question->second, host, "silent", {}, now);
-        question = finish(question, now);
+    while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+        const auto question = questions_.find(deadlines_.begin()->second);
+        const crypto::NodeId host = question->second.awaited.begin()->first;
+        settle(question, host, {"silent"}, now);
     }
+    if (reminders_.empty() || std::max(reminders_.begin()->first, may_remind_at_) > now) return;
+    may_remind_at_ = now + kRemindPause;
+    const gossip::MessageId id = reminders_.extract(reminders_.begin()).value().second;
+    Question& question = questions_.at(id);
+    add_notice(id, question, false);
+    question.remind_at = now + (now - question.asked);
+    reminders_.emplace(question.remind_at, id);
 }
 
 std::optional<Instant> AskedQuestions::next_deadline() const {
-    std::optional<Instant> next;
-    for (const auto& [id, question] : questions_) {
-        const Instant due = std::min(question.until, question.remind_at);
-        next = next ? std::min(*next, due) : due;
-    }
-    return next;
+    if (deadlines_.empty()) return std::nullopt;
+    const Instant next = deadlines_.begin()->first;
+    return reminders_.empty() ? next
+                              : std::min(next, std::max(reminders_.begin()->first, may_remind_at_));
 }
 
 }  // namespace hearsay::host

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "daemon/messaging/port/program.h"
@@ -13,63 +14,85 @@ namespace hearsay::host {
 // the names of those who have not.
 class AskedQuestions {
 public:
-    static constexpr std::size_t kOpenMax = 64;  // of one connection
-    // Answers come by one way each, and may be lost with a host on it: who has not answered is
-    // reminded, and says it to everybody.
+    // Answers to a flooded question come by one way each, and may be lost with a host on it: who
+    // has not answered is reminded, and says it to everybody.
     static constexpr Duration kRemindAfter = std::chrono::milliseconds(250);
+    // Reminders are flooded too. With one in this time at most, slow responders add no load.
+    static constexpr Duration kRemindPause = std::chrono::milliseconds(50);
 
-    // A question to one host that stands for a question for one reply: see OneReplyQuestions.
-    struct Attempt {
-        gossip::MessageId id;  // by which the asker knows it
-        Instant asked;
-        // False: the asker is not told this outcome.
-        std::function<bool(std::string_view status, ByteView payload)> is_final;
+    struct Outcome {
+        std::string_view status;
+        ByteView payload = {};
+        ByteView headers = {};
+        bool is_retryable = false;
+    };
+    struct Terms {
+        Instant until;
+        bool is_named = false;  // its letter names each host: see PublishOptions::recipients
+        bool needs_reminders = true;
+        bool ends_with_connection = false;
+        // If set, the question is an attempt of OneReplyQuestions, and the asker is told nothing.
+        std::function<void(const Outcome&)> on_outcome = nullptr;
+    };
+    // A reminder or a cancellation, to be published.
+    struct Notice {
+        gossip::Letter letter;
+        std::vector<crypto::NodeId> recipients;
     };
 
+    // Attempts do not count, here and in is_asked_by() and cancel_all().
     std::size_t count_of(const Program& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure.
     void begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
-               std::vector<MeantHost> hosts, Instant now, Instant until, Attempt attempt = {});
-    // The asker hears no more of it. It may be called from Attempt::is_final of another one.
-    void cancel(const gossip::MessageId& id) { questions_.erase(id); }
-    // Tells the outcome of an attempt that was not thought final when it came.
+               std::vector<MeantHost> hosts, Instant now, Terms terms);
+    bool is_asked_by(const gossip::MessageId& id, const Program& asker) const;
+    // The asker hears no more of it, and with `tells_hosts` those that have not answered learn
+    // that.
+    void cancel(const gossip::MessageId& id, bool tells_hosts, Instant now);
+    // Its connection ends. Unless `is_gone`, it still reads the answers to the others.
+    void cancel_all(const Program& asker, bool is_gone, Instant now);
+    // Tells the asker of a question to one host all about it.
     static void conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
-                         std::string_view status, ByteView payload, Instant asked, Instant now);
+                         const Outcome& outcome, Duration took);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
-    void remove(const Program& asker);
 
     void handle_timeout(Instant now);
-    std::vector<gossip::Letter> take_reminders() { return std::exchange(reminders_, {}); }
+    bool has_notices() const { return !notices_.empty(); }
+    std::vector<Notice> take_notices() { return std::exchange(notices_, {}); }
     std::optional<Instant> next_deadline() const;
 
 private:
     struct Question {
         Program* asker = nullptr;
         Instant asked;
-        Instant until;
-        Instant remind_at;
-        std::map<crypto::NodeId, MeantHost> awaited;
-        std::vector<MeantHost> away;
-        QuestionSummary summary;
-        Attempt attempt = {};
-        bool is_withheld = false;  // its outcome was not final
+        Terms terms;
+        Instant remind_at{};
+        std::map<crypto::NodeId, MeantHost> awaited = {};
+        std::vector<MeantHost> away = {};
+        QuestionSummary summary = {};
     };
     using Questions = std::map<gossip::MessageId, Question>;
+    using Times = std::set<std::pair<Instant, gossip::MessageId>>;
 
-    // The host is awaited no more.
-    static void tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
-                     std::string_view status, ByteView payload, Instant now, ByteView headers = {});
-    // Once nobody is awaited.
-    Questions::iterator finish(Questions::iterator question, Instant now);
-
-    static gossip::Letter remind(const gossip::MessageId& id, const Question& question);
+    // The host is awaited no more. That may end the question, and other attempts.
+    void settle(Questions::iterator question, const crypto::NodeId& host, const Outcome& outcome,
+                Instant now);
+    static void tell(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+                     const Outcome& outcome, Duration took, QuestionSummary& summary);
+    void finish(Questions::iterator question, Instant now);
+    Question extract(Questions::iterator question);
+    void add_notice(const gossip::MessageId& id, const Question& question, bool is_cancel);
 
     Questions questions_;
-    std::vector<gossip::Letter> reminders_;
+    std::map<const Program*, std::size_t> counts_;
+    Times deadlines_;
+    Times reminders_;
+    Instant may_remind_at_{};
+    std::vector<Notice> notices_;
 };
 
 }  // namespace hearsay::host

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/messaging/requests/answering.h"
+#include "daemon/messaging/requests/answers.h"
 
 namespace hearsay::host {
 namespace {
@@ -12,181 +12,217 @@ constexpr Duration kAttemptPause = std::chrono::milliseconds(10);
 // As for any message: clients wait only so long for a reply.
 constexpr Duration kUnsentMax = std::chrono::seconds(10);
 
+template <typename Key>
+void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<Key>& key) {
+    if (--counts.at(key) == 0) counts.erase(key);
+}
+
 }  // namespace
 
 void OneReplyQuestions::ask(Request request) {
-    std::size_t bytes = request.size;
-    for (const Open& open : questions_) bytes += open->request.size;
+    if (bytes_ + request.size > kBytesMax)
+        return request.on_refused({"busy", "64 MiB of questions wait for an answer already"});
+    bytes_ += request.size;
+    ++counts_[request.asker];
     const Instant now = now_().monotonic;
     const Instant until = now + request.timeout;
-    const Open question = std::make_shared<Question>(Question{std::move(request), now, until});
-    questions_.push_back(question);
-    if (bytes > kBytesMax)
-        return give_up(question, {"busy", "64 MiB of questions wait for an answer already"});
-    try_next(question);
+    const Number number = ++last_number_;
+    try_next(questions_[number] = {number, std::move(request), now, until});
+}
+
+std::size_t OneReplyQuestions::count_of(const Program& asker) const {
+    const auto found = counts_.find(&asker);
+    return found == counts_.end() ? 0 : found->second;
 }
 
 // Equally loaded hosts take turns. The count is scrambled (Fibonacci hashing), or questions of
 // several topics in a fixed order would each meet the same host every time.
-const MeantHost& OneReplyQuestions::least_loaded(const std::vector<MeantHost>& hosts,
-                                                 const std::string& topic) {
-    std::map<crypto::NodeId, std::size_t> open;
-    for (const Open& question : questions_)
-        for (const Attempt& attempt : question->open) ++open[attempt.host];
-    const Instant now = now_().monotonic;
-    const std::size_t first = (((turn_ * 0x9e3779b97f4a7c15) >> 32) * hosts.size()) >> 32;
-    const MeantHost* best = &hosts[first];
-    ResponderLoad least = unanswered_.load_of(best->id, open[best->id], topic, now);
-    for (std::size_t i = 1; i < hosts.size() && least != ResponderLoad{}; ++i) {
-        const MeantHost& host = hosts[(first + i) % hosts.size()];
-        const ResponderLoad load = unanswered_.load_of(host.id, open[host.id], topic, now);
-        if (load >= least) continue;
-        least = load;
-        best = &host;
+const Responders::Candidate& OneReplyQuestions::least_loaded(
+    std::span<const Responders::Candidate> candidates, const std::string& topic) {
+    std::vector<Balancer<crypto::NodeId>::Choice> choices;
+    choices.reserve(candidates.size());
+    for (const auto& [host, pattern] : candidates) {
+        const auto open = open_at_.find(host.id);
+        choices.push_back({host.id, open == open_at_.end() ? 0 : open->second, pattern});
     }
-    return *best;
+    const std::size_t first = (((++turn_ * 0x9e3779b97f4a7c15) >> 32) * choices.size()) >> 32;
+    return candidates[balancer_.pick(choices, first, topic, now_().monotonic)];
 }
 
-void OneReplyQuestions::try_next(const Open& question) {
-    const Request& request = question->request;
+void OneReplyQuestions::try_again_at(Question& question, std::optional<Instant> at) {
+    if (question.try_at) tries_.erase({*question.try_at, question.number});
+    question.try_at = at;
+    if (at) tries_.emplace(*at, question.number);
+}
+
+void OneReplyQuestions::try_next(Question& question) {
+    const Request& request = question.request;
     const Instant now = now_().monotonic;
-    const ApiError nobody{"no_responders", "no program answers " + request.topic + " now"};
-    question->try_at.reset();
-    if (question->attempts >= kAttemptsMax || (question->id && now >= question->until))
-        return give_up(question, nobody);
-    auto found = responders_.find(request.topic, request.words, request.is_sealed, question->tried);
+    const auto nobody = [&] {
+        return ApiError{"no_responders", "no program answers " + request.topic + " now"};
+    };
+    try_again_at(question, std::nullopt);
+    if (question.attempts >= kAttemptsMax || question.busy_hosts >= kBusyHostsMax ||
+        (question.id && now >= question.until))
+        return give_up(question, nobody());
+    auto found = responders_.find(request.topic, request.words, request.is_sealed, question.tried);
     if (found.error) return give_up(question, *found.error);
     const auto pause_until = [&](Instant last, const ApiError& error) {
-        if (now + kAttemptPause >= std::min(last, question->until)) return give_up(question, error);
-        question->try_at = now + kAttemptPause;
+        if (now + kAttemptPause >= std::min(last, question.until)) return give_up(question, error);
+        try_again_at(question, now + kAttemptPause);
     };
     if (found.hosts.empty()) {
-        if (!question->doubt_until) question->doubt_until = now + found.doubt;
-        ApiError error = nobody;
+        // A host that is busy has answered the doubt whether anybody serves the topic.
+        if (!question.doubt_until)
+            question.doubt_until = question.busy_hosts > 0 ? now : now + found.doubt;
+        ApiError error = nobody();
         for (const std::string& warning : found.warnings) error.message += "; " + warning;
-        return pause_until(*question->doubt_until, error);
+        return pause_until(*question.doubt_until, error);
     }
-    ++turn_;
-    const MeantHost& host = least_loaded(found.hosts, request.topic);
-    const bool is_open_there = std::ranges::count(question->open, host.id, &Attempt::host) > 0;
+    const Responders::Candidate& to = least_loaded(found.hosts, request.topic);
+    const bool is_open_there = std::ranges::any_of(
+        question.open, [&](const Attempt& one) { return one.to.host.id == to.host.id; });
+    const Number attempt = ++last_number_;
     const auto refusal =
-        request.send(host, question->until - now, is_open_there,
-                     [this, weak = std::weak_ptr(question), host](const gossip::MessageId& id) {
-                         if (const Open open = weak.lock()) handle_sent(open, host, id);
+        request.send(to.host, question.until - now, is_open_there,
+                     [this, number = question.number, attempt](const gossip::Event& accepted) {
+                         if (const auto open = questions_.find(number); open != questions_.end())
+                             handle_sent(open->second, attempt, accepted);
                      });
     if (refusal == refusals::kBusy && request.may_wait)
-        return pause_until(question->asked + kUnsentMax, error_of(*refusal));
+        return pause_until(question.asked + kUnsentMax, error_of(*refusal));
     if (refusal) return give_up(question, error_of(*refusal));
-    question->warnings = std::move(found.warnings);
-    ++question->attempts;
-    question->tried.hosts.insert(host.id);
-    question->open.push_back({host.id, std::nullopt});
+    question.warnings = std::move(found.warnings);
+    ++question.attempts;
+    ++open_at_[to.host.id];
+    question.tried.hosts.insert(to.host.id);
+    question.open.push_back({attempt, to});
 }
 
-void OneReplyQuestions::handle_sent(const Open& question, const MeantHost& host,
-                                    const gossip::MessageId& id) {
-    const Request& request = question->request;
+void OneReplyQuestions::handle_sent(Question& question, Number attempt,
+                                    const gossip::Event& accepted) {
+    const Request& request = question.request;
     const Instant now = now_().monotonic;
-    std::ranges::find_if(question->open, [&](const Attempt& attempt) {
-        return attempt.host == host.id && !attempt.id;
-    })->id = id;
-    if (!question->id) {
-        question->id = id;
-        request.on_sent(id, host, question->warnings);
+    Attempt& sent = *std::ranges::find(question.open, attempt, &Attempt::number);
+    sent.id = accepted.id;
+    if (!question.id) {
+        question.id = accepted.id;
+        by_id_.emplace(accepted.id, question.number);
+        request.on_sent(accepted.id, sent.to.host, question.warnings);
     }
     // Silence for half of the time that is left brings in a second responder. The first answer
     // counts.
-    if (request.may_retry && question->open.size() == 1)
-        question->try_at = now + (question->until - now) / 2;
-    asked_.begin(id, request.topic, *request.asker, {host}, now, question->until,
-                 {*question->id, question->asked,
-                  [this, question, host, id](std::string_view status, ByteView payload) {
-                      return is_final(question, host, id, status, payload);
+    if (request.may_retry && question.open.size() == 1)
+        try_again_at(question, now + (question.until - now) / 2);
+    asked_.begin(accepted.id, request.topic, *request.asker, {sent.to.host}, now,
+                 {.until = question.until,
+                  .is_named = true,
+                  .needs_reminders = !accepted.is_direct,
+                  .on_outcome = [this, &question, attempt](const AskedQuestions::Outcome& outcome) {
+                      handle_outcome(question, attempt, outcome);
                   }});
 }
 
-// Called while the node delivers, so the next attempt is left to serve().
-bool OneReplyQuestions::is_final(const Open& question, const MeantHost& host,
-                                 const gossip::MessageId& id, std::string_view status,
-                                 ByteView payload) {
-    std::erase_if(question->open, [&](const Attempt& attempt) { return attempt.id == id; });
-    const std::string_view text = text_of(payload);
-    const bool is_unstarted = status == "nobody";
-    const bool is_lost = status == "gone" || (status == "error" && text == Answering::kEnded);
-    const std::string& topic = question->request.topic;
+void OneReplyQuestions::note_outcome(const std::string& topic, const Responders::Candidate& from,
+                                     std::string_view status) {
+    const crypto::NodeId& host = from.host.id;
+    const Instant now = now_().monotonic;
     const bool has_answered = status == "ok" || status == "error";
-    responders_.note(host.id, topic, has_answered);
-    if (has_answered) unanswered_.note_answer(host.id, topic);
-    if (status == "silent") unanswered_.add(host.id, topic, now_().monotonic);
-    if (!has_answered) question->tried.exhausted.insert(host.id);
-    // A program that has ended may have been replaced.
-    if (has_answered && is_lost) question->tried.exhausted.erase(host.id);
-    if (!is_unstarted && !(is_lost && question->request.may_retry)) {
-        end(question);
-        return true;
+    count_down(open_at_, host);
+    responders_.note(host, topic, has_answered);
+    if (has_answered) balancer_.note_reply(host, topic);
+    if (status == "silent") balancer_.note_silence(host, topic, now);
+    if (status == "ok") balancer_.note_success(host, from.pattern);
+    if (status == "error" || status == "nobody") balancer_.note_failure(host, from.pattern, now);
+}
+
+// Called while the node delivers, so the next attempt is left to serve().
+void OneReplyQuestions::handle_outcome(Question& question, Number attempt,
+                                       const AskedQuestions::Outcome& outcome) {
+    const Instant now = now_().monotonic;
+    const auto ended = std::ranges::find(question.open, attempt, &Attempt::number);
+    const Responders::Candidate from = std::move(ended->to);
+    question.open.erase(ended);
+    const std::string_view status = outcome.status;
+    const std::string_view text = text_of(outcome.payload);
+    note_outcome(question.request.topic, from, status);
+    const bool is_unstarted = status == "nobody";
+    const bool is_lost = status == "gone" || (status == "error" && text == OutgoingAnswer::kEnded);
+    if (!is_unstarted && !(is_lost && question.request.may_retry)) {
+        AskedQuestions::conclude(*question.id, *question.request.asker, from.host,
+                                 {status, outcome.payload, outcome.headers}, now - question.asked);
+        return end(question, true);
     }
+    // A program that has ended may have been replaced.
+    if (status == "error")
+        question.tried.exhausted.erase(from.host.id);
+    else
+        question.tried.exhausted.insert(from.host.id);
+    if (is_unstarted && text == OutgoingAnswer::kBusy) ++question.busy_hosts;
     // "nobody" with a reason is a responder that could not take it. Neither may hide that an
     // earlier one has perhaps started.
-    if (!question->failure || is_lost || question->failure->status == "nobody")
-        question->failure = {host, is_unstarted && !text.empty() ? "error" : std::string(status),
-                             std::string(text)};
-    question->try_at = now_().monotonic;
-    return false;
+    if (!question.failure || is_lost || question.failure->status == "nobody")
+        question.failure = {from.host,
+                            is_unstarted && !text.empty() ? "error" : std::string(status),
+                            std::string(text), is_unstarted};
+    try_again_at(question, now);
 }
 
 // An attempt that is still open will end the question.
-void OneReplyQuestions::give_up(const Open& question, const ApiError& error) {
-    if (!question->open.empty()) return;
-    const std::optional<Failure>& failure = question->failure;
-    if (!failure) return end(question, error);
-    AskedQuestions::conclude(*question->id, *question->request.asker, failure->host,
-                             failure->status, bytes_of(failure->text), question->asked,
-                             now_().monotonic);
-    end(question);
+void OneReplyQuestions::give_up(Question& question, const ApiError& error) {
+    if (!question.open.empty()) return;
+    if (const std::optional<Failure>& failure = question.failure)
+        AskedQuestions::conclude(
+            *question.id, *question.request.asker, failure->host,
+            {failure->status, bytes_of(failure->text), {}, failure->is_retryable},
+            now_().monotonic - question.asked);
+    else
+        question.request.on_refused(error);
+    end(question, false);
 }
 
-// Another attempt was faster, or the asker has stopped waiting.
-void OneReplyQuestions::note_abandoned(const Question& question) {
-    for (const Attempt& attempt : question.open)
-        unanswered_.add(attempt.host, question.request.topic, now_().monotonic);
+// An attempt that is still open has lost to a faster one, or its asker has stopped waiting.
+void OneReplyQuestions::end(Question& question, bool tells_hosts) {
+    const Instant now = now_().monotonic;
+    for (const Attempt& attempt : question.open) {
+        count_down(open_at_, attempt.to.host.id);
+        balancer_.note_silence(attempt.to.host.id, question.request.topic, now);
+        if (attempt.id) asked_.cancel(*attempt.id, tells_hosts, now);
+    }
+    try_again_at(question, std::nullopt);
+    if (question.id) by_id_.erase(*question.id);
+    count_down(counts_, question.request.asker);
+    bytes_ -= question.request.size;
+    questions_.erase(Number(question.number));
 }
 
-void OneReplyQuestions::end(const Open& question, const std::optional<ApiError>& error) {
-    note_abandoned(*question);
-    for (const Attempt& attempt : question->open)
-        if (attempt.id) asked_.cancel(*attempt.id);
-    question->try_at.reset();
-    question->request.on_end(error);
-    questions_.remove(question);
+void OneReplyQuestions::cancel(const gossip::MessageId& id, const Program& asker) {
+    const auto found = by_id_.find(id);
+    if (found == by_id_.end()) return;
+    Question& question = questions_.at(found->second);
+    if (question.request.asker == &asker) end(question, true);
 }
 
-std::size_t OneReplyQuestions::unsent_of(const Program& asker) const {
-    return static_cast<std::size_t>(std::ranges::count_if(questions_, [&](const Open& question) {
-        return question->request.asker == &asker &&
-               (question->open.empty() || !question->open.front().id);
-    }));
+void OneReplyQuestions::cancel_all(const Program& asker, bool is_gone) {
+    if (count_of(asker) == 0) return;
+    for (auto next = questions_.begin(); next != questions_.end();) {
+        Question& question = (next++)->second;
+        const Request& request = question.request;
+        if (request.asker != &asker || !(is_gone || request.ends_with_connection)) continue;
+        if (!is_gone && !question.id) request.on_refused({"cancelled", "the connection has ended"});
+        end(question, request.ends_with_connection);
+    }
 }
 
-void OneReplyQuestions::remove(const Program& asker) {
-    questions_.remove_if([&](const Open& question) {
-        if (question->request.asker == &asker) note_abandoned(*question);
-        return question->request.asker == &asker;
-    });
-}
-
+// Each try ends the question or puts the next one later than now.
 void OneReplyQuestions::serve() {
     const Instant now = now_().monotonic;
-    std::vector<Open> due;
-    for (const Open& question : questions_)
-        if (question->try_at && *question->try_at <= now) due.push_back(question);
-    for (const Open& question : due) try_next(question);
+    while (!tries_.empty() && tries_.begin()->first <= now)
+        try_next(questions_.at(tries_.begin()->second));
 }
 
 std::optional<Instant> OneReplyQuestions::next_deadline() const {
-    std::optional<Instant> next;
-    for (const Open& question : questions_)
-        if (question->try_at && (!next || *question->try_at < *next)) next = question->try_at;
-    return next;
+    return tries_.empty() ? std::nullopt : std::optional(tries_.begin()->first);
 }
 
 }  // namespace hearsay::host

@@ -1,25 +1,24 @@
 #pragma once
 
-#include <list>
-#include <memory>
-
 #include "daemon/messaging/requests/asked.h"
+#include "daemon/messaging/requests/balancer.h"
 #include "daemon/messaging/requests/responders.h"
-#include "daemon/messaging/requests/unanswered.h"
 
 namespace hearsay::host {
 
 // Questions for one responder of many: `ask` with "one". Each attempt is an ordinary question to
-// one host, the one with the fewest open questions from here. Another attempt follows only if no
-// program can have started on the question, or if the asker allows it. docs/decisions/0077.
+// one host, the one with the least load from here. Another attempt follows only if no program can
+// have started on the question, or if the asker allows it. docs/decisions/0077.
 class OneReplyQuestions {
 public:
     // Of one question. It matters where many hosts run a release that announces nothing.
     static constexpr std::size_t kAttemptsMax = 32;
+    // Once so many hosts were busy, the rest will be too, and asking them would add to the load.
+    static constexpr std::size_t kBusyHostsMax = 3;
     // Of the payloads of all open questions, which are kept for further attempts.
     static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
 
-    using OnSent = std::function<void(const gossip::MessageId&)>;
+    using OnSent = std::function<void(const gossip::Event& accepted)>;
     struct Request {
         Program* asker = nullptr;
         std::string topic;
@@ -29,38 +28,44 @@ public:
         bool is_sealed = false;
         bool may_retry = false;
         bool may_wait = true;  // for room to publish
+        bool ends_with_connection = false;
         // Publishes the question for this host, which has so long to answer.
         std::function<std::optional<Refusal>(const MeantHost&, Duration, bool is_again, OnSent)>
             send = nullptr;
-        // The first attempt has been sent, and the asker knows the question by its id.
+        // One of these two is called, unless the asker goes first: the first attempt has been sent,
+        // and the asker knows the question by its id; or none can be.
         std::function<void(const gossip::MessageId&, const MeantHost&,
                            const std::vector<std::string>& warnings)>
             on_sent = nullptr;
-        // It is over. With an error, no attempt has been sent. Not called after remove().
-        std::function<void(const std::optional<ApiError>&)> on_end = nullptr;
+        std::function<void(const ApiError&)> on_refused = nullptr;
     };
 
     OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
         : asked_(asked), responders_(responders), now_(now) {}
 
     void ask(Request request);
-    // Those that have no attempt among the AskedQuestions just now.
-    std::size_t unsent_of(const Program& asker) const;
-    void remove(const Program& asker);
+    std::size_t count_of(const Program& asker) const;
+    // As those of AskedQuestions.
+    void cancel(const gossip::MessageId& id, const Program& asker);
+    void cancel_all(const Program& asker, bool is_gone);
     void serve();
     std::optional<Instant> next_deadline() const;
 
 private:
+    using Number = std::uint64_t;
     struct Attempt {
-        crypto::NodeId host;
-        std::optional<gossip::MessageId> id;  // once it is sent
+        Number number = 0;
+        Responders::Candidate to;
+        std::optional<gossip::MessageId> id = {};  // once it is sent
     };
     struct Failure {
         MeantHost host;
         std::string status;
         std::string text;
+        bool is_retryable = false;
     };
     struct Question {
+        Number number = 0;
         Request request;
         Instant asked;
         Instant until;
@@ -69,27 +74,36 @@ private:
         std::optional<gossip::MessageId> id = {};  // of the first attempt: the asker knows no other
         std::vector<Attempt> open = {};
         std::size_t attempts = 0;
+        std::size_t busy_hosts = 0;
         Responders::Tried tried = {};
-        std::optional<Failure> failure =
-            {};  // the outcome, unless a later attempt has a better one
+        // The outcome, unless a later attempt has a better one.
+        std::optional<Failure> failure = {};
         std::vector<std::string> warnings = {};
     };
-    using Open = std::shared_ptr<Question>;
 
-    void try_next(const Open& question);
-    const MeantHost& least_loaded(const std::vector<MeantHost>& hosts, const std::string& topic);
-    void handle_sent(const Open& question, const MeantHost& host, const gossip::MessageId& id);
-    bool is_final(const Open& question, const MeantHost& host, const gossip::MessageId& id,
-                  std::string_view status, ByteView payload);
-    void give_up(const Open& question, const ApiError& error);
-    void end(const Open& question, const std::optional<ApiError>& error = std::nullopt);
-    void note_abandoned(const Question& question);
+    void try_next(Question& question);
+    void try_again_at(Question& question, std::optional<Instant> at);
+    const Responders::Candidate& least_loaded(std::span<const Responders::Candidate> candidates,
+                                              const std::string& topic);
+    void handle_sent(Question& question, Number attempt, const gossip::Event& accepted);
+    void handle_outcome(Question& question, Number attempt, const AskedQuestions::Outcome& outcome);
+    void note_outcome(const std::string& topic, const Responders::Candidate& from,
+                      std::string_view status);
+    void give_up(Question& question, const ApiError& error);
+    // With `tells_hosts`, those that still work on it learn that nobody waits.
+    void end(Question& question, bool tells_hosts);
 
     AskedQuestions& asked_;
     Responders& responders_;
     const ApiClock& now_;
-    std::list<Open> questions_;
-    Unanswered<crypto::NodeId> unanswered_;
+    std::map<Number, Question> questions_;
+    std::map<gossip::MessageId, Number> by_id_;
+    std::set<std::pair<Instant, Number>> tries_;
+    std::map<const Program*, std::size_t> counts_;
+    std::map<crypto::NodeId, std::size_t> open_at_;
+    std::size_t bytes_ = 0;
+    Balancer<crypto::NodeId> balancer_;
+    Number last_number_ = 0;
     std::uint64_t turn_ = 0;
 };
 

@@ -19,15 +19,20 @@ bool Questions::take(const gossip::Delivery& delivery) {
         handle_question(delivery);
     else if (kind == Kind::answer)
         asked_.handle_answer(delivery, now_().monotonic);
-    else if (kind == Kind::reminder)
-        answering_.say_again(delivery.letter->question);
-    else
+    else if (kind != Kind::reminder)
         return false;
+    else if (delivery.letter->is_cancel)
+        answering_.cancel(delivery.letter->question, delivery.publisher);
+    else if (const OutgoingAnswer* const said =
+                 recent_.find(delivery.letter->question, delivery.publisher))
+        answering_.add(*said);
     return true;
 }
 
+void Questions::handle_event(const gossip::Event& event) { responders_.handle_event(event); }
+
 void Questions::handle_question(const gossip::Delivery& delivery) {
-    Answering::Question question;
+    IncomingQuestion question;
     question.id = delivery.id;
     question.asker = delivery.publisher;
     question.topic = delivery.topic;
@@ -39,38 +44,76 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.is_for_one = delivery.letter->is_for_one;
     question.is_again = delivery.letter->is_again;
     question.headers.assign(delivery.headers().begin(), delivery.headers().end());
-    questions_.push_back(std::move(question));
+    question.is_direct = delivery.is_direct;
+    question.is_named =
+        delivery.is_direct || delivery.letter->epoch != 0 || delivery.letter->resent;
+    // A program may have started on it before the daemon's restart. hearsay's own services keep a
+    // journal, and know.
+    if (delivery.may_repeat && !api::is_service_topic(question.topic) &&
+        question.topic != api::kLinksTopic)
+        answering_.add({question, gossip::Letter::Outcome::failed, OutgoingAnswer::kEnded});
+    else if (question.asker == node_.identity().id || question.topic == api::kLinksTopic)
+        postponed_.push_back(std::move(question));
+    else
+        answer(std::move(question));
 }
 
-void Questions::answer_here(const gossip::Letter& answer, ByteView payload) {
-    gossip::Delivery delivery;
-    delivery.publisher = answer.asker;
-    delivery.letter = &answer;
-    delivery.payload = payload;
-    asked_.handle_answer(delivery, now_().monotonic);
+void Questions::answer(IncomingQuestion question) {
+    if (question.topic == api::kLinksTopic)
+        return answering_.add({question, gossip::Letter::Outcome::answered, own_links()});
+    const MemberNames::Names& names = names_.of(question.asker);
+    question.asker_name = names.name;
+    question.asker_label = names.label;
+    answering_.ask(std::move(question), now_().monotonic);
 }
 
-void Questions::listen(TopicPatterns topics, Program& program) {
-    answering_.listen(program, std::move(topics));
+std::optional<Refusal> Questions::send(const OutgoingAnswer& answer, const gossip::Letter& letter,
+                                       ByteView payload, gossip::PublishTicket& ticket,
+                                       std::uint8_t program) {
+    const Instant now = now_().monotonic;
+    if (letter.asker == node_.identity().id) {
+        gossip::Delivery delivery;
+        delivery.publisher = letter.asker;
+        delivery.letter = &letter;
+        delivery.payload = payload;
+        asked_.handle_answer(delivery, now);
+        return std::nullopt;
+    }
+    const auto refusal = node_.publish(
+        "", payload,
+        {letter_lifetime(answer.until - now), letter, program, {}, answer.recipients()}, ticket);
+    if (!refusal) recent_.add(answer, letter, payload, now);
+    return refusal;
+}
+
+void Questions::cancel(const gossip::MessageId& id, const Program& asker) {
+    for_one_.cancel(id, asker);
+    if (asked_.is_asked_by(id, asker)) asked_.cancel(id, true, now_().monotonic);
+}
+
+void Questions::listen(TopicPatterns topics, Program& program, std::optional<std::size_t> limit) {
+    answering_.listen(program, std::move(topics), limit, now_().monotonic);
     responders_.announce(answering_.patterns());
     responders_.serve();
 }
 
 void Questions::stop_listening(const Program& program) {
+    for_one_.cancel_all(program, false);
+    asked_.cancel_all(program, false, now_().monotonic);
     const bool has_listened = !answering_.patterns_of(program).empty();
     answering_.remove(program, now_().monotonic);
     if (has_listened) responders_.announce(answering_.patterns());
 }
 
 void Questions::remove(const Program& program) {
-    for_one_.remove(program);
-    asked_.remove(program);
+    for_one_.cancel_all(program, true);
+    asked_.cancel_all(program, true, now_().monotonic);
     stop_listening(program);
 }
 
 bool Questions::has_work() const {
     const bool may_answer = !answer_again_at_ || *answer_again_at_ <= now_().monotonic;
-    return !questions_.empty() || (answering_.has_answers() && may_answer);
+    return !postponed_.empty() || asked_.has_notices() || (answering_.has_answers() && may_answer);
 }
 
 void Questions::serve() {
@@ -79,17 +122,9 @@ void Questions::serve() {
     answering_.handle_timeout(at);
     responders_.serve();
     for_one_.serve();
-    for (Answering::Question& question : std::exchange(questions_, {})) {
-        const MemberNames::Names& names = names_.of(question.asker);
-        question.asker_name = names.name;
-        question.asker_label = names.label;
-        if (question.topic == api::kLinksTopic)
-            answering_.answer(question, own_links());
-        else
-            answering_.ask(std::move(question), at);
-    }
+    for (IncomingQuestion& question : std::exchange(postponed_, {})) answer(std::move(question));
     send_answers();
-    send_reminders();
+    send_notices();
 }
 
 // The keys of its neighbours, as `hearsay key show` prints them in short, apart by spaces.
@@ -104,28 +139,22 @@ std::string Questions::own_links() const {
 
 void Questions::send_answers() {
     answer_again_at_.reset();
-    const crypto::NodeId self = answering_.has_answers() ? node_.identity().id : crypto::NodeId{};
-    for (Answering::Answer& answer : answering_.take_answers()) {
-        if (answer.letter.asker == self) {
-            answer_here(answer.letter, answer.payload);
-            continue;
-        }
+    for (OutgoingAnswer& answer : answering_.take_answers()) {
         gossip::PublishTicket ticket = 0;
-        const Duration left = answer.until - now_().monotonic;
-        const gossip::PublishOptions options{letter_lifetime(left), answer.letter};
-        const auto refusal = node_.publish("", answer.payload, options, ticket);
-        if (!refusal && !answer.letter.is_again)
-            answering_.note_said(answer.letter, answer.payload, answer.until);
-        if (refusal != refusals::kBusy || left <= Duration::zero()) continue;
+        const auto refusal = send(answer, answer.letter, answer.payload, ticket);
+        if (refusal != refusals::kBusy || answer.until <= now_().monotonic) continue;
         answer_again_at_ = now_().monotonic + kRoomPause;
-        answering_.keep(std::move(answer));
+        answering_.add(std::move(answer));
     }
 }
 
-void Questions::send_reminders() {
-    for (gossip::Letter& letter : asked_.take_reminders()) {
-        gossip::PublishTicket ticket = 0;  // one that finds no room is followed by the next
-        node_.publish("", {}, {letter_lifetime({}), std::move(letter)}, ticket);
+// A reminder that finds no room is followed by the next, and a cancellation by the deadline.
+void Questions::send_notices() {
+    for (AskedQuestions::Notice& notice : asked_.take_notices()) {
+        gossip::PublishTicket ticket = 0;
+        node_.publish("", {},
+                      {letter_lifetime({}), std::move(notice.letter), 0, {}, notice.recipients},
+                      ticket);
     }
 }
 

@@ -6,10 +6,12 @@
 
 namespace hearsay::host {
 
-// Questions and answers between the node and the connections. What comes is only queued, and served
-// in a turn of its own: the node cannot be asked for anything while it delivers.
+// Questions and answers between the node and the connections. What has to be published in turn is
+// only queued, and served in a turn of its own: the node cannot publish while it delivers.
 class Questions {
 public:
+    static constexpr std::size_t kOpenMax = 16'384;  // of one program
+
     Questions(NodePort& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now), responders_(node, now) {}
 
@@ -19,11 +21,22 @@ public:
 
     // False: it is a message, and no question, answer or reminder.
     bool take(const gossip::Delivery& delivery);
-    // An answer to a question that was asked here.
-    void answer_here(const gossip::Letter& answer, ByteView payload);
+    void handle_event(const gossip::Event& event);
+    // Publishes the answer as this letter and payload, which are sealed if it is. If this host has
+    // asked itself, nobody else need hear it, and `ticket` stays 0.
+    std::optional<Refusal> send(const OutgoingAnswer& answer, const gossip::Letter& letter,
+                                ByteView payload, gossip::PublishTicket& ticket,
+                                std::uint8_t program = 0);
+
+    // Of the questions that it has asked.
+    std::size_t count_of(const Program& asker) const {
+        return asked_.count_of(asker) + for_one_.count_of(asker);
+    }
+    void cancel(const gossip::MessageId& id, const Program& asker);
 
     // From now on the program answers these topics, and no others.
-    void listen(TopicPatterns topics, Program& program);
+    void listen(TopicPatterns topics, Program& program, std::optional<std::size_t> limit = {});
+    // It will say no more, and may still read.
     void stop_listening(const Program& program);
     void remove(const Program& program);
 
@@ -33,9 +46,10 @@ public:
 
 private:
     void handle_question(const gossip::Delivery& delivery);
+    void answer(IncomingQuestion question);
     std::string own_links() const;
     void send_answers();
-    void send_reminders();
+    void send_notices();
 
     NodePort& node_;
     MemberNames& names_;
@@ -44,7 +58,9 @@ private:
     Answering answering_;
     Responders responders_;
     OneReplyQuestions for_one_{asked_, responders_, now_};
-    std::vector<Answering::Question> questions_;  // that have just come
+    RecentAnswers recent_;
+    // Those of this host itself, whose asker gets its reply first, and those about its links.
+    std::vector<IncomingQuestion> postponed_;
     std::optional<Instant> answer_again_at_;
 };
 

@@ -25,14 +25,19 @@ constexpr Duration kDoubtOfResponder = 25ms;
 constexpr Duration kDoubtOfMember = 1s;
 constexpr Duration kDoubtOfStart = 3s;
 constexpr std::size_t kShownMax = 4096;
+// Selections and announcements are kept until an event says that they may have changed. Some
+// changes have no event, as when a suspicion ends.
+constexpr Duration kChoiceLifetime = 250ms;
+constexpr std::size_t kChoicesMax = 64;
 
-bool announces(std::string_view announcement, std::string_view topic) {
+// The first pattern that matches; empty: none.
+std::string_view announced_for(std::string_view announcement, std::string_view topic) {
     while (!announcement.empty()) {
         const std::size_t end = std::min(announcement.find('\n'), announcement.size());
-        if (glob_matches(announcement.substr(0, end), topic)) return true;
+        if (glob_matches(announcement.substr(0, end), topic)) return announcement.substr(0, end);
         announcement.remove_prefix(std::min(end + 1, announcement.size()));
     }
-    return false;
+    return {};
 }
 
 // Patterns that do not fit are shortened to wider ones.
@@ -63,7 +68,7 @@ void Responders::announce(const std::set<std::string>& patterns) {
     const Instant now = now_().monotonic;
     const bool shrinks =
         text.size() < own_.size() && std::ranges::all_of(wanted, [&](const std::string& pattern) {
-            return announces(own_, pattern);
+            return !announced_for(own_, pattern).empty();
         });
     own_ = std::move(text);
     due_ = std::min(due_.value_or(Instant::max()), shrinks ? std::max(now, may_shrink_at_) : now);
@@ -74,6 +79,7 @@ void Responders::serve() {
     const Instant now = now_().monotonic;
     if (!due_ || *due_ > now) return;
     read_again_at_ = {};
+    are_announcements_stale_ = true;
     read_announcements();
     const auto stated = announced_.find(node_.identity().id);
     if (own_.empty() && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
@@ -84,7 +90,8 @@ void Responders::serve() {
 
 void Responders::read_announcements() {
     const Instant now = now_().monotonic;
-    if (now < read_again_at_) return;
+    if (!are_announcements_stale_ || now < read_again_at_) return;
+    are_announcements_stale_ = false;
     const std::vector<const gossip::Value*> values = node_.values();
     read_again_at_ = now + kReadPausePerValue * static_cast<int>(values.size());
     announced_.clear();
@@ -98,60 +105,94 @@ void Responders::note(const crypto::NodeId& host, const std::string& topic, bool
     shown_.insert_or_assign({host, topic}, has_responder);
 }
 
-Responders::Knowledge Responders::knowledge_of(const KnownHosts::Host& host,
-                                               const std::string& topic,
-                                               const gossip::KeepingSnapshot& keeping) const {
+void Responders::handle_event(const gossip::Event& event) {
+    if (event.kind != gossip::EventKind::value_changed)
+        choices_until_ = {};
+    else if (event.name == api::kRespondersKey)
+        are_announcements_stale_ = true;
+}
+
+Responders::Knowledge Responders::knowledge_of(const Selected& selected, const std::string& topic,
+                                               std::string_view& pattern) const {
     const auto as_in = [&](std::string_view announcement) {
-        return announces(announcement, topic) ? Knowledge::answers : Knowledge::does_not_answer;
+        pattern = announced_for(announcement, topic);
+        return pattern.empty() ? Knowledge::does_not_answer : Knowledge::answers;
     };
-    if (host.member.is_self) return as_in(own_);
-    if (const auto found = announced_.find(host.member.id); found != announced_.end())
+    if (selected.is_self) return as_in(own_);
+    if (const auto found = announced_.find(selected.host.id); found != announced_.end())
         return as_in(found->second);
-    if (can_announce(host, keeping)) return Knowledge::does_not_answer;
-    const auto shown = shown_.find({host.member.id, topic});
+    if (selected.can_announce) return Knowledge::does_not_answer;
+    const auto shown = shown_.find({selected.host.id, topic});
     if (shown == shown_.end()) return Knowledge::unknown;
     return shown->second ? Knowledge::answers : Knowledge::did_not_answer;
 }
 
-Responders::Candidates Responders::find(const std::string& topic, const SelectionWords& words,
-                                        bool is_sealed, const Tried& tried) {
+Responders::Choice Responders::select(const SelectionWords& words, bool is_sealed) const {
     const KnownHosts known(node_);
-    Candidates found;
+    Choice choice;
     std::vector<MeantHost> meant;
     if (is_sealed) {
-        found.error = find_recipients(known, words, meant, found.warnings);
+        choice.error = find_recipients(known, words, meant, choice.warnings);
     } else {
         Selection selection = select_hosts(known, KnownHosts::Use::live, words);
-        found.error = std::move(selection.error);
-        found.warnings = std::move(selection.warnings);
+        choice.error = std::move(selection.error);
+        choice.warnings = std::move(selection.warnings);
         for (const KnownHosts::Host* host : selection.hosts)
             meant.push_back({host->member.id, host->member.name, host->label,
                              host->member.reads_letters, host->member.state});
     }
+    const gossip::KeepingSnapshot keeping = node_.keeping();
+    const Instant now = now_().monotonic;
+    for (MeantHost& one : meant) {
+        if (one.is_away() || !one.reads_letters) continue;
+        const KnownHosts::Host& host = *known.with_key(one.id);
+        choice.hosts.push_back({std::move(one), host.member.is_self, host.member.reads_headers,
+                                can_announce(host, keeping), now - host.member.age});
+    }
+    const bool expects_others = known.all().size() > 1 || (keeping.keeper && !keeping.is_keeper);
+    choice.is_starting = !keeping.has_compared && expects_others;
+    return choice;
+}
+
+const Responders::Choice& Responders::choice_for(const SelectionWords& words, bool is_sealed) {
+    const Instant now = now_().monotonic;
+    if (now >= choices_until_ || choices_.size() >= kChoicesMax) {
+        choices_.clear();
+        choices_until_ = now + kChoiceLifetime;
+        are_announcements_stale_ = true;
+    }
+    const auto [entry, is_new] =
+        choices_.try_emplace({words.to, words.where, words.except, is_sealed});
+    if (is_new || entry->second.error) entry->second = select(words, is_sealed);
+    return entry->second;
+}
+
+Responders::Candidates Responders::find(const std::string& topic, const SelectionWords& words,
+                                        bool is_sealed, const Tried& tried) {
+    const Choice& choice = choice_for(words, is_sealed);
+    Candidates found{{}, {}, choice.warnings, choice.error};
     if (found.error) return found;
     read_announcements();
-    const gossip::KeepingSnapshot keeping = node_.keeping();
+    const Instant now = now_().monotonic;
     std::tuple best(Knowledge::does_not_answer, false, false);
-    for (MeantHost& one : meant) {
-        if (one.is_away() || !one.reads_letters || tried.exhausted.contains(one.id)) continue;
-        const KnownHosts::Host& host = *known.with_key(one.id);
-        const bool is_again = tried.hosts.contains(one.id);
+    for (const Selected& one : choice.hosts) {
+        if (tried.exhausted.contains(one.host.id)) continue;
+        const bool is_again = tried.hosts.contains(one.host.id);
         // An older release would give it to the same program twice.
-        if (is_again && !host.member.is_self && !host.member.reads_headers) continue;
-        if (!host.member.is_self)
+        if (is_again && !one.is_self && !one.reads_headers) continue;
+        if (!one.is_self)
             found.doubt =
-                std::max({found.doubt, kDoubtOfResponder, kDoubtOfMember - host.member.age});
-        const Knowledge knowledge = knowledge_of(host, topic, keeping);
-        const std::tuple rank(knowledge, is_again, one.state == gossip::MemberState::suspect);
+                std::max({found.doubt, kDoubtOfResponder, one.member_since + kDoubtOfMember - now});
+        std::string_view pattern = topic;
+        const Knowledge knowledge = knowledge_of(one, topic, pattern);
+        const std::tuple rank(knowledge, is_again, one.host.state == gossip::MemberState::suspect);
         if (knowledge == Knowledge::does_not_answer || rank > best) continue;
         if (rank < best) found.hosts.clear();
         best = rank;
-        found.hosts.push_back(std::move(one));
+        found.hosts.push_back({one.host, std::string(pattern)});
     }
-    const bool expects_others = known.all().size() > 1 || (keeping.keeper && !keeping.is_keeper);
-    if (found.hosts.empty() && !keeping.has_compared && expects_others)
-        found.doubt =
-            std::max(found.doubt, node_.identity().started + kDoubtOfStart - now_().monotonic);
+    if (found.hosts.empty() && choice.is_starting)
+        found.doubt = std::max(found.doubt, node_.identity().started + kDoubtOfStart - now);
     return found;
 }
 

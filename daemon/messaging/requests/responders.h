@@ -12,10 +12,14 @@ namespace hearsay::host {
 // line. That is only a hint: a host that is asked in vain says so, and the next one is tried.
 class Responders {
 public:
+    struct Candidate {
+        MeantHost host;
+        std::string pattern;  // of its announcement that matches; the topic if it announces none
+    };
     // What is known of the hosts that a selection means.
     struct Candidates {
         // Live hosts that answer the topic; if there is none, those of which that cannot be known.
-        std::vector<MeantHost> hosts;
+        std::vector<Candidate> hosts;
         // Without any: how long an announcement may still be on its way, from the question on.
         Duration doubt{};
         std::vector<std::string> warnings;
@@ -40,13 +44,32 @@ public:
                     const Tried& tried);
     // What a host that announces nothing has shown when it was asked.
     void note(const crypto::NodeId& host, const std::string& topic, bool has_responder);
+    void handle_event(const gossip::Event& event);
 
 private:
     enum class Knowledge { answers, unknown, did_not_answer, does_not_answer };
 
+    struct Selected {
+        MeantHost host;
+        bool is_self = false;
+        bool reads_headers = false;
+        bool can_announce = false;
+        Instant member_since;
+    };
+    // The live hosts that some words select. Finding them takes time in the number of all hosts.
+    struct Choice {
+        std::vector<Selected> hosts;
+        std::vector<std::string> warnings;
+        std::optional<ApiError> error;
+        bool is_starting = false;  // this host has yet to hear from its first neighbour
+    };
+    using Words = std::vector<std::string>;
+
     void read_announcements();
-    Knowledge knowledge_of(const KnownHosts::Host& host, const std::string& topic,
-                           const gossip::KeepingSnapshot& keeping) const;
+    Choice select(const SelectionWords& words, bool is_sealed) const;
+    const Choice& choice_for(const SelectionWords& words, bool is_sealed);
+    Knowledge knowledge_of(const Selected& selected, const std::string& topic,
+                           std::string_view& pattern) const;
 
     NodePort& node_;
     const ApiClock& now_;
@@ -54,8 +77,11 @@ private:
     std::optional<Instant> due_;
     Instant may_shrink_at_{};
     std::map<crypto::NodeId, std::string> announced_;
+    bool are_announcements_stale_ = true;
     Instant read_again_at_{};
     std::map<std::pair<crypto::NodeId, std::string>, bool> shown_;
+    std::map<std::tuple<Words, Words, Words, bool>, Choice> choices_;
+    Instant choices_until_{};
 };
 
 }  // namespace hearsay::host

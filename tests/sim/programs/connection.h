@@ -13,13 +13,14 @@ std::size_t number_in(ByteView payload);
 class Connection final : public host::Program {
 public:
     struct Item {
-        enum class Kind { message, gap, question, answer, end_of_question };
+        enum class Kind { message, gap, question, cancelled, answer, end_of_question };
         Kind kind{};
         std::size_t number = 0;  // of a message or a question
         gossip::MessageId id{};
         bool may_repeat = false;
         gossip::ReplayGap gap = gossip::ReplayGap::none;
-        bool is_ok = false;  // of an answer
+        bool is_ok = false;                         // of an answer, as is:
+        std::optional<crypto::NodeId> unstarted{};  // its host, if it is marked as retryable
     };
 
     // `room`: so many unread items fill it. `on_handed` is told of each message at once.
@@ -58,7 +59,13 @@ public:
         return add({Item::Kind::question, number_in(question.payload), question.id});
     }
     bool hand_answer(const host::HostAnswer& answer) override {
-        return add({.kind = Item::Kind::answer, .is_ok = answer.status == "ok"});
+        return add(
+            {.kind = Item::Kind::answer,
+             .is_ok = answer.status == "ok",
+             .unstarted = answer.is_retryable ? std::optional(answer.host.id) : std::nullopt});
+    }
+    void cancel_question(const gossip::MessageId& id) override {
+        add({Item::Kind::cancelled, 0, id});
     }
     void end_question(const gossip::MessageId&, const host::QuestionSummary&) override {
         add({Item::Kind::end_of_question});

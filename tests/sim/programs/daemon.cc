@@ -95,7 +95,7 @@ void Daemon::handle_outputs(const gossip::Outputs& outputs) {
         if (event.kind != gossip::EventKind::accepted)
             messaging_.handle_event(event);
         else if (const auto waiting = on_accepted_.extract(event.ticket))
-            waiting.mapped()(event.id);
+            waiting.mapped()(event);
     }
 }
 

@@ -21,7 +21,7 @@ struct Disk {
 // for Node and Control, and takes turns and saves files as they do.
 class Daemon final : public host::NodePort {
 public:
-    using OnAccepted = std::function<void(const gossip::MessageId&)>;
+    using OnAccepted = std::function<void(const gossip::Event& accepted)>;
 
     Daemon(Network& network, std::size_t node, Disk& disk);
 

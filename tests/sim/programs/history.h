@@ -25,6 +25,8 @@ inline bool touches(const std::vector<Period>& periods, Instant from, Instant un
 struct HostHistory {
     std::vector<Period> down;     // from the beginning of a stop until the next start
     std::vector<Period> crashed;  // from a crash until the guarantee covers the host again
+    std::vector<Period> paused;
+    std::vector<Period> responder_ends;  // a responder has ended with its work undone
     bool has_missed = false;      // its engine has reported a loss
     bool is_outcast = false;      // it is banned at some time
 };
@@ -92,12 +94,21 @@ struct JobHistory {
 struct RequestHistory {
     std::size_t asker = 0;
     bool is_for_one = false;
-    Instant asked;
-    Duration timeout{};
-    bool has_responder = false;                 // one had been there for some seconds, and stayed
+    bool has_responder = false;  // one had been there for some seconds, and stayed
+    Duration timeout = std::chrono::seconds(2);
+    std::vector<std::size_t> to{};  // hosts; none: all
+    std::size_t size = 0;           // of the request and of its replies, at least
+    bool may_retry = false;
+    std::optional<Duration> patience{};  // the asker cancels it after so long
+
+    Instant asked{};
     std::map<std::size_t, std::size_t> runs{};  // by host
     std::size_t answers = 0;
+    std::set<crypto::NodeId> unstarted{};  // hosts at which, by their answer, nothing has run
+    bool is_refused = false;               // so nothing has run anywhere
     std::optional<Instant> ended{};
+    std::optional<Instant> cancelled{};
+    std::optional<Instant> responder_told{};  // of the cancellation
 };
 
 struct History {

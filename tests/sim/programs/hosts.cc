@@ -55,9 +55,9 @@ void Hosts::publish(const Post& post) {
     if (daemon->publish(post.topic, bytes_of(payload), options, ticket)) return;
     history_.messages.push_back(
         {post.publisher, post.connection, post.topic, post.to, network_.time(), post.lifetime});
-    daemon->when_accepted(ticket, [this, number](const gossip::MessageId& id) {
+    daemon->when_accepted(ticket, [this, number](const gossip::Event& accepted) {
         history_.messages[number].is_accepted = true;
-        numbers_[id] = number;
+        numbers_[accepted.id] = number;
     });
     network_.settle(post.publisher);
 }
@@ -125,8 +125,10 @@ void Hosts::handle_end(std::size_t node, bool is_crash) {
         host.crashed.back().until = Instant::max();
     }
     daemons_[node]->handle_end(is_crash);
-    for (const auto& program : programs_)
-        if (program->host() == node) program->disconnect();
+    // What one program leaves behind reaches no other, as the daemon writes nothing more.
+    for (const auto step : {&SimulatedProgram::read_inbox, &SimulatedProgram::drop_connection})
+        for (const auto& program : programs_)
+            if (program->host() == node && program->connection() != nullptr) (*program.*step)();
     daemons_[node].reset();
 }
 

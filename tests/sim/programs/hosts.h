@@ -1,6 +1,6 @@
 #pragma once
 
-#include "tests/sim/programs/programs.h"
+#include "tests/sim/programs/requests.h"
 
 namespace hearsay::sim {
 

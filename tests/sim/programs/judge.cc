@@ -256,24 +256,36 @@ void Judge::check_jobs() {
     }
 }
 
+// One for all goes to the host's next responder when the first ends.
+void Judge::check_runs(const RequestHistory& request, const std::string& name) {
+    const Instant until = request.asked + request.timeout + kNewsTime;
+    for (const auto& [host, count] : request.runs) {
+        const bool may_repeat =
+            request.is_for_one ? request.may_retry
+                               : touches(history_.hosts[host].responder_ends, request.asked, until);
+        if (count > 1 && !may_repeat) object("twice", name + " runs twice on a host");
+        if (request.is_refused || request.unstarted.contains(network_.node(host).id) ||
+            (request.is_for_one && !request.unstarted.empty()))
+            object("unstarted", name + " has run on host " + std::to_string(host));
+    }
+    if (request.is_for_one && !request.may_retry && request.runs.size() > 1)
+        object("twice", name + " runs on two hosts");
+}
+
 void Judge::check_requests() {
     for (std::size_t number = 0; number < history_.requests.size(); ++number) {
         const RequestHistory& request = history_.requests[number];
-        const std::string name = "request " + std::to_string(number);
-        const Instant until = request.asked + request.timeout + kNewsTime;
-        std::size_t runs = 0;
-        for (const auto& [host, count] : request.runs) {
-            // A host that has crashed is handed the request again by its neighbours. One for all
-            // goes to the host's next responder when the first ends.
-            const HostHistory& past = history_.hosts[host];
-            const auto& excuses = request.is_for_one ? past.crashed : past.down;
-            if (count > 1 && !touches(excuses, request.asked, until))
-                object("request", name + " runs twice on a host");
-            ++runs;
-        }
-        if (request.is_for_one && runs > 1) object("request", name + " runs on two hosts");
-        if (touches(history_.cuts, request.asked, until) ||
-            touches(history_.hosts[request.asker].down, request.asked, until))
+        const std::string name =
+            "request " + std::to_string(number) + " of host " + std::to_string(request.asker) +
+            ", asked at " +
+            std::to_string((network_.elapsed() - (network_.time() - request.asked)) / 1ms) + " ms,";
+        check_runs(request, name);
+        // The time of a request to all hosts counts from when the flood has taken it.
+        const Instant until =
+            request.asked + request.timeout + (request.is_for_one ? 1ms : kNewsTime);
+        const HostHistory& asker = history_.hosts[request.asker];
+        if (touches(asker.paused, request.asked, until) ||
+            touches(asker.down, request.asked, until))
             continue;
         if (!request.ended || *request.ended > until) object("request", name + " ends late");
         if (request.has_responder && request.answers == 0 &&

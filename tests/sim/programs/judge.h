@@ -14,7 +14,9 @@ namespace hearsay::sim {
 //   forbidden  Nothing is handed over that its host knows to be forbidden.
 //   order      An ordered reader gets a connection's messages as they were published.
 //   false gap  No gap speaks of the store or a restart unless the reader has lost something there.
-//   request    A request runs at most once on a host, ends in time, and is answered if it can be.
+//   twice      A request runs at most once on a host, and one for one reply on one host.
+//   unstarted  A request of which its asker hears that nothing has run, has not.
+//   request    A request ends by its deadline, and is answered if it can be.
 class Judge {
 public:
     Judge(History& history, Network& network) : history_(history), network_(network) {}
@@ -41,6 +43,7 @@ private:
     void check_job_start(const ReaderHistory& worker, std::size_t message, bool may_repeat);
     void check_reader(const ReaderHistory& reader);
     void check_jobs();
+    void check_runs(const RequestHistory& request, const std::string& name);
     void check_requests();
     std::string describe(const ReaderHistory& reader) const;
     std::string describe(std::size_t message) const;

@@ -6,8 +6,6 @@ namespace {
 using Item = Connection::Item;
 
 constexpr std::size_t kInboxRoom = 32;
-constexpr const char* kRequestTopic = "price";
-constexpr Duration kRequestTimeout = 2s;
 
 }  // namespace
 
@@ -31,6 +29,10 @@ void SimulatedProgram::read_inbox() {
 void SimulatedProgram::disconnect() {
     if (!connection_) return;
     read_inbox();
+    drop_connection();
+}
+
+void SimulatedProgram::drop_connection() {
     connection_.reset();
     handle_disconnect();
 }
@@ -118,78 +120,6 @@ void ReadingProgram::dismiss() {
 
 void ReadingProgram::handle_disconnect() {
     reader_.has_ended = reader_.kind == ReaderHistory::Kind::plain || reader_.is_dismissed;
-}
-
-void Responder::begin(Connection& connection) {
-    host::TopicPatterns topics;
-    topics.add(kRequestTopic);
-    connection.daemon().messaging().questions().listen(std::move(topics), connection);
-}
-
-void Responder::handle(Connection& connection, const Item& item) {
-    ++around_.history.requests[item.number].runs[host()];
-    connection.after(around_.random.between(1ms, 400ms), [&connection, id = item.id] {
-        Daemon& daemon = connection.daemon();
-        host::Questions& questions = daemon.messaging().questions();
-        const auto answer = questions.answering().take(id, connection);
-        if (!answer) return;
-        const ByteView payload = bytes_of("42");
-        if (answer->letter.asker == daemon.identity().id)
-            return questions.answer_here(answer->letter, payload);
-        gossip::PublishTicket ticket = 0;
-        const Duration lifetime = host::letter_lifetime(answer->until - daemon.now().monotonic);
-        if (!daemon.publish("", payload, {lifetime, answer->letter}, ticket))
-            questions.answering().note_said(answer->letter, payload, answer->until);
-    });
-}
-
-std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Letter letter,
-                                           Duration patience, Daemon::OnAccepted on_sent) {
-    letter.kind = gossip::Letter::Kind::question;
-    letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
-    gossip::PublishTicket ticket = 0;
-    const auto refusal =
-        connection.daemon().publish(kRequestTopic, bytes_of(std::to_string(*number_)),
-                                    {host::letter_lifetime(patience), std::move(letter)}, ticket);
-    if (!refusal) connection.daemon().when_accepted(ticket, std::move(on_sent));
-    return refusal;
-}
-
-void Asker::begin(Connection& connection) {
-    number_ = around_.history.requests.size();
-    around_.history.requests.push_back(
-        {host(), is_for_one_, around_.network.time(), kRequestTimeout, has_responder_});
-    host::Questions& questions = connection.daemon().messaging().questions();
-    if (is_for_one_) {
-        host::OneReplyQuestions::Request one{
-            .asker = &connection, .topic = kRequestTopic, .words = {}, .timeout = kRequestTimeout};
-        one.send = [this, &connection](const host::MeantHost& to, Duration patience, bool is_again,
-                                       Daemon::OnAccepted on_sent) {
-            gossip::Letter letter;
-            letter.to = {crypto::to_text(to.id)};
-            letter.is_for_one = true;
-            letter.is_again = is_again;
-            return send(connection, std::move(letter), patience, std::move(on_sent));
-        };
-        one.on_sent = [](const auto&, const auto&, const auto&) {};
-        one.on_end = [this](const auto&) { request().ended = around_.network.time(); };
-        return questions.for_one().ask(std::move(one));
-    }
-    gossip::Letter letter;
-    letter.kind = gossip::Letter::Kind::question;
-    std::vector<host::MeantHost> meant;
-    std::vector<std::string> warnings;
-    INSIST(!host::address_live(connection.daemon(), {}, letter, meant, warnings));
-    const auto on_sent = [this, &connection, &questions, meant](const gossip::MessageId& id) {
-        const Instant now = around_.network.time();
-        questions.asked().begin(id, kRequestTopic, connection, meant, now, now + kRequestTimeout);
-    };
-    if (send(connection, letter, kRequestTimeout, on_sent)) request().ended = request().asked;
-}
-
-void Asker::handle(Connection&, const Item& item) {
-    if (item.is_ok) ++request().answers;
-    if (item.kind == Item::Kind::end_of_question) request().ended = around_.network.time();
 }
 
 }  // namespace hearsay::sim

@@ -27,6 +27,9 @@ public:
     void take_turn(Daemon& daemon);
     // It has read all that it was sent, and its connection ends.
     void disconnect();
+    // The two steps of that. Precondition: it is connected.
+    void read_inbox();
+    void drop_connection();
 
     bool is_stopped = false;
     Instant busy_until{};  // it reads nothing until then
@@ -41,8 +44,6 @@ protected:
     Surroundings around_;
 
 private:
-    void read_inbox();
-
     std::size_t host_;
     std::unique_ptr<Connection> connection_;
 };
@@ -78,35 +79,6 @@ private:
     std::uint64_t limit_;
     bool works_in_parallel_ = limit_ > 1;  // so it confirms each message alone, and in any order
     std::optional<gossip::MessageId> last_;
-};
-
-// Answers every request after a moment.
-class Responder final : public SimulatedProgram {
-public:
-    using SimulatedProgram::SimulatedProgram;
-
-private:
-    void begin(Connection& connection) override;
-    void handle(Connection& connection, const Connection::Item& item) override;
-};
-
-// Sends one request, and ends with it.
-class Asker final : public SimulatedProgram {
-public:
-    Asker(Surroundings around, std::size_t host, bool is_for_one, bool has_responder)
-        : SimulatedProgram(around, host), is_for_one_(is_for_one), has_responder_(has_responder) {}
-
-private:
-    bool wants_connection() const override { return !number_; }
-    void begin(Connection& connection) override;
-    void handle(Connection& connection, const Connection::Item& item) override;
-    std::optional<gossip::Refusal> send(Connection& connection, gossip::Letter letter,
-                                        Duration patience, Daemon::OnAccepted on_sent);
-    RequestHistory& request() { return around_.history.requests[*number_]; }
-
-    bool is_for_one_;
-    bool has_responder_;
-    std::optional<std::size_t> number_;
 };
 
 }  // namespace hearsay::sim

@@ -66,7 +66,7 @@ void Story::tell() {
         add_reader(ReaderKind::worker, any_host());
     for (std::uint64_t left = 2 + random_.below(5); left > 0; --left) add_any_reader(any_host());
     for (std::uint64_t left = random_.below(3); left > 0; --left) {
-        hosts_.add<Responder>(any_host());
+        hosts_.add<Responder>(any_host(), Responder::Habits{});
         has_responder_ = true;
     }
     network_.run_for(2s);
@@ -134,7 +134,7 @@ void Story::publish_some(std::size_t publisher) {
 void Story::work_for(Duration duration) {
     for (const Instant end = network_.time() + duration; network_.time() < end;) {
         publish_some(random_.below(network_.size()));
-        if (one_in(6)) hosts_.add<Asker>(any_host(), one_in(2), has_responder_);
+        if (one_in(6)) hosts_.add<Asker>(RequestHistory{any_host(), one_in(2), has_responder_});
         network_.run_for(std::min(random_.between(1ms, 500ms), end - network_.time()));
     }
 }
@@ -333,6 +333,7 @@ void Story::pause_host() {
     network_.pause(host);
     work_for(random_.between(100ms, 3 * kShortLifetime));
     network_.resume(host);
+    history_.hosts[host].paused.push_back({from, network_.time()});
     history_.cuts.back().until = history_.splits.back().until = network_.time();
 }
 

@@ -37,8 +37,7 @@ struct QuestionFixture : Fixture {
         delivery.payload = bytes_of(payload);
         delivery.letter = &letter;
         hub.handle_delivery(delivery);
-        REQUIRE(hub.has_letters());
-        hub.serve_letters();
+        if (hub.has_letters()) hub.serve_letters();
     }
     static std::string id(std::uint32_t number) {
         return std::string(32, '0') + "/" + std::to_string(number);
@@ -184,6 +183,9 @@ TEST_CASE("whoever has not answered is reminded, and says it again", "[questions
     gossip::Delivery delivery;
     delivery.letter = &reminder;
     fixture.hub.handle_delivery(delivery);
+    CHECK_FALSE(fixture.hub.has_letters());  // it is not that host's question
+    delivery.publisher.bytes[0] = 9;
+    fixture.hub.handle_delivery(delivery);
     fixture.hub.serve_letters();
     REQUIRE(fixture.target.published.size() == 4);
     CHECK(fixture.target.published[3].letter->is_again);
@@ -209,16 +211,51 @@ TEST_CASE("whom it is linked with a daemon says itself, to all who may read", "[
 TEST_CASE("what waits for programs has a bound, and the asker is told", "[questions]") {
     QuestionFixture fixture;
     fixture.say(fixture.program, "{\"op\":\"answer\",\"topics\":[\"load\"]}\n");
-    const std::string large(1 << 20, 'x');
-    for (std::uint32_t number = 0; number < 8; ++number) {
-        fixture.take(fixture.program);
+    const std::string large((1 << 20) - Answering::kQuestionOverhead, 'x');
+    // The program reads none: eight fill its connection, and the others their queue.
+    const auto count = static_cast<std::uint32_t>(8 + (Answering::kQueueBytesMax >> 20));
+    for (std::uint32_t number = 0; number < count; ++number)
         fixture.question(number, "load", large);
-    }
     CHECK(fixture.target.published.empty());
-    fixture.take(fixture.program);
-    fixture.question(8, "load", large);
+    fixture.question(count, "load", large);
     REQUIRE(fixture.target.published.size() == 1);
     CHECK(fixture.target.published[0].letter->outcome == gossip::Letter::Outcome::failed);
+    CHECK(fixture.target.published[0].letter->is_unstarted);
+
+    fixture.take(fixture.program);
+    fixture.now.monotonic += 10ms;
+    fixture.hub.serve_letters();
+    CHECK(fixture.events(fixture.program).at(0).first["question"] == QuestionFixture::id(8));
+}
+
+TEST_CASE("only its asker cancels a question, and only a reply frees its place", "[questions]") {
+    QuestionFixture fixture;
+    fixture.say(fixture.program, "{\"op\":\"answer\",\"topics\":[\"load\"],\"limit\":1}\n");
+    for (std::uint32_t number = 1; number <= 3; ++number) fixture.question(number, "load");
+    CHECK(fixture.events(fixture.program).size() == 2);
+    const auto cancel = [&](std::uint32_t number, std::uint8_t publisher) {
+        gossip::Letter letter;
+        letter.kind = gossip::Letter::Kind::reminder;
+        letter.is_cancel = true;
+        letter.question.index = number;
+        gossip::Delivery delivery;
+        delivery.publisher.bytes[0] = publisher;
+        delivery.letter = &letter;
+        fixture.hub.handle_delivery(delivery);
+        return fixture.events(fixture.program);
+    };
+    CHECK(cancel(1, 8).empty());
+    CHECK(cancel(3, 8).empty());
+    CHECK(cancel(2, 9).empty());
+    const auto told = cancel(1, 9);
+    REQUIRE(told.size() == 1);
+    CHECK(told[0].first["event"] == "cancelled");
+    fixture.say(fixture.program,
+                R"({"op":"reply","size":0,"question":")" + QuestionFixture::id(1) + "\"}\n");
+    const auto next = fixture.events(fixture.program);
+    CHECK(next.at(0).first["question"] == QuestionFixture::id(3));
+    CHECK(next.at(1).first["error"]["code"] == "no_such_question");
+    CHECK(fixture.target.published.empty());
 }
 
 TEST_CASE("a program that ends within its answer is told of", "[questions]") {

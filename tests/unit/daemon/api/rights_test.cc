@@ -65,6 +65,7 @@ constexpr RightsRow kRightsRows[] = {
     {"recipients", R"("to":["alpha"])", kAnybody},
     {"select", "", kAnybody},
     {"reply", R"("question":"none","size":0)", kAnybody},
+    {"cancel", R"("question":"00000000000000000000000000000000/0")", kAnybody},
     {"answer", R"("topics":["t"])", kAnswerers},
     {"answer", R"("topics":["t","hearsay/run"])", {"", "", "", "", "", "", ""}},
     {"answer", R"("topics":["hearsay/files"])", kOnlyFiles},

@@ -14,7 +14,7 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      deliverer(core, store, streams, membership, keeping, kept),
+      deliverer(core, store, streams, membership, keeping, kept, direct_links),
       spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, parts(), spread, deliverer),
       repair(core, parts(), intake, spread) {}

@@ -56,6 +56,8 @@ struct Stage {
     PublishPace pace;
     LeafFilters filters{core, links, store, streams, membership, keeping};
     Forbidden forbidden{core, streams, keeping};
+    Handshakes handshakes{core, desk};
+    DirectLinks direct_links{core, handshakes, desk};
     Deliverer deliverer;
     Offers offers{core, store, links};
     Spread spread;

@@ -1,0 +1,106 @@
+#include "daemon/gossip/direct/batch_sender.h"
+
+namespace hearsay::gossip {
+
+Letter DirectLetter::letter_at(Instant now) const {
+    Letter result = letter;
+    const auto waited = static_cast<std::uint64_t>(std::max(now - created.monotonic, Duration{}) /
+                                                   std::chrono::milliseconds(1));
+    result.patience_ms -=
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(waited, result.patience_ms));
+    return result;
+}
+
+void BatchSender::push(DirectLetter letter) {
+    bytes_ += letter.size();
+    lanes_[letter.payload.size() <= kShortMax ? 0 : 1].letters.push_back(std::move(letter));
+}
+
+void BatchSender::greet(const Established& link) { begin_batch(lanes_[0], link, {}); }
+
+bool BatchSender::has_segments() const {
+    return !lost_.empty() || std::ranges::any_of(lanes_, [&](const Lane& lane) {
+        return !lane.segments.empty() || (!lane.letters.empty() && open_.size() < kOpenMax);
+    });
+}
+
+void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) {
+    Batch& batch = open_[++last_batch_];
+    batch.bytes.resize(crypto::Signature::kSize);
+    while (!lane.letters.empty() &&
+           (batch.letters.empty() ||
+            batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {
+        const DirectLetter& next = batch.letters.emplace_back(std::move(lane.letters.front()));
+        lane.letters.pop_front();
+        if (next.until <= now) continue;
+        wire::append_direct_entry({next.nonce, next.created.wall.ms, next.topic,
+                                   encode_letter(next.letter_at(now)), next.payload},
+                                  batch.bytes);
+        if (next.letter.is_sealed) break;  // the receiver opens one in a batch
+    }
+    const crypto::Signature signature = core_.signer->sign(wire::direct_signed_bytes(
+        core_.network.id, {core_.self_id, link.peer, link.their_session, last_batch_},
+        ByteView(batch.bytes).subspan(crypto::Signature::kSize)));
+    std::ranges::copy(signature.view(), batch.bytes.begin());
+    batch.unacked = wire::segment_count(batch.bytes.size());
+    for (std::size_t i = 0; i < batch.unacked; ++i)
+        lane.segments.push_back(
+            {.slot = last_batch_, .index = static_cast<std::uint16_t>(i), .is_own = true});
+}
+
+std::deque<ChunkRef>* BatchSender::next_segments(const Established& link, Instant now) {
+    if (!lost_.empty()) return &lost_;
+    for (std::size_t i = 0; i < lanes_.size(); ++i) {
+        Lane& lane = lanes_[(turn_ + i) % lanes_.size()];
+        for (; !lane.letters.empty() && lane.letters.front().until <= now; lane.letters.pop_front())
+            bytes_ -= lane.letters.front().size();
+        if (lane.segments.empty() && !lane.letters.empty() && open_.size() < kOpenMax)
+            begin_batch(lane, link, now);
+        if (!lane.segments.empty()) return &lane.segments;
+    }
+    return nullptr;
+}
+
+void BatchSender::fill(wire::PlaintextWriter& writer, const Established& link, Instant now,
+                       std::vector<ChunkRef>& written) {
+    while (std::deque<ChunkRef>* const segments = next_segments(link, now)) {
+        const ChunkRef next = segments->front();
+        wire::encode_segment(next.slot, open_.at(next.slot).bytes, next.index, frame_);
+        if (!writer.add_extra(wire::Extra::segment, frame_)) return;
+        written.push_back(next);
+        segments->pop_front();
+        ++turn_;
+    }
+}
+
+// A segment is in one packet in flight at most, so it is acknowledged once.
+void BatchSender::handle_acked(std::span<const ChunkRef> segments) {
+    for (const ChunkRef& segment : segments) {
+        Batch& batch = open_.at(segment.slot);
+        if (--batch.unacked > 0) continue;
+        for (const DirectLetter& letter : batch.letters) bytes_ -= letter.size();
+        open_.erase(segment.slot);
+    }
+}
+
+void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
+    lost_.insert(lost_.end(), segments.begin(), segments.end());
+}
+
+std::vector<DirectLetter> BatchSender::take_all(const Established& link) {
+    std::vector<DirectLetter> all;
+    const auto take = [&](DirectLetter& one, std::uint32_t batch) {
+        if (one.letter.kind == Letter::Kind::question)
+            one.letter.resent = {first_bytes_of(link.peer), link.their_session, batch, one.nonce};
+        all.push_back(std::move(one));
+    };
+    for (auto& [number, batch] : std::exchange(open_, {}))
+        for (DirectLetter& letter : batch.letters) take(letter, number);
+    for (Lane& lane : lanes_)
+        for (DirectLetter& letter : std::exchange(lane, {}).letters) take(letter, 0);
+    lost_.clear();
+    bytes_ = 0;
+    return all;
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <array>
+#include <deque>
+#include <map>
+
+#include "daemon/gossip/neighbour/channel.h"
+#include "wire/direct.h"
+#include "wire/plaintext.h"
+
+namespace hearsay::gossip {
+
+// A letter on its way to one host.
+struct DirectLetter {
+    std::string topic;
+    Letter letter;
+    Bytes payload;
+    std::uint64_t nonce = 0;
+    Now created;
+    Instant until;  // nobody waits for it after that
+    std::uint8_t program = 0;
+
+    // As it counts against the bounds.
+    std::size_t size() const { return sizeof(*this) + letter.headers.size() + payload.size(); }
+    // The asker's patience has been running while the letter waited here.
+    Letter letter_at(Instant now) const;
+};
+
+// The sending half of a direct link. Letters wait here, and are signed only when the link has room
+// for them, so that all that have come by then share one signature. Short and long letters take
+// turns, segment by segment, so that a short one never waits for a long one.
+class BatchSender {
+public:
+    static constexpr std::size_t kShortMax = std::size_t{8} << 10;
+    // A batch takes no further letter once it has this size.
+    static constexpr std::size_t kBatchSize = std::size_t{16} << 10;
+    // Of batches that have begun to leave, and are not yet acknowledged in full.
+    static constexpr std::size_t kOpenMax = 256;
+
+    explicit BatchSender(Core& core) : core_(core) {}
+
+    void push(DirectLetter letter);
+    // A batch without letters, by which the other end learns that the link stands.
+    void greet(const Established& link);
+    // Of all letters that have not been acknowledged.
+    std::size_t bytes() const { return bytes_; }
+    bool has_segments() const;
+
+    // Adds as many segments as fit, and names them in `written` for LossRecovery.
+    void fill(wire::PlaintextWriter& writer, const Established& link, Instant now,
+              std::vector<ChunkRef>& written);
+    void handle_acked(std::span<const ChunkRef> segments);
+    void handle_lost(std::span<const ChunkRef> segments);
+    // When the link ends: every letter that may not have arrived. A question says how it was sent.
+    std::vector<DirectLetter> take_all(const Established& link);
+
+private:
+    struct Batch {
+        std::vector<DirectLetter> letters;
+        Bytes bytes;
+        std::size_t unacked = 0;  // segments
+    };
+    struct Lane {
+        std::deque<DirectLetter> letters;
+        std::deque<ChunkRef> segments;
+    };
+
+    // Null: there is nothing to send.
+    std::deque<ChunkRef>* next_segments(const Established& link, Instant now);
+    void begin_batch(Lane& lane, const Established& link, Instant now);
+
+    Core& core_;
+    std::array<Lane, 2> lanes_;  // short, long
+    std::size_t turn_ = 0;
+    std::deque<ChunkRef> lost_;
+    std::map<std::uint32_t, Batch> open_;
+    std::uint32_t last_batch_ = 0;
+    std::size_t bytes_ = 0;
+    Bytes frame_;  // scratch
+};
+
+}  // namespace hearsay::gossip

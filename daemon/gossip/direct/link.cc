@@ -1,0 +1,160 @@
+#include "daemon/gossip/direct/link.h"
+
+namespace hearsay::gossip {
+
+DirectLink::DirectLink(Core& core, Established established, Instant now)
+    : core_(core), channel_(std::move(established), now), sender_(core), heard_at_(now) {
+    if (facts().round_trip) round_trip_.add_sample(*facts().round_trip, Duration::zero());
+    if (!facts().is_initiator) sender_.greet(facts());
+}
+
+Instant DirectLink::end_at() const {
+    const Instant end = std::min(heard_at_ + kIdleMax, channel_.opened_at() + kAgeMax);
+    const LossRecovery& recovery = channel_.recovery();
+    const Duration patience = std::max(kBrokenAfter, 4 * round_trip_.probe_timeout());
+    if (!is_confirmed()) return channel_.opened_at() + patience;
+    if (recovery.in_flight() == 0) return end;
+    return std::min(end, std::max(recovery.progress_at(), forgiven_at_) + patience);
+}
+
+// ---- receiving ----------------------------------------------------------------------------------
+
+void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, const TakeBatch& take,
+                               wire::FrameArena& arena, Instant now) {
+    alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax + crypto::kTagSize> plain;
+    const auto opened = channel_.open(packet, plain);
+    if (!opened)
+        return core_.count(opened.error() == crypto::OpenError::replayed ? Counter::refused_replayed
+                                                                         : Counter::refused_forged);
+    heard_at_ = now;
+    wire::Codec* const codec = core_.codecs->find(packet.codec);
+    if (codec == nullptr) return core_.count(Counter::refused_codec);
+    arena.reset();
+    using Step = wire::PlaintextReader::Step;
+    wire::PlaintextReader reader(ByteView(plain).first(*opened), *codec, arena);
+    wire::Frame frame;
+    bool has_segments = false;
+    bool is_taken = true;
+    for (Step step = reader.next(frame); step != Step::end; step = reader.next(frame)) {
+        if (step == Step::malformed) return core_.count(Counter::refused_malformed_frames);
+        if (step == Step::extra && reader.extra() == wire::Extra::segment) {
+            has_segments = true;
+            is_taken &= handle_segment(reader.extra_bytes(), room, take);
+        } else if (step == Step::frame) {
+            if (const auto* ack = std::get_if<wire::Ack>(&frame)) handle_ack(*ack, now);
+            is_closed_ |= std::holds_alternative<wire::Close>(frame);
+        }
+    }
+    if (is_taken) channel_.note_received(packet.counter, has_segments, now);
+}
+
+bool DirectLink::handle_segment(ByteView frame, std::size_t room, const TakeBatch& take) {
+    const auto segment = wire::decode_segment(frame);
+    if (segment && received_.contains(segment->batch)) return true;
+    auto found = segment ? partial_.find(segment->batch) : partial_.end();
+    // A sender leaves no more gaps than it may have open batches.
+    if (!segment || received_.range_count() + partial_.size() > 4 * BatchSender::kOpenMax ||
+        (found != partial_.end() && found->second.bytes.size() != segment->batch_size)) {
+        core_.count(Counter::refused_malformed_frames);
+        return false;
+    }
+    if (found == partial_.end()) {
+        if (segment->batch_size > std::min(room, kPartialBytesMax - partial_bytes_)) {
+            core_.count(Counter::refused_verify_busy);
+            return false;
+        }
+        const std::size_t count = wire::segment_count(segment->batch_size);
+        found = partial_
+                    .emplace(segment->batch,
+                             Partial{Bytes(segment->batch_size), std::vector<bool>(count), count})
+                    .first;
+        partial_bytes_ += segment->batch_size;
+    }
+    Partial& batch = found->second;
+    if (batch.has_segment[segment->index]) return true;
+    std::ranges::copy(segment->bytes, batch.bytes.data() + segment->index * wire::kSegmentSize);
+    if (batch.missing > 1) {
+        batch.has_segment[segment->index] = true;
+        --batch.missing;
+        return true;
+    }
+    if (!take(segment->batch, batch.bytes)) return false;
+    received_.add(segment->batch);
+    partial_bytes_ -= segment->batch_size;
+    partial_.erase(found);
+    return true;
+}
+
+void DirectLink::handle_ack(const wire::Ack& ack, Instant now) {
+    if (!channel_.has_sent(ack)) return core_.count(Counter::refused_bad_ack);
+    segments_.clear();
+    channel_.recovery().keep_queues_short(core_.has_quiet_publishers);
+    channel_.recovery().handle_ack(ack, round_trip_, now, segments_);
+    sender_.handle_acked(channel_.recovery().own_acked());
+    sender_.handle_lost(segments_);
+    if (!segments_.empty()) core_.count(Counter::packets_lost);
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+bool DirectLink::has_window() const {
+    return channel_.recovery().has_room() && !channel_.recovery().is_way_full();
+}
+
+void DirectLink::add_ack(wire::PlaintextWriter& writer, Instant now) {
+    std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
+    if (channel_.has_ack_pending()) writer.add(*facts().codec, channel_.take_ack(ranges, now));
+}
+
+std::uint64_t DirectLink::send(ByteView plaintext) {
+    std::uint64_t number = 0;
+    core_.outbox.send(facts().at, channel_.seal(plaintext, core_.outbox.datagram(), number));
+    return number;
+}
+
+void DirectLink::handle_timeout(Instant now, Instant resume_at) {
+    LossRecovery& recovery = channel_.recovery();
+    segments_.clear();
+    recovery.handle_timeout(round_trip_, now, segments_);
+    sender_.handle_lost(segments_);
+    if (!segments_.empty()) core_.count(Counter::packets_lost);
+    if (const auto auth = channel_.auth_deadline(); auth && *auth <= now)
+        channel_.resend_auth(core_.outbox, now);
+    while (core_.outbox.has_room()) {
+        const bool may_send =
+            resume_at <= now && sender_.has_segments() && has_window() && pacer_.has_room(now);
+        if (!may_send && channel_.ack_deadline().value_or(Instant::max()) > now) return;
+        alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;
+        wire::PlaintextWriter writer(plain);
+        add_ack(writer, now);
+        segments_.clear();
+        if (may_send) sender_.fill(writer, facts(), now, segments_);
+        if (writer.is_empty()) return;
+        const std::uint64_t number = send(writer.written());
+        if (segments_.empty()) continue;
+        const std::size_t size = writer.size() + wire::kSealedOverhead;
+        core_.own_bytes_sent += size + kCableOverhead;
+        recovery.note_sent({number, now, size, segments_});
+        pacer_.note_sent(weight_of(size), recovery.window(), round_trip_, now);
+    }
+}
+
+Instant DirectLink::next_deadline(Instant resume_at) const {
+    Instant next = earliest(end_at(), channel_.ack_deadline());
+    next = earliest(next, channel_.auth_deadline());
+    next = earliest(next, channel_.recovery().next_deadline(round_trip_));
+    if (!sender_.has_segments() || !has_window()) return next;
+    return std::min(next, std::max(resume_at, pacer_.paused_until()));
+}
+
+void DirectLink::close(wire::CloseReason reason, Instant now) {
+    if (std::exchange(is_closed_, true) || now - heard_at_ >= kStaleAfter) return;
+    if (!core_.outbox.has_room()) return;
+    alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;
+    wire::PlaintextWriter writer(plain);
+    add_ack(writer, now);
+    writer.add(*facts().codec, wire::Close{reason, {}});
+    send(writer.written());
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,89 @@
+#pragma once
+
+#include <functional>
+
+#include "daemon/gossip/direct/batch_sender.h"
+#include "daemon/gossip/neighbour/pacer.h"
+#include "daemon/gossip/store/range_set.h"
+
+namespace hearsay::gossip {
+
+// One session with a host that is asked or answered: batches go both ways, reliably and in any
+// order, under the congestion control of all links. It has no heartbeats, so it costs nothing while
+// it is idle, and it accuses nobody when it breaks.
+class DirectLink {
+public:
+    // Nothing has been acknowledged for so long. Less would mistake a busy host for a broken way,
+    // and flood its requests just when it can least afford that.
+    static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
+    // It takes no new letters once the other end has been silent for so long. NATs forget an idle
+    // flow after 30 s (nf_conntrack_udp_timeout).
+    static constexpr Duration kStaleAfter = std::chrono::seconds(25);
+    // Well after that it ends, without a word.
+    static constexpr Duration kIdleMax = std::chrono::seconds(40);
+    // As of any link, keys are used for 180 s at most. A new link takes over before that.
+    static constexpr Duration kRenewAfter = std::chrono::seconds(120);
+    static constexpr Duration kRetireAfter = std::chrono::seconds(165);
+    static constexpr Duration kAgeMax = std::chrono::seconds(180);
+    // Of batches of which only some segments have come. More than a window's worth.
+    static constexpr std::size_t kPartialBytesMax = std::size_t{8} << 20;
+
+    // Is given a whole batch. False: not now, and then its last segment is not acknowledged.
+    using TakeBatch = std::function<bool(std::uint32_t number, Bytes& batch)>;
+
+    DirectLink(Core& core, Established established, Instant now);
+
+    const Established& facts() const { return channel_.facts(); }
+    Duration age(Instant now) const { return now - channel_.opened_at(); }
+    bool is_confirmed() const { return channel_.is_confirmed(); }
+    bool takes_letters(Instant now) const {
+        return is_confirmed() && now - heard_at_ < kStaleAfter && age(now) < kRetireAfter;
+    }
+    bool is_closed() const { return is_closed_; }
+    // When it counts as broken, idle or too old, if nothing happens until then.
+    Instant end_at() const;
+    BatchSender& sender() { return sender_; }
+    std::size_t partial_bytes() const { return partial_bytes_; }
+    // The numbers of the batches that have been taken.
+    RangeSet& received() { return received_; }
+
+    // `room`: for so many more bytes of incomplete batches.
+    void handle_packet(const wire::Sealed& packet, std::size_t room, const TakeBatch& take,
+                       wire::FrameArena& arena, Instant now);
+    // Sends what is due and fits the outbox, but no segments before `resume_at`.
+    void handle_timeout(Instant now, Instant resume_at);
+    Instant next_deadline(Instant resume_at) const;
+    // This host itself was late, so the silence proves nothing.
+    void forgive(Instant now) { forgiven_at_ = now; }
+    // Tells the other end once, with the last ack.
+    void close(wire::CloseReason reason, Instant now);
+
+private:
+    struct Partial {
+        Bytes bytes;
+        std::vector<bool> has_segment;
+        std::size_t missing = 0;
+    };
+
+    // False: it is not to be acknowledged.
+    bool handle_segment(ByteView frame, std::size_t room, const TakeBatch& take);
+    void handle_ack(const wire::Ack& ack, Instant now);
+    bool has_window() const;
+    void add_ack(wire::PlaintextWriter& writer, Instant now);
+    std::uint64_t send(ByteView plaintext);
+
+    Core& core_;
+    Channel channel_;
+    RoundTrip round_trip_;
+    Pacer pacer_;
+    BatchSender sender_;
+    std::map<std::uint32_t, Partial> partial_;
+    std::size_t partial_bytes_ = 0;
+    RangeSet received_;
+    Instant heard_at_;
+    Instant forgiven_at_{};
+    bool is_closed_ = false;
+    std::vector<ChunkRef> segments_;  // scratch
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,161 @@
+#include "daemon/gossip/messages/direct_letters.h"
+
+namespace hearsay::gossip {
+namespace {
+
+// What would be flooded all the same is not worth a delay: a short answer goes back the way that
+// its question came, and an update of a group or a reminder is short and has no patience.
+Duration dial_patience_of(const DirectLetter& one) {
+    if (one.letter.kind == Letter::Kind::answer)
+        return one.payload.size() > wire::kChunkBudget ? DirectLetters::kDialPatience : Duration{};
+    return std::min<Duration>(DirectLetters::kDialPatience,
+                              std::chrono::milliseconds(one.letter.patience_ms) / 10);
+}
+
+}  // namespace
+
+bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+                         const PublishOptions& options, PublishTicket ticket, Now now) {
+    const std::uint32_t patience_ms = options.letter->patience_ms;
+    const std::chrono::milliseconds time(patience_ms > 0 ? patience_ms : lifetime_ms);
+    Waiting one{{std::string(topic), *options.letter, Bytes(payload.begin(), payload.end()),
+                 core_.random.next(), now, now.monotonic + time, options.program},
+                {options.recipients.begin(), options.recipients.end()},
+                ticket};
+    const Way way = way_of(one, now.monotonic);
+    if (way == Way::flood) return flood(one, now);
+    if (way == Way::direct) return send(one);
+    if (waiting_bytes_ + one.letter.size() > kWaitingBytesMax) return false;
+    keep(std::move(one), now.monotonic + kRoomPause);
+    return true;
+}
+
+DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const DirectLetter& letter,
+                                         Instant now) {
+    if (host == core_.self_id) return Way::direct;
+    const Member* const member = membership_.find(host);
+    if (member == nullptr || member->is_gone() || !member->has_feature(kFeatureDirectLinks) ||
+        !keeping_.is_heard(host))
+        return Way::flood;
+    if (links_.reach(
+            host, member->epoch, [&] { return addresses_of(*member, now); }, now))
+        return Way::direct;
+    const auto since = links_.hopeful_since(host);
+    return since && now < *since + dial_patience_of(letter) ? Way::not_yet : Way::flood;
+}
+
+// Every recipient is dialled, also if one of them makes it the flood this time.
+DirectLetters::Way DirectLetters::way_of(const Waiting& waiting, Instant now) {
+    Way result = waiting.recipients.empty() ? Way::flood : Way::direct;
+    for (const crypto::NodeId& host : waiting.recipients)
+        if (const Way way = way_to(host, waiting.letter, now);
+            way != Way::direct && result != Way::flood)
+            result = way;
+    return result;
+}
+
+bool DirectLetters::send(Waiting& waiting) {
+    for (const crypto::NodeId& host : waiting.recipients)
+        if (host != core_.self_id && !links_.has_room(host, waiting.letter.size())) return false;
+    Event accepted;
+    accepted.kind = EventKind::accepted;
+    accepted.member = core_.self_id;
+    accepted.ticket = waiting.ticket;
+    accepted.id.uid = wire::direct_uid(core_.self_id, waiting.letter.nonce);
+    accepted.is_direct = true;
+    core_.outbox.tell(std::move(accepted));
+    core_.count(Counter::messages_published);
+    const auto send_to = [&](const crypto::NodeId& host, DirectLetter letter) {
+        host == core_.self_id ? own_.push_back(std::move(letter))
+                              : links_.send(host, std::move(letter));
+    };
+    for (const crypto::NodeId& host : std::span(waiting.recipients).subspan(1))
+        send_to(host, waiting.letter);
+    send_to(waiting.recipients.front(), std::move(waiting.letter));
+    return true;
+}
+
+bool DirectLetters::flood(const Waiting& waiting, Now now) {
+    const DirectLetter& one = waiting.letter;
+    Letter letter = one.letter_at(now.monotonic);
+    const Member* const only =
+        waiting.recipients.size() == 1 ? membership_.find(waiting.recipients.front()) : nullptr;
+    if (letter.kind == Letter::Kind::question && letter.patience_ms > 0 && only != nullptr)
+        letter.epoch = only->epoch;
+    const auto lifetime_ms = static_cast<std::uint32_t>(
+        std::clamp<std::int64_t>((one.until - now.monotonic) / std::chrono::milliseconds(1),
+                                 wire::kLifetimeMsMin, wire::kLifetimeMsMax));
+    return gate_.push(one.topic, one.payload, lifetime_ms, {{}, std::move(letter), one.program},
+                      waiting.ticket, now);
+}
+
+void DirectLetters::keep(Waiting waiting, Instant look_at) {
+    waiting_bytes_ += waiting.letter.size();
+    waiting_.push_back(std::move(waiting));
+    look_at_ = earliest(look_at_, look_at);
+}
+
+void DirectLetters::handle_timeout(Now now) {
+    const Instant time = now.monotonic;
+    for (DirectLetter& letter : links_.take_undelivered()) {
+        core_.count(Counter::direct_flooded);
+        keep({std::move(letter)}, time);
+    }
+    if (links_.take_news() || (look_at_ && *look_at_ <= time)) {
+        look_at_.reset();
+        waiting_bytes_ = 0;
+        for (Waiting& one : std::exchange(waiting_, {})) {
+            // Whoever waits for a ticket gets it, however late.
+            if (one.ticket == 0 && one.letter.until <= time) continue;
+            const Way way = way_of(one, time);
+            if (way == Way::not_yet || !(way == Way::flood ? flood(one, now) : send(one)))
+                keep(std::move(one), time + kRoomPause);
+        }
+    }
+    for (DirectLetter& one : std::exchange(own_, {})) {
+        const ByteView payload = core_.outbox.lend() = std::move(one.payload);
+        const ByteView topic = core_.outbox.lend() = Bytes(one.topic.begin(), one.topic.end());
+        deliver(core_.self_id, core_.epoch,
+                {one.nonce, one.created.wall.ms, text_of(topic), {}, payload},
+                std::move(one.letter));
+    }
+}
+
+void DirectLetters::handle_verdict(std::uint64_t key, bool is_valid) {
+    auto batch = links_.handle_verdict(key, is_valid);
+    if (!batch) return;
+    const ByteView bytes = core_.outbox.lend() = std::move(batch->bytes);
+    if (!wire::split_direct_body(bytes.subspan(crypto::Signature::kSize), entries_))
+        return core_.count(Counter::refused_bad_body);
+    // Each sealed letter costs a key exchange, so a batch has only one, as on the flood.
+    bool has_sealed = false;
+    for (const wire::DirectEntry& entry : entries_) {
+        std::optional<Letter> letter = decode_letter(entry.letter);
+        // No ACL matches the empty topic, so only answers and reminders may have it.
+        if (!letter || letter->kind == Letter::Kind::message ||
+            entry.topic.empty() == (letter->kind == Letter::Kind::question) ||
+            (letter->is_sealed && std::exchange(has_sealed, true)))
+            core_.count(Counter::refused_bad_body);
+        else if (const auto refused = keeping_.refusal(batch->sender, entry.topic))
+            core_.count(*refused);
+        else
+            deliver(batch->sender, batch->epoch, entry, std::move(*letter));
+    }
+}
+
+void DirectLetters::deliver(const crypto::NodeId& sender, std::uint64_t epoch,
+                            const wire::DirectEntry& entry, Letter letter) {
+    Delivery delivery;
+    delivery.id.uid = wire::direct_uid(sender, entry.nonce);
+    delivery.publisher = sender;
+    delivery.epoch = epoch | wire::kLetterEpoch;
+    delivery.topic = entry.topic;
+    delivery.payload = entry.payload;
+    delivery.created = {entry.created_ms};
+    delivery.letter = &core_.outbox.hold(std::move(letter));
+    delivery.hops = sender == core_.self_id ? 0 : 1;
+    delivery.is_direct = true;
+    deliverer_.deliver_direct(delivery);
+}
+
+}  // namespace hearsay::gossip

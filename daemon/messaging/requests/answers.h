@@ -1,0 +1,58 @@
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <map>
+
+#include "daemon/messaging/port/program.h"
+#include "wire/limits.h"
+
+namespace hearsay::host {
+
+// Of a question and its answers: while somebody waits for them, within what a batch may live.
+inline Duration letter_lifetime(Duration left) {
+    return std::clamp<Duration>(left, std::chrono::milliseconds(wire::kLifetimeMsMin),
+                                std::chrono::milliseconds(wire::kLifetimeMsMax));
+}
+
+// What this host has to say to a question.
+struct OutgoingAnswer {
+    // Askers of other hosts compare these two.
+    static constexpr std::string_view kEnded = "the program that answers has ended";
+    static constexpr std::string_view kBusy =
+        "busy: too many questions wait for the program that answers";
+
+    OutgoingAnswer(const IncomingQuestion& question, gossip::Letter::Outcome outcome,
+                   std::string_view text = {});
+    // For PublishOptions; it points into this.
+    std::span<const crypto::NodeId> recipients() const {
+        return {&letter.asker, is_named ? 1U : 0U};
+    }
+
+    gossip::Letter letter;
+    Bytes payload;
+    Instant until;
+    bool is_named;   // IncomingQuestion::is_named
+    bool is_direct;  // its question was: the asker sends no reminder
+};
+
+// Short answers to flooded questions go back by one way, and may be lost with a host on it. They
+// are kept until their question is over, for a reminder.
+class RecentAnswers {
+public:
+    static constexpr std::size_t kCountMax = 1024;
+    static constexpr std::size_t kSizeMax = wire::kChunkBudget;
+
+    // `letter` and `payload` are those that were sent, so sealed if the answer is.
+    void add(const OutgoingAnswer& answer, const gossip::Letter& letter, ByteView payload,
+             Instant now);
+    // What to send again; null if there is none, or it was for another host.
+    const OutgoingAnswer* find(const gossip::MessageId& question,
+                               const crypto::NodeId& asker) const;
+
+private:
+    std::map<gossip::MessageId, OutgoingAnswer> answers_;
+    std::deque<gossip::MessageId> order_;  // oldest first
+};
+
+}  // namespace hearsay::host

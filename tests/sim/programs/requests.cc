@@ -1,0 +1,139 @@
+#include "tests/sim/programs/requests.h"
+
+namespace hearsay::sim {
+namespace {
+
+constexpr const char* kRequestTopic = "price";
+
+std::string payload_of(std::size_t number, std::size_t size) {
+    std::string payload = std::to_string(number);
+    payload.resize(std::max(payload.size(), size), ' ');
+    return payload;
+}
+
+}  // namespace
+
+void Responder::begin(Connection& connection) {
+    host::TopicPatterns topics;
+    topics.add(kRequestTopic);
+    connection.daemon().messaging().questions().listen(std::move(topics), connection,
+                                                       habits_.limit);
+}
+
+void Responder::drain() {
+    is_draining_ = true;
+    if (connection() == nullptr) return;
+    connection()->after(
+        {}, [this] { connection()->daemon().messaging().questions().listen({}, *connection()); });
+}
+
+void Responder::handle(Connection& connection, const Connection::Item& item) {
+    if (item.kind == Connection::Item::Kind::cancelled) {
+        if (const auto found = open_.find(item.id); found != open_.end())
+            around_.history.requests[found->second].responder_told = around_.network.time();
+        return;
+    }
+    ++around_.history.requests[item.number].runs[host()];
+    open_.emplace(item.id, item.number);
+    if (habits_.limit && open_.size() > *habits_.limit)
+        around_.judge.object("request", "a responder gets more than its limit");
+    connection.after(around_.random.between(habits_.least_time, habits_.most_time),
+                     [this, &connection, id = item.id] { reply(connection, id); });
+}
+
+void Responder::reply(Connection& connection, const gossip::MessageId& id) {
+    const auto open = open_.extract(id);
+    host::Questions& questions = connection.daemon().messaging().questions();
+    auto answer = questions.answering().take(id, connection, habits_.fails,
+                                             connection.daemon().now().monotonic);
+    if (!answer) return;
+    answer->payload.resize(around_.history.requests[open.mapped()].size);
+    questions.answering().add(std::move(*answer));
+}
+
+std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Letter letter,
+                                           std::span<const crypto::NodeId> recipients,
+                                           Duration patience, Daemon::OnAccepted on_sent) {
+    letter.kind = gossip::Letter::Kind::question;
+    letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
+    gossip::PublishTicket ticket = 0;
+    const auto refusal = connection.daemon().publish(
+        kRequestTopic, bytes_of(payload_of(*number_, plan_.size)),
+        {host::letter_lifetime(patience), std::move(letter), 1, {}, recipients}, ticket);
+    if (!refusal) connection.daemon().when_accepted(ticket, std::move(on_sent));
+    return refusal;
+}
+
+void Asker::begin(Connection& connection) {
+    number_ = around_.history.requests.size();
+    plan_.asked = around_.network.time();
+    around_.history.requests.push_back(plan_);
+    host::SelectionWords words;
+    for (const std::size_t to : plan_.to)
+        words.to.push_back(crypto::to_text(around_.network.node(to).id));
+    plan_.is_for_one ? ask_one(connection, std::move(words)) : ask_all(connection, words);
+}
+
+void Asker::ask_one(Connection& connection, host::SelectionWords words) {
+    host::OneReplyQuestions::Request one{.asker = &connection,
+                                         .topic = kRequestTopic,
+                                         .words = std::move(words),
+                                         .size = plan_.size,
+                                         .timeout = plan_.timeout,
+                                         .may_retry = plan_.may_retry};
+    one.send = [this, &connection](const host::MeantHost& to, Duration patience, bool is_again,
+                                   Daemon::OnAccepted on_sent) {
+        gossip::Letter letter;
+        letter.to = {crypto::to_text(to.id)};
+        letter.is_for_one = true;
+        letter.is_again = is_again;
+        return send(connection, std::move(letter), {&to.id, 1}, patience, std::move(on_sent));
+    };
+    one.on_sent = [this, &connection](const gossip::MessageId& id, const auto&, const auto&) {
+        cancel_later(connection, id);
+    };
+    one.on_refused = [this](const auto&) { note_refusal(); };
+    connection.daemon().messaging().questions().for_one().ask(std::move(one));
+}
+
+void Asker::ask_all(Connection& connection, const host::SelectionWords& words) {
+    gossip::Letter letter;
+    letter.kind = gossip::Letter::Kind::question;
+    std::vector<host::MeantHost> meant;
+    std::vector<std::string> warnings;
+    if (host::address_live(connection.daemon(), words, letter, meant, warnings))
+        return note_refusal();
+    std::vector<crypto::NodeId> named;
+    if (!plan_.to.empty())
+        std::ranges::transform(meant, std::back_inserter(named), &host::MeantHost::id);
+    const auto on_sent = [this, &connection, meant](const gossip::Event& accepted) {
+        const Instant now = around_.network.time();
+        connection.daemon().messaging().questions().asked().begin(
+            accepted.id, kRequestTopic, connection, meant, now,
+            {now + plan_.timeout, !plan_.to.empty(), !accepted.is_direct});
+        cancel_later(connection, accepted.id);
+    };
+    if (send(connection, letter, named, plan_.timeout, on_sent)) note_refusal();
+}
+
+void Asker::cancel_later(Connection& connection, const gossip::MessageId& id) {
+    if (!plan_.patience) return;
+    connection.after(*plan_.patience, [this, &connection, id] {
+        connection.daemon().messaging().questions().cancel(id, connection);
+        if (!request().ended) request().ended = request().cancelled = around_.network.time();
+    });
+}
+
+void Asker::note_refusal() {
+    request().is_refused = true;
+    request().ended = around_.network.time();
+}
+
+void Asker::handle(Connection&, const Connection::Item& item) {
+    if (item.is_ok) ++request().answers;
+    if (item.unstarted) request().unstarted.insert(*item.unstarted);
+    if (item.kind == Connection::Item::Kind::end_of_question && !request().ended)
+        request().ended = around_.network.time();
+}
+
+}  // namespace hearsay::sim

@@ -1,0 +1,254 @@
+// Requests under load and faults, and single situations with their right values.
+#include "tests/catch.h"
+#include "tests/sim/chaos/chaos.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/programs/hosts.h"
+
+namespace hearsay::sim {
+namespace {
+
+using gossip::Counter;
+
+// Many requests of every kind, while the ways between hosts and the hosts themselves fail. Hosts 0
+// and 1 can always be dialled, and the way between them and any other host stays open but for a
+// crash, so the flood can carry what a direct link cannot.
+class RequestStory {
+public:
+    explicit RequestStory(std::uint64_t seed) : hosts_(options_of(seed)) {}
+
+    void tell() {
+        for (std::size_t host = 0; host < kHosts; ++host)
+            if (host == kHosts - 1 || one_in(2)) add_responder(host);
+        network_.run_for(2s);
+        static constexpr std::array kFaults{
+            &RequestStory::block_pairs,  &RequestStory::crash,   &RequestStory::restart,
+            &RequestStory::lose_packets, &RequestStory::pause,   &RequestStory::end_responder,
+            &RequestStory::idle,         &RequestStory::overload};
+        for (int i = 0; i < 5; ++i) {
+            ask_for(random_.between(100ms, 1s));
+            (this->*kFaults.at(random_.below(kFaults.size())))();
+        }
+        network_.run_for(10s);
+        hosts_.judge().check_end();
+    }
+    Hosts& hosts() { return hosts_; }
+
+private:
+    static constexpr std::size_t kHosts = 6;
+
+    static Options options_of(std::uint64_t seed) {
+        crypto::Random random = plan_random("requests", seed);
+        Options options = ethernet(kHosts, seed);
+        for (std::size_t host = 2; host < kHosts; ++host)
+            options.host(host).is_firewalled = random.below(3) == 0;
+        return options;
+    }
+    bool one_in(std::uint64_t count) { return random_.below(count) == 0; }
+    std::size_t any_host() { return random_.below(kHosts); }
+
+    void add_responder(std::size_t host) {
+        Responder::Habits habits{{}, 1ms, one_in(2) ? 5ms : 300ms};
+        if (one_in(2)) habits.limit = 8 << random_.below(4);
+        responders_.push_back(&hosts_.add<Responder>(host, habits));
+    }
+
+    void ask(bool expects_answer) {
+        RequestHistory request{any_host(), !one_in(3), expects_answer, 5s};
+        if (one_in(3)) request.to = {any_host(), kHosts - 1};
+        if (one_in(8)) request.size = random_.below(one_in(4) ? 100'000 : 3000);
+        request.may_retry = request.is_for_one && one_in(4);
+        if (one_in(8)) {
+            request.has_responder = false;
+            request.timeout = random_.between(100ms, 2s);
+            if (one_in(2)) request.patience = random_.between(0ms, 200ms);
+        }
+        if (network_.is_running(request.asker)) hosts_.add<Asker>(std::move(request));
+    }
+    void ask_for(Duration duration) {
+        for (const Instant end = network_.time() + duration; network_.time() < end;) {
+            ask(true);
+            network_.run_for(random_.between(0ms, 60ms));
+        }
+    }
+    // Some of these have only just left, and others are being worked on.
+    void ask_some() {
+        for (int i = 0; i < 10; ++i) ask(true);
+        network_.run_for(random_.between(0us, 1500us));
+    }
+    // The judge expects no answer meanwhile.
+    void begin_trouble() { history_.noise.push_back({network_.time()}); }
+    void end_trouble() { history_.noise.back().until = network_.time(); }
+
+    void block_pairs() {
+        hosts_.trace("pairs are blocked");
+        ask_some();
+        for (std::size_t from = 2; from < kHosts; ++from)
+            for (std::size_t to = 2; to < kHosts; ++to)
+                if (one_in(2)) network_.fabric().block(from, to);
+        ask_for(random_.between(100ms, 4s));
+        network_.heal();
+    }
+    void crash() {
+        const std::size_t host = any_host();
+        ask_some();
+        network_.kill(host);
+        ask_for(one_in(2) ? random_.between(1ms, 100ms) : random_.between(0s, 3s));
+        network_.restart(host);
+    }
+    void restart() {
+        const std::size_t host = any_host();
+        ask_some();
+        network_.stop_and_wait(host);
+        network_.restart(host);
+    }
+    void lose_packets() {
+        hosts_.trace("packets are lost");
+        begin_trouble();
+        const Faults before =
+            std::exchange(network_.faults(), faults_of(FaultClasses(random_.next()), random_));
+        ask_for(random_.between(1s, 3s));
+        network_.faults() = before;
+        end_trouble();
+    }
+    void pause() {
+        const std::size_t host = any_host();
+        hosts_.trace("host " + std::to_string(host) + " pauses");
+        ask_some();
+        begin_trouble();
+        network_.pause(host);
+        ask_for(random_.between(100ms, 3s));
+        network_.resume(host);
+        end_trouble();
+        history_.hosts[host].paused.push_back(history_.noise.back());
+    }
+    // Another takes its place first. One that drains is no trouble.
+    void end_responder() {
+        const auto old =
+            responders_.begin() + static_cast<std::ptrdiff_t>(random_.below(responders_.size()));
+        Responder& ending = **old;
+        responders_.erase(old);
+        hosts_.trace("a responder of host " + std::to_string(ending.host()) + " ends");
+        add_responder(ending.host());
+        ask_some();
+        if (one_in(2)) return ending.drain();
+        begin_trouble();
+        ending.is_stopped = true;
+        hosts_.wake(ending.host());
+        network_.run_for(1ms);
+        end_trouble();
+        history_.hosts[ending.host()].responder_ends.push_back(history_.noise.back());
+    }
+    // Links go stale, end, or are renewed, and the judge forgets earlier trouble.
+    void idle() {
+        hosts_.trace("little is asked");
+        const Duration pause = random_.between(5s, 45s);
+        for (int i = 0; i < 6; ++i) {
+            network_.run_for(pause);
+            ask_some();
+        }
+    }
+    void overload() {
+        hosts_.trace("too much is asked");
+        begin_trouble();
+        for (int i = 0; i < 200; ++i) ask(false);
+        network_.run_for(1s);
+        end_trouble();
+    }
+
+    Hosts hosts_;
+    Network& network_ = hosts_.network();
+    History& history_ = hosts_.history();
+    crypto::Random& random_ = hosts_.random();
+    std::vector<Responder*> responders_;
+};
+
+TEST_CASE("requests run once and end in time, whatever befalls hosts and links",
+          "[sim][programs][requests]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    std::uint64_t direct = 0;
+    std::uint64_t flooded = 0;
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        RequestStory story(seed);
+        story.tell();
+        for (const auto& [rule, what] : story.hosts().judge().breaches())
+            FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " [requests]");
+        direct += story.hosts().network().counter_total(Counter::direct_sent);
+        flooded += story.hosts().network().counter_total(Counter::direct_flooded);
+    }
+    CHECK(direct > 0);
+    if (count >= 16) CHECK(flooded > 0);
+}
+
+// Host 0 asks, and the others answer in these ways.
+struct Service {
+    explicit Service(const std::vector<Responder::Habits>& habits, Options options)
+        : hosts(std::move(options)) {
+        for (std::size_t i = 0; i < habits.size(); ++i) hosts.add<Responder>(i + 1, habits[i]);
+        network.run_for(2s);
+    }
+    explicit Service(const std::vector<Responder::Habits>& habits)
+        : Service(habits, ethernet(habits.size() + 2, base_seed())) {}
+
+    void ask(std::size_t count, Duration pause, const RequestHistory& request) {
+        for (std::size_t i = 0; i < count; ++i) {
+            hosts.add<Asker>(request);
+            network.run_for(pause);
+        }
+        network.run_for(request.timeout + 1s);
+    }
+    std::size_t count(const std::function<bool(const RequestHistory&)>& fits) const {
+        return static_cast<std::size_t>(std::ranges::count_if(requests, fits));
+    }
+    std::size_t answered() const {
+        return count([](const RequestHistory& one) { return one.answers > 0; });
+    }
+
+    Hosts hosts;
+    Network& network = hosts.network();
+    const std::vector<RequestHistory>& requests = hosts.history().requests;
+};
+
+TEST_CASE("hosts that have no part in a request see nothing of it", "[sim][programs][requests]") {
+    Options options = ethernet(4, base_seed());
+    options.host(1).is_firewalled = GENERATE(false, true);
+    Service service({{}}, options);
+    const auto bystander = [&] { return service.network.snapshot(3).counters; };
+    const auto before = bystander();
+    const std::size_t size = GENERATE(0U, 256U << 10);
+    // Long enough for links to be renewed twice.
+    service.ask(30, 10s, {0, true, true, 5s, {}, size});
+    CHECK(service.answered() == 30);
+    CHECK(service.network.counter_total(Counter::direct_flooded) == 0);
+    CHECK(service.network.counter_total(Counter::batches_published) == 0);
+    CHECK(bystander()[Counter::direct_links_opened] == before[Counter::direct_links_opened]);
+}
+
+TEST_CASE("a responder that fails at once gets less than its share", "[sim][programs][requests]") {
+    const Responder::Habits healthy{{}, 100ms, 200ms};
+    Service service({healthy, healthy, {{}, 0ms, 1ms, true}});
+    service.ask(300, GENERATE(2ms, 250ms), {0, true});
+    CHECK(service.answered() >= 270);
+}
+
+TEST_CASE("an overloaded responder works at its capacity, and the rest is refused early",
+          "[sim][programs][requests]") {
+    Service service({{1, 30ms, 30ms}});
+    service.ask(500, 20ms, {0, true, false, 1s});
+    CHECK(service.answered() >= 333 * 9 / 10);
+    const std::size_t refused = service.count([](const RequestHistory& one) {
+        return !one.unstarted.empty() && *one.ended - one.asked < 50ms;
+    });
+    CHECK(service.answered() + refused >= 495);
+    CHECK(service.network.counter_total(Counter::batches_published) == 0);
+}
+
+TEST_CASE("a responder hears at once that its asker has given up", "[sim][programs][requests]") {
+    Service service({{8, 5s, 5s}});
+    const bool is_for_one = GENERATE(true, false);
+    service.ask(1, 0s, {.is_for_one = is_for_one, .timeout = 10s, .patience = 1s});
+    const RequestHistory& request = service.requests.at(0);
+    CHECK(request.responder_told.value() - request.cancelled.value() < 10ms);
+}
+
+}  // namespace
+}  // namespace hearsay::sim
