@@ -53,6 +53,7 @@ import relay_ceiling  # noqa: E402
 import rivals  # noqa: E402
 import rolling  # noqa: E402
 import run_all  # noqa: E402
+import scale_out  # noqa: E402
 import sealing  # noqa: E402
 import share  # noqa: E402
 import slow_links  # noqa: E402
@@ -74,9 +75,9 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
-              "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
+              "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"groups", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

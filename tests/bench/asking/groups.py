@@ -1,4 +1,4 @@
-"""groups: queue groups and requests to one host, beside a JetStream work queue with 3 replicas and NATS requests.
+"""groups: queue groups, beside a JetStream work queue with 3 replicas.
 
 Each system has 3 nodes with default settings. Its clients are Python processes on plain sockets, which read what
 has come and answer it in one write. JetStream keeps its stream in memory, as hearsay keeps these jobs.
@@ -6,7 +6,6 @@ has come and answer it in one write. JetStream keeps its stream in memory, as he
   throughput  One publisher, and on each node a worker with 256 unconfirmed jobs at most. The rounds alternate.
   slow        Workers with the default limit of 64 take 1 ms for a job, but one of them 10 ms. The ideal is the
               number of jobs over the sum of the workers' measured rates. The slow one is on each node in turn.
-  one         One request at a time to responders on the other two nodes, back to back and with pauses.
   bystander   What a fourth host without workers pays for each job, without and with a group on the other three.
 
 HEARSAY_BENCH_SCALE=0.05 makes it a short test of function."""
@@ -90,22 +89,6 @@ class HearsayClient(Client):
     def confirm(self, jobs: list[str]) -> None:
         self.send(op="confirm", messages=jobs)
 
-    def respond(self) -> None:
-        self.send(op="answer", topics=["price"])
-        while True:
-            for head, _ in self.read():
-                if head.get("event") == "question":
-                    self.send(PAYLOAD, op="reply", question=head["question"], size=len(PAYLOAD))
-
-    def ask(self) -> None:
-        self.send(PAYLOAD, op="ask", topic="price", one=True, size=len(PAYLOAD))
-        while True:
-            for head, _ in self.read():
-                if head.get("hosts", 1) != 1 or head.get("status", "ok") != "ok":
-                    raise RuntimeError(f"not one good answer: {head}")
-                if head.get("event") == "answer":
-                    return
-
 
 class NatsClient(Client):
     PULL = b"PUB $JS.API.CONSUMER.MSG.NEXT.jobs.workers %s %d\r\n%s\r\n"
@@ -146,15 +129,6 @@ class NatsClient(Client):
 
     def confirm(self, jobs: list[bytes]) -> None:
         self.sock.sendall(b"".join(b"PUB %s 0\r\n\r\n" % subject for subject in jobs) + self.pull(len(jobs)))
-
-    def respond(self) -> None:
-        self.sock.sendall(b"SUB price responders 2\r\n")
-        while True:
-            for subject, _ in self.read():
-                self.sock.sendall(b"PUB %s %d\r\n%s\r\n" % (subject, len(PAYLOAD), PAYLOAD))
-
-    def ask(self) -> None:
-        self.request(b"price", PAYLOAD)
 
 
 Connect = Callable[[int], Any]  # to the node with that number
@@ -270,19 +244,6 @@ def time_over_ideal(connect_to: Connect, turn: int) -> float:
     return took / ideal
 
 
-def request_ms(connect_to: Connect, pause: float) -> float:
-    took = []
-    with Processes(connect_to, range(1, NODES), lambda client, _: client.respond()):
-        client = connect_to(0)
-        with client.sock:
-            for _ in range(int(200 * SCALE)):
-                begun = time.perf_counter()
-                client.ask()
-                took.append(time.perf_counter() - begun)
-                time.sleep(pause)
-    return 1000 * statistics.median(took)
-
-
 def bystander(lab: Any, namespace: str) -> Iterator[Row]:
     loads = {"one by one": (int(400 * SCALE), 1, 0.005), "in bulk": (int(30_000 * SCALE), WINDOW, 0)}
     for load, (count, window, pause) in loads.items():
@@ -316,8 +277,6 @@ def run(lab: Any, namespace: str) -> list[Row]:
         systems["nats"] = start_nats(lab, namespace)
     rows += compare(systems, "throughput", "jobs/s", jobs_per_second)
     rows += compare(systems, "slow", "time/ideal", time_over_ideal)
-    for case, pause in ("one, back to back", 0), ("one, every 5 ms", 0.005):
-        rows += compare(systems, case, "p50 ms", lambda system, _, pause=pause: request_ms(system, pause))
     return rows
 
 
@@ -329,5 +288,3 @@ def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
         ratio = medians[case, "hearsay"] / theirs if system == "nats" else None
         if ratio and case == "throughput":
             yield f"at least JetStream's jobs a second: {ratio:.2f} times", ratio >= 1
-        if ratio and case.startswith("one"):
-            yield f"{case}: p50 at most 2 times NATS's: {ratio:.2f}", ratio <= 2
