@@ -505,6 +505,10 @@ std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
 }
 
 // Who was forgotten says nothing any more, and what a program held ends with its host.
+bool Engine::has_used_key(const crypto::NodeId& host, const std::string& key) const {
+    return parts_->board.has_record(host, key);
+}
+
 std::vector<const Value*> Engine::values(Now now) const {
     std::vector<const Value*> result = parts_->board.list(now);
     std::erase_if(result, [&](const Value* value) {

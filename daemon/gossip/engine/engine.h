@@ -120,6 +120,8 @@ public:
     std::optional<Refusal> unset_value(const std::string& key, Now now);
     // What members say, by host, then key. Good until the next input.
     std::vector<const Value*> values(Now now) const;
+    // Whether that host has set the key, or has unset it within the last hour.
+    bool has_used_key(const crypto::NodeId& host, const std::string& key) const;
     Bytes save_values() const;
     // True once after what it returns has changed.
     bool take_values_changed(bool is_awaited = false);

@@ -54,6 +54,9 @@ public:
     std::optional<Refusal> unset(const std::string& key, Now now);
     // Set and not over, by hosts that belong to the network: by host, then key.
     std::vector<const Value*> list(Now now) const;
+    bool has_record(const crypto::NodeId& host, const std::string& key) const {
+        return table_.find(host, key) != nullptr;
+    }
 
     // Its own, but those that a program held: it ends with the daemon.
     Bytes save() const;

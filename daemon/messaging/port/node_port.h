@@ -78,6 +78,7 @@ public:
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
     virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
     virtual std::vector<const gossip::Value*> values() const = 0;
+    virtual bool has_used_key(const crypto::NodeId& host, const std::string& key) const = 0;
 };
 
 }  // namespace hearsay::host

@@ -77,6 +77,9 @@ public:
         return engine_.unset_value(key, now());
     }
     std::vector<const gossip::Value*> values() const override { return engine_.values(now()); }
+    bool has_used_key(const crypto::NodeId& host, const std::string& key) const override {
+        return engine_.has_used_key(host, key);
+    }
 
 private:
     struct Saving {

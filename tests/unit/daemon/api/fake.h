@@ -124,6 +124,9 @@ public:
     }
     std::optional<Refusal> withdraw(const crypto::Uid&) override { return call("withdraw"); }
     gossip::Snapshot expected_hosts() const override { return snapshot(); }
+    bool has_used_key(const crypto::NodeId& host, const std::string& key) const override {
+        return host == node_status.id && own_values.contains(key);
+    }
     std::vector<const gossip::Value*> values() const override {
         std::vector<const gossip::Value*> result;
         for (const auto& [key, value] : own_values) result.push_back(&value);
