@@ -122,7 +122,7 @@ void DevHost::enter_network(Node& node) const {
                                    " is not the socket of a running `hearsayd --dev` of this user");
         refusal = node.join_network(first_line_of(other / "state/network"), {*seed});
     } else if (!node.status().network) {
-        refusal = node.create_network("dev");
+        refusal = node.create_network("dev", std::nullopt, "");
     }
     if (refusal) throw StartupError(kExitConfig, "cannot enter the network: " + refusal->text(""));
 }

@@ -54,7 +54,10 @@ public:
     // nullopt: done.
     virtual std::optional<Refusal> connect(const config::HostPort& at) = 0;
     virtual std::optional<Refusal> disconnect(const crypto::NodeId& member) = 0;
-    virtual std::optional<Refusal> create_network(const std::string& name) = 0;
+    // With a plan, which `user` decides, a crash leaves the whole network or none.
+    virtual std::optional<Refusal> create_network(const std::string& name,
+                                                  std::optional<gossip::Populate> plan,
+                                                  std::string_view user) = 0;
     virtual std::optional<Refusal> open_network(const std::string& name) = 0;
     // `seeds` are dialled and remembered in the state folder.
     virtual std::optional<Refusal> join_network(std::string_view token,

@@ -220,15 +220,34 @@ void Node::stop() {
 
 // ---- networks and tokens ------------------------------------------------------------------------
 
-std::optional<Refusal> Node::create_network(const std::string& name) {
+std::optional<Refusal> Node::create_network(const std::string& name,
+                                            std::optional<gossip::Populate> plan,
+                                            std::string_view user) {
+    Parts& p = *parts_;
     if (!crypto::is_valid_network_name(name)) return refusals::kBadName;
-    if (parts_->network) return refusals::kAlreadyInNetwork;
-    crypto::Network network = crypto::Network::create(name, parts_->random);
-    const crypto::Secret keeper = parts_->random.secret();
+    if (p.network) return refusals::kAlreadyInNetwork;
+    if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
+    crypto::Network network = crypto::Network::create(name, p.random);
+    const crypto::Secret keeper = p.random.secret();
     network.id = crypto::kept_network_id(crypto::Ed25519Signer(keeper).id());
     // First the key: a network whose keeper was lost could never be mended.
-    if (!parts_->state.save_keeper(network.id, keeper)) return refusals::kCannotWriteState;
-    return parts_->enter(std::move(network));
+    if (!p.state.save_keeper(network.id, keeper)) return refusals::kCannotWriteState;
+    if (!plan) return p.enter(std::move(network));
+
+    // The token comes last, since it is what a restart goes by. No neighbour waits for the disk yet.
+    p.network = std::move(network);
+    p.start_engine();
+    p.state.write_aside(false);
+    auto refusal = decide(std::move(*plan), user);
+    if (!refusal) p.save_changes("decisions");
+    if (!refusal && !(p.state.problem().empty() && p.state.save_network(*p.network)))
+        refusal = refusals::kCannotWriteState;
+    if (refusal) {
+        p.state.forget_history();
+        p.quit_network();
+    }
+    p.state.write_aside(true);
+    return refusal;
 }
 
 std::optional<Refusal> Node::open_network(const std::string& name) {

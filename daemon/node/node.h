@@ -34,7 +34,9 @@ public:
 
     std::optional<Refusal> connect(const config::HostPort& at) override;
     std::optional<Refusal> disconnect(const crypto::NodeId& member) override;
-    std::optional<Refusal> create_network(const std::string& name) override;
+    std::optional<Refusal> create_network(const std::string& name,
+                                          std::optional<gossip::Populate> plan,
+                                          std::string_view user) override;
     std::optional<Refusal> open_network(const std::string& name) override;
     std::optional<Refusal> join_network(std::string_view token,
                                         const std::vector<config::HostPort>& seeds) override;

@@ -2,10 +2,12 @@
 import base64
 import hashlib
 import signal
+import subprocess
 import tomllib
 import unittest
 
 from support.harness import Case, alive, key_of
+from support.syscalls import Trace
 from support.waiting import eventually
 
 
@@ -48,6 +50,27 @@ class Plans(Case):
         self.assertIsNone(keeper.call("network.show")["network"])
         self.assertEqual(self.create(keeper, plan_of(1)).returncode, 0)
         self.assertEqual({host["id"] for host in keeper.call("network.rules")["hosts"]}, {key(0), key_of(keeper)})
+
+    def test_a_crash_after_any_file_leaves_the_whole_network_or_none(self):
+        for number, file in enumerate(("keeper-" + "?" * 16, "decisions", "network")):
+            keeper = self.daemon(f"keeper{number}").start()
+            (keeper.folder / "plan.toml").write_text(plan_of(3))
+            line = keeper.command_line("network", "create", "second", "--from", keeper.folder / "plan.toml")
+            with Trace(keeper.folder / "trace", [keeper.process], "delay_enter=150ms"), \
+                    subprocess.Popen(line, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+                eventually(lambda: any(keeper.state.glob(file)), file)
+                keeper.stop(signal.SIGKILL)
+            if keeper.start().call("network.show")["network"] is None:
+                self.assertEqual(self.create(keeper, plan_of(3)).returncode, 0)
+            rules = keeper.call("network.rules")
+            self.assertEqual((len(rules["hosts"]), len(rules["topics"]), rules["closed"]), (4, 1, True), file)
+
+    def test_a_plan_that_cannot_be_stored_creates_no_network(self):
+        keeper = self.daemon("keeper").start()
+        (keeper.state / "decisions").mkdir()
+        self.assertEqual(self.create(keeper, plan_of(3)).returncode, 1)
+        keeper.stop(signal.SIGKILL)
+        self.assertIsNone(keeper.start().call("network.show")["network"])
 
     def test_a_file_beyond_the_limits_is_refused(self):
         keeper = self.daemon("keeper").start()

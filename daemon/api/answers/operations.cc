@@ -186,11 +186,8 @@ void answer_plan(const ApiCall& to) {
 }
 
 void answer_create(const ApiCall& to) {
-    auto error = to.context.target.create_network(*to.request.name);
-    if (auto plan = error ? std::nullopt : to.plan.take()) {
-        error = to.context.target.decide(std::move(*plan), to.caller.user());
-        if (error) to.context.target.leave_network();
-    }
+    const auto error =
+        to.context.target.create_network(*to.request.name, to.plan.take(), to.caller.user());
     const auto recovery = to.context.target.export_keeper();
     answer_with_token(to, error, recovery ? *recovery : "");
 }

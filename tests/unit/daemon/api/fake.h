@@ -40,7 +40,8 @@ public:
     std::optional<Refusal> disconnect(const crypto::NodeId& member) override {
         return call("disconnect " + crypto::to_text(member));
     }
-    std::optional<Refusal> create_network(const std::string& name) override {
+    std::optional<Refusal> create_network(const std::string& name, std::optional<gossip::Populate>,
+                                          std::string_view) override {
         if (!error) ++node_status.whole_network_id.bytes[0];
         return call("create " + name);
     }

@@ -87,7 +87,7 @@ TEST_CASE("without a network every command that needs one says so", "[host][node
 
 TEST_CASE("addresses that lead nowhere are refused when they are given", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     const std::uint16_t port = f.node->status().bound.at(0).port;
     REQUIRE(f.node->connect({"127.0.0.1", port}) == refusals::kOwnAddress);
     REQUIRE_FALSE(f.node->connect({"127.0.0.2", port}));
@@ -98,7 +98,7 @@ TEST_CASE("addresses that lead nowhere are refused when they are given", "[host]
 TEST_CASE("a network that was created is there after a restart", "[host][node]") {
     Fixture f;
     const auto id = f.node->status().id;
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     const std::string token = *f.node->network_token();
     REQUIRE(f.node->status().network == "office");
     f.open();
@@ -109,7 +109,7 @@ TEST_CASE("a network that was created is there after a restart", "[host][node]")
 
 TEST_CASE("names of networks are checked", "[host][node]") {
     Fixture f;
-    REQUIRE(f.node->create_network("Not A Name") == refusals::kBadName);
+    REQUIRE(f.node->create_network("Not A Name", {}, "") == refusals::kBadName);
     REQUIRE(f.node->open_network("") == refusals::kBadName);
     REQUIRE_FALSE(f.node->status().network);
 }
@@ -121,13 +121,13 @@ TEST_CASE("a node joins by token, once", "[host][node]") {
     REQUIRE(f.node->status().network == "fair");
     REQUIRE(f.node->status().network_is_open);
     REQUIRE(f.node->join_network(open_token("other"), {}) == refusals::kAlreadyInNetwork);
-    REQUIRE(f.node->create_network("other") == refusals::kAlreadyInNetwork);
+    REQUIRE(f.node->create_network("other", {}, "") == refusals::kAlreadyInNetwork);
     REQUIRE(f.node->status().network == "fair");
 }
 
 TEST_CASE("a network's secrets rotate step by step", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     const std::string first = *f.node->network_token();
     REQUIRE(f.node->rotate_network(Node::Rotation::promote) == refusals::kNoSecondSecret);
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::add));
@@ -142,7 +142,7 @@ TEST_CASE("a network's secrets rotate step by step", "[host][node]") {
 
 TEST_CASE("a rotated token is taken by a node of the same network", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     const std::string first = *f.node->network_token();
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::add));
     REQUIRE_FALSE(f.node->join_network(first, {}));
@@ -157,7 +157,7 @@ TEST_CASE("an open network's secret cannot be rotated", "[host][node]") {
 
 TEST_CASE("while a network is being left it takes nothing more", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     REQUIRE_FALSE(f.node->leave_network());
     gossip::PublishTicket ticket = 0;
     REQUIRE(f.node->publish("t", bytes_of("x"), {}, ticket) == refusals::kNoNetwork);
@@ -196,7 +196,7 @@ TEST_CASE("a stop without a network ends the loop at once", "[host][node]") {
 TEST_CASE("when its state cannot be written a network is not entered", "[host][node]") {
     Fixture f;
     std::filesystem::create_directories(f.folder / "state/network.new/occupied");
-    REQUIRE(f.node->create_network("office") == refusals::kCannotWriteState);
+    REQUIRE(f.node->create_network("office", {}, "") == refusals::kCannotWriteState);
     REQUIRE_FALSE(f.node->status().network);
 }
 
@@ -204,7 +204,7 @@ TEST_CASE("a full disk does not keep a node from its network", "[host][node]") {
     Fixture f;
     std::filesystem::create_directories(f.folder / "state/epoch.new/occupied");
     std::filesystem::create_directories(f.folder / "state/members.new/occupied");
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     const auto findings = find_problems(f.node->facts(), f.node->config());
     REQUIRE(std::any_of(findings.begin(), findings.end(), [](const Finding& finding) {
         return finding.code == "disk" && finding.text.find("/epoch") != std::string::npos;
@@ -243,7 +243,7 @@ TEST_CASE("tags set at run time stay until the file has others, and are there at
     Fixture f;
     f.config.node.tags = {{"role", "web"}};
     f.open();
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {}));
     REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "db"}});
     for (int i = 0; i < 5; ++i) f.loop.run_once();
@@ -273,7 +273,7 @@ TEST_CASE("tags that are set without a network are there when one is entered", "
     Fixture f;
     REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {}));
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
 }
 
@@ -290,6 +290,6 @@ TEST_CASE("tags beyond what a presence carries are refused whole", "[host][node]
 TEST_CASE("who is no neighbour cannot be pinged", "[host][node]") {
     Fixture f;
     REQUIRE_FALSE(f.node->ping({}));
-    REQUIRE_FALSE(f.node->create_network("office"));
+    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
     REQUIRE_FALSE(f.node->ping({}));
 }
