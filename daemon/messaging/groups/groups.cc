@@ -43,9 +43,15 @@ std::optional<ApiError> QueueGroups::refuse_request(const WorkRequest& request,
 }
 
 bool QueueGroups::has_room_for(const Program& client) const {
-    const auto own = static_cast<std::size_t>(std::ranges::count_if(
-        users_, [&](const auto& entry) { return entry.second == client.user(); }));
-    if (own >= kRestrictedMax && !client.may(ApiRight::crowd, "")) return false;
+    const bool is_restricted = !client.may(ApiRight::crowd, "");
+    // Who has joined a group is not stored. An allow list still says whose it can have been.
+    const auto is_own = [&](const auto& entry) {
+        const auto user = users_.find(entry.first);
+        if (user != users_.end()) return user->second == client.user();
+        return is_restricted && client.may(ApiRight::answer, group_key(entry.first));
+    };
+    const auto own = static_cast<std::size_t>(std::ranges::count_if(groups_, is_own));
+    if (is_restricted && own >= kRestrictedMax) return false;
     const std::size_t reserved = kReserved + (client.is_service("") ? kShare : 0);
     return groups_.size() < kCountMax + (own < kShare ? reserved : 0);
 }
@@ -256,7 +262,7 @@ bool QueueGroups::take(const gossip::Delivery& delivery) {
     if (!delivery.topic.starts_with(api::kGroupPrefix)) return false;
     const auto found = groups_.find(std::string(delivery.topic.substr(api::kGroupPrefix.size())));
     if (found == groups_.end()) return true;
-    found->second.group().handle_update(delivery.payload, now());
+    found->second.handle_update(delivery, now());
     is_changed_ = true;
     return true;
 }
@@ -272,6 +278,8 @@ void QueueGroups::handle_event(const gossip::Event& event) {
         if (event.kind == withdrawn) local.group().jobs().cancel(event.id, now());
         if (event.kind == decided || event.kind == admitted || event.kind == overruled)
             local.note_decision();
+        if (event.kind == value_changed && event.name == group_key(name))
+            local.handle_value_of(event.member, now());
         if (event.kind == messages_missed) local.group().note_loss(event.member);
     }
     are_rosters_stale_ = is_changed_ = true;

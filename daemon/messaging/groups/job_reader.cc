@@ -112,14 +112,15 @@ bool JobReader::awaits_broadcasts() const {
     return broadcasts_ && node_.state_of(*broadcasts_) != gossip::ReplayState::end;
 }
 
-void JobReader::read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take) {
+void JobReader::read_broadcasts(std::string_view topic,
+                                const std::function<void(const gossip::Delivery&)>& take) {
     const gossip::ReplayFilter filter{
         [&](std::string_view one) { return one == topic; },
         [&](std::string_view pattern) { return glob_matches(pattern, topic); }};
     while (has_more_broadcasts()) {
         std::size_t looks = kReadPerTurn;
         for (const gossip::Delivery& one : node_.replay(*broadcasts_, filter, looks).messages)
-            if (one.letter == nullptr || one.letter->to.empty()) take(one.payload);
+            if (one.letter == nullptr || one.letter->to.empty()) take(one);
     }
 }
 

@@ -29,7 +29,8 @@ public:
     void begin_broadcasts();
     // Hands over the messages on this topic that were published for all hosts, each once. After a
     // restart that takes several calls, as they come back from the neighbours.
-    void read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take);
+    void read_broadcasts(std::string_view topic,
+                         const std::function<void(const gossip::Delivery&)>& take);
     bool awaits_broadcasts() const;
     bool has_more_broadcasts() const { return broadcasts_ && is_readable(*broadcasts_); }
 

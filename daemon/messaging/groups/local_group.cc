@@ -1,6 +1,7 @@
 #include "daemon/messaging/groups/local_group.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::host {
 
@@ -92,6 +93,30 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
     group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
 }
 
+void LocalGroup::handle_update(const gossip::Delivery& update, Now now) {
+    // Nothing tells any more who was in the group then, and without it finished jobs would repeat.
+    const bool is_old_farewell =
+        std::chrono::milliseconds(now.wall.ms - std::min(update.created, now.wall).ms) >=
+        kValueOutlastsMin;
+    if (is_old_farewell || node_.has_used_key(update.publisher, group_key(name_)))
+        return group_.handle_update(update.payload, now);
+    early_.push_back({update.publisher, Bytes(update.payload.begin(), update.payload.end())});
+    early_bytes_ += update.payload.size();
+    for (; early_.size() > kEarlyMax || early_bytes_ > kEarlyBytesMax; early_.pop_front())
+        early_bytes_ -= early_.front().bytes.size();
+}
+
+void LocalGroup::handle_value_of(const crypto::NodeId& host, Now now) {
+    for (EarlyUpdate& update : std::exchange(early_, {})) {
+        if (update.publisher != host) {
+            early_.push_back(std::move(update));
+            continue;
+        }
+        early_bytes_ -= update.bytes.size();
+        group_.handle_update(update.bytes, now);
+    }
+}
+
 // ---- one turn -----------------------------------------------------------------------------------
 
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
@@ -104,7 +129,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     }
     // Before the jobs, since a farewell says which of them are done.
     reader_.read_broadcasts(group_key(name_),
-                            [&](ByteView update) { group_.handle_update(update, now); });
+                            [&](const gossip::Delivery& update) { handle_update(update, now); });
     if (activates) group_.set_members(self_, members_, now);
     const gossip::Gap gap = may_read ? reader_.read(tracked_, now) : gossip::Gap{};
     has_unread_ = reader_.has_unread();

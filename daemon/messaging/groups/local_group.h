@@ -26,6 +26,11 @@ public:
     static constexpr Duration kUpdateLifetime = std::chrono::seconds(10);
     // So long the value of a host outlasts it, and so long do the jobs live that are not durable.
     static constexpr Duration kFarewellLifetime = std::chrono::hours(1);
+    // A value is signed again every 25 minutes, so it may end that much earlier than the farewell.
+    static constexpr Duration kValueOutlastsMin = std::chrono::minutes(30);
+    // Of updates that have overtaken their host's value. Beyond either, the oldest is dropped.
+    static constexpr std::size_t kEarlyMax = 1024;
+    static constexpr std::size_t kEarlyBytesMax = std::size_t{1} << 20;
 
     // `left`: see api::GroupRecord.
     LocalGroup(NodePort& node, std::string name, WallTime began, std::uint64_t left, Now now);
@@ -41,6 +46,10 @@ public:
     std::optional<Refusal> announce(Now now);
     // `others_known_at`: by then this host has the values of the others, if there are any.
     void follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now);
+    // It counts only once its publisher is known to be in the group, or to have just left it.
+    void handle_update(const gossip::Delivery& update, Now now);
+    // That host has set or unset its value for this group, so its early updates count.
+    void handle_value_of(const crypto::NodeId& host, Now now);
     // The keeper has decided something, which may allow jobs again that were forbidden.
     void note_decision() { has_new_rules_ = true; }
     // Returns what was missing from the store. `may_read`: it may look for new jobs.
@@ -67,6 +76,11 @@ public:
     gossip::Gap untold_gap;  // waits for a worker
 
 private:
+    struct EarlyUpdate {
+        crypto::NodeId publisher;
+        Bytes bytes;
+    };
+
     void track_patterns(Now now);
     bool send(const std::vector<crypto::NodeId>& to, ByteView update);
 
@@ -85,6 +99,8 @@ private:
     MemberId self_ = 0;
     std::uint64_t epoch_ = 0;
     std::vector<GroupMember> members_;
+    std::deque<EarlyUpdate> early_;
+    std::size_t early_bytes_ = 0;
     std::string announced_;  // empty: the value has to be set
     Instant announced_at_{};
     std::optional<Instant> announce_at_;

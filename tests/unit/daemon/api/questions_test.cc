@@ -1,3 +1,4 @@
+#include "daemon/api/lines/message.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
 
@@ -189,6 +190,36 @@ TEST_CASE("whoever has not answered is reminded, and says it again", "[questions
     fixture.hub.serve_letters();
     REQUIRE(fixture.target.published.size() == 4);
     CHECK(fixture.target.published[3].letter->is_again);
+}
+
+TEST_CASE("a host that was not asked neither answers nor gets the answer", "[questions]") {
+    QuestionFixture fixture;
+    gossip::MemberSnapshot asked;
+    asked.id.bytes[0] = 1;
+    asked.reads_letters = true;
+    fixture.target.node_snapshot.members.push_back(asked);
+    fixture.send("{\"op\":\"ask\",\"topic\":\"load\",\"size\":0}\n");
+    fixture.accept(1);
+    const std::string id = fixture.events(fixture.conversation).at(0).first["question"];
+    const auto arrive = [&](gossip::Letter::Kind kind, gossip::MessageId question, int from) {
+        gossip::Letter letter;
+        letter.kind = kind;
+        letter.question = question;
+        gossip::Delivery delivery;
+        delivery.publisher.bytes[0] = static_cast<std::uint8_t>(from);
+        delivery.letter = &letter;
+        fixture.hub.handle_delivery(delivery);
+        fixture.hub.serve_letters();
+    };
+    const gossip::MessageId own = message_id_from(id).value_or(gossip::MessageId{});
+    arrive(gossip::Letter::Kind::answer, own, 5);
+    CHECK(fixture.events(fixture.conversation).empty());
+    arrive(gossip::Letter::Kind::answer, own, 1);
+    CHECK(fixture.events(fixture.conversation).at(0).first["event"] == "answer");
+
+    fixture.question(7, "nobody answers this");
+    arrive(gossip::Letter::Kind::reminder, {{}, 7}, 5);
+    CHECK(fixture.target.published.back().letter->asker.bytes[0] == 9);
 }
 
 TEST_CASE("whom it is linked with a daemon says itself, to all who may read", "[questions]") {
