@@ -161,6 +161,14 @@ class AllowLists(Case):
                           self.code(FREE, "set", key="k", value="v"),
                           self.code(FREE, "subscribe", topics=["j"], group="other")}, {"ok"})
 
+    def test_a_restart_does_not_renew_its_share_of_groups(self):
+        def joined(first):
+            return self.accepted(WIDE, "subscribe", 10, lambda n: {"topics": ["j"], "group": f"mine-{first + n}"})
+        self.assertEqual((joined(0), self.code(FREE, "subscribe", topics=["j"], group="theirs")), (10, "ok"))
+        self.host.stop()
+        self.host.start()
+        self.assertEqual(joined(10), 6)
+
     def test_abandoned_groups_lock_nobody_out(self):
         def joined(uid, count):
             return self.accepted(uid, "subscribe", count, lambda n: {"topics": ["j"], "group": f"g{uid}-{n}"})
