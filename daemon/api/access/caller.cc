@@ -37,6 +37,12 @@ const LocalRights& LocalAccess::rights() {
 void LocalAccess::renew() {
     rights_of_ = api_;
     rights_ = LocalRights(api_, own_user_, names_, &rights_);
+    met_.clear();
+}
+
+void LocalAccess::meet(const Peer& peer) {
+    if (met_.size() >= kMetMax) met_.clear();
+    if (met_.emplace(peer.uid, peer.gid, peer.groups).second) rights_.look_up_missing(names_);
 }
 
 std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight right,

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "crypto/ids.h"
@@ -22,14 +23,20 @@ public:
     const LocalRights& rights();
     // Looks all names up again: an account may have been created or deleted since.
     void renew();
+    // An account that is created after its allow list, or whose directory server was not yet up,
+    // must not be free until the next reload. So each new one has missing names looked up again.
+    void meet(const Peer& peer);
     AuditTrail& audit() { return audit_; }
 
 private:
+    static constexpr std::size_t kMetMax = 1024;  // beyond it, names are looked up once more
+
     const config::Api& api_;
     uid_t own_user_;
     AccountNames names_;
     config::Api rights_of_;  // what they were made from
     LocalRights rights_;
+    std::set<std::tuple<uid_t, gid_t, std::vector<gid_t>>> met_;  // since renew()
     AuditTrail audit_;
 };
 
@@ -39,7 +46,9 @@ public:
     // Orders and hosts that are remembered as logged; beyond it some are logged again.
     static constexpr std::size_t kLoggedMax = 4096;
 
-    Caller(LocalAccess& access, Peer peer) : access_(access), peer_(std::move(peer)) {}
+    Caller(LocalAccess& access, Peer peer) : access_(access), peer_(std::move(peer)) {
+        access_.meet(peer_);
+    }
 
     const Peer& peer() const { return peer_; }
     // "ann", or "1000" while that is not known.

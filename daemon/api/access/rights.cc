@@ -153,6 +153,17 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
     });
 }
 
+void LocalRights::look_up_missing(const AccountNames& names) {
+    const auto end = std::chrono::steady_clock::now() + kPatience;
+    for (AllowLists& lists : accounts_)
+        for (Entry& entry : lists.users) {
+            if (!entry.account.is_answered() || entry.id()) continue;
+            entry.account = entry.is_group ? names.group(entry.name) : names.user(entry.name);
+            entry.was_missing = true;
+            entry.account.wait_until(end);
+        }
+}
+
 RightsDecision LocalRights::decide(const Peer& peer, ApiRight right, std::string_view topic) const {
     using enum ApiRight;
     if (is_privileged(peer)) return {true, "root and the daemon's user may do everything"};
@@ -297,7 +308,7 @@ bool LocalRights::applies_to(const Peer& peer, const AllowLists& lists) const {
 bool LocalRights::is_restricted(const Peer& peer) const {
     if (accounts_.empty() || is_privileged(peer) || peer.uid == files_user_.id()) return false;
     const auto is_unknown = [](const Entry& entry) {
-        return !entry.account.is_answered() && !entry.former_id;
+        return !entry.account.is_answered() && !entry.former_id && !entry.was_missing;
     };
     return std::ranges::any_of(accounts_, [&](const AllowLists& lists) {
         return applies_to(peer, lists) || std::ranges::any_of(lists.users, is_unknown);

@@ -68,6 +68,8 @@ public:
     // Whether it may do only what its [[api.account]] tables list, and what other lists name it
     // for.
     bool is_restricted(const Peer& peer) const;
+    // Asks again for the names of those tables that were nobody's.
+    void look_up_missing(const AccountNames& names);
     // The patterns of that list in those tables.
     std::vector<std::string> allow_list(const Peer& peer, Patterns list) const;
     // Whether it is an account that hearsay's own service for that topic runs as.
@@ -85,6 +87,7 @@ private:
         bool is_group;
         Account account;
         std::optional<id_t> former_id;
+        bool was_missing = false;  // so it restricts nobody while it is looked up again
 
         std::optional<id_t> id() const { return account.is_answered() ? account.id() : former_id; }
     };

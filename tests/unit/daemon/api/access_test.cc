@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "daemon/api/access/caller.h"
 #include "tests/catch.h"
 
 namespace hearsay::host {
@@ -106,6 +107,19 @@ TEST_CASE("a slow directory server takes no right away at a reload") {
     answer.set_value(std::nullopt);
     while (renewed.problems().empty()) std::this_thread::yield();
     CHECK_FALSE(may_publish(renewed, ann));
+}
+
+TEST_CASE("an account that is created after its allow list is restricted without a reload") {
+    const std::string word = GENERATE("shop", "@shop");
+    std::optional<id_t> id;
+    const auto find = [&](const std::string& name) { return name == "shop" ? id : std::nullopt; };
+    config::Api api;
+    api.accounts = {{.users = {word}}};
+    LocalAccess access(api, kDaemon, {find, find}, {nullptr, nullptr});
+    const Caller other(access, {1000, 1, {}});
+    id = 2000;
+    CHECK(Caller(access, {2000, 2000, {}}).is_restricted());
+    CHECK_FALSE(other.is_restricted());
 }
 
 TEST_CASE("nobody is free while the name of a restricted account is being looked up") {
