@@ -6,6 +6,7 @@
 #include "addons/files/transfer/detached.h"
 #include "addons/files/transfer/door.h"
 #include "api/names.h"
+#include "config/text/acl.h"
 #include "config/text/endpoint.h"
 #include "os/listen.h"
 #include "os/service_log.h"
@@ -13,6 +14,9 @@
 #include "platform/fields.h"
 
 namespace hearsay::files {
+
+static_assert(config::kAclFilesKey == api::kFilesKey &&
+              config::kAclWholeFileTopic == api::kWholeFileTopic);
 namespace {
 
 bool is_sealed(const hearsay_item& item) { return flag_at(item.line, "sealed"); }

@@ -19,6 +19,16 @@ inline constexpr std::string_view kAclLimitPrefix = "hearsay/only/";
 // api::kRespondersKey, which a restricted role may always set: askers of 0.3.0 would take a host
 // without it for one that has no responder.
 inline constexpr std::string_view kAclRespondersKey = "hearsay/answers";
+// What a host needs to receive a file, which is its reply to an offer that has passed the ACLs:
+// api::kFilesKey, which says only where it listens, and api::kWholeFileTopic, on which it tells its
+// own handlers. No ACL applies to that key, nor to that topic on the publisher's own host.
+inline constexpr std::string_view kAclFilesKey = "hearsay/files";
+inline constexpr std::string_view kAclWholeFileTopic = "hearsay/files/whole";
+
+// The topic by which the ACLs judge a value. None applies to the empty one.
+constexpr std::string_view acl_topic_of_key(std::string_view key) {
+    return key == kAclFilesKey ? "" : key;
+}
 
 struct RoleLimit {
     std::string_view role;

@@ -5,6 +5,7 @@ from support.api import Refused
 from support.bad_days import DAY
 from support.harness import key_of
 from support.runs import RunCase
+from support.sharing import FileHost
 from support.waiting import eventually
 
 
@@ -28,6 +29,38 @@ class Acls(RunCase):
         for op, keys in (("publish", {}), ("ask", {}), ("publish", {"lifetime": DAY})):
             with self.assertRaisesRegex(Refused, "^no_role"):
                 web.call(op, b"", topic="price", **keys)
+
+    def test_hosts_without_the_role_receive_files_and_offer_none(self):
+        web, sensor = self.hosts("web", "sensor")
+        sender, *receivers = hosts = [FileHost(daemon) for daemon in (self.a, web, sensor)]
+        self.a.call("network.role", member="sensor", name="ops")
+        self.a.call("network.role", member="sensor", name="sensor")
+        self.a.command("network", "restrict", "sensor", "metrics/*")
+        self.a.call("network.allow", topic="*", roles=["ops"])
+        await_acls([web, sensor], 2)
+        for host in hosts:
+            self.addCleanup(host.kill)
+            host.configure()
+            host.answers = lambda host=host: any(  # it may ask nobody
+                value["name"] == host.name for value in self.a.call("get", keys=["hearsay/files"])["values"])
+            host.start()
+        service = self.services["web"]
+        service.write_file("file", '[[on]]\nfile = "*"\nfrom = ["@ops"]\nuser = "nobody"\nrun = ["/bin/true"]\n')
+        eventually(lambda: service.has_count("file", "runs", 0), "the handler")
+        original = self.a.folder / "app"
+        original.write_text("text")
+        with self.a.api() as everything:
+            everything.call("subscribe", topics=["hearsay/files/whole", "end"])
+            sender.do("share", original)
+            self.assertEqual([(host.folder / "app").read_text() for host in receivers], ["text", "text"])
+            eventually(lambda: service.has_count("file", "runs", 1), "the handler to run")
+            web.call("publish", b"", topic="hearsay/files/whole")
+            self.assertEqual(self.states("--to", "web", "--later", "1d", "true"), (0, {"web": "ok"}))
+            self.a.call("publish", b"", topic="end")
+            while (head := everything.next_event("message")[0])["topic"] != "end":
+                self.assertEqual(head["name"], "alpha")
+        for host in receivers:
+            self.assertIn("an ACL restricts", host.run("share", original, "--as", "own").stderr)
 
     def test_only_a_report_on_a_standing_order_passes(self):
         web, = self.hosts("web")

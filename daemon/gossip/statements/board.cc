@@ -56,7 +56,7 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
     if (!is_utf8(order.text)) return refusals::kBadValue;
     if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
     if (is_clock_skewed(core_, links_)) return refusals::kClockSkewedForValue;
-    if (const auto refused = keeping_.refuse_own(order.key))
+    if (const auto refused = keeping_.refuse_own(config::acl_topic_of_key(order.key)))
         return *refused == refusals::kNotIn ? refusals::kNotIn : refusals::kNoRoleForKey;
     if (order.is_of_daemon) daemon_keys_.insert(order.key);
     const SignedValue* known = table_.find(core_.self_id, order.key);
@@ -300,7 +300,8 @@ void Board::handle_value(Link& from, ByteView bytes, Now now) {
     if (known != nullptr && known->says.version >= says.version) return;
     if (is_ahead(says, now.wall) || is_over(says, now.wall) || !has_room_for(says))
         return core_.count(Counter::refused_values);
-    if (const auto refused = keeping_.refusal(says.host, says.key)) return core_.count(*refused);
+    if (const auto refused = keeping_.refusal(says.host, config::acl_topic_of_key(says.key)))
+        return core_.count(*refused);
     const Version version = version_of(says);
     if (checks_.join(version, from.mask()) || checks_.is_full()) return;
     TokenBucket& rate = rates_.try_emplace(says.host, kRate, kRecordsMax).first->second;

@@ -125,6 +125,7 @@ void Keeping::note_change(Instant now) {
 std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::string_view topic) {
     if (decisions_.limits_nobody()) return std::nullopt;
     if (decisions_.standing_of(publisher) != Standing::in) return Counter::refused_not_in;
+    if (topic == config::kAclWholeFileTopic && publisher == core_.self_id) return std::nullopt;
     if (!rules_.allows(decisions_.roles_of(publisher), topic)) return Counter::refused_no_role;
     return std::nullopt;
 }
@@ -132,7 +133,7 @@ std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::st
 std::optional<Refusal> Keeping::refuse_own(std::string_view topic) {
     if (decisions_.limits_nobody()) return std::nullopt;
     if (own_standing() != Standing::in) return refusals::kNotIn;
-    if (rules_.allows(decisions_.roles_of(core_.self_id), topic)) return std::nullopt;
+    if (!refusal(core_.self_id, topic)) return std::nullopt;
     refused_topic_ = std::string(topic);
     return refusals::kNoRole;
 }
