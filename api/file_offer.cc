@@ -23,7 +23,8 @@ FileOffer FileOffer::read(std::string id, std::string created, std::string_view 
             .is_local = flag_at(payload, "local"),
             .is_only_for_others = is_only_for_others,
             .earlier = texts_at(payload, "earlier"),
-            .same_earlier = number_at(payload, "same_earlier")};
+            .same_earlier = number_at(payload, "same_earlier"),
+            .counts_same = !json_member(payload, "same_earlier").empty()};
 }
 
 FileOffer FileOffer::read(const KeptMessage& message) {

@@ -21,8 +21,9 @@ struct FileOffer {
     bool is_removal = false;
     bool is_local = false;            // a removal on one host
     bool is_only_for_others = false;  // it is addressed to its sender, but does not land there
-    std::vector<std::string> earlier = {};  // of a sealed one: the offers that it has replaced
+    std::vector<std::string> earlier = {};  // the offers that it has replaced
     std::int64_t same_earlier = 0;          // how many of those, from the first, had this content
+    bool counts_same = false;               // one of 0.3.0 does not
 
     static FileOffer read(std::string id, std::string created, std::string_view payload);
     static FileOffer read(const KeptMessage& message);

@@ -39,11 +39,12 @@ Json words_for(const Store& store, Offer offer) {
     offer.is_local = offer.is_local && before;
     offer.version = offer.is_local ? before->version
                                    : std::max(os::unix_ms(), before ? before->version + 1 : 0);
-    if (offer.is_sealed() && before && before->is_sealed()) {
+    if (before && before->is_sealed() == offer.is_sealed()) {
         offer.earlier = before->earlier;
         offer.earlier.insert(offer.earlier.begin(), before->envelope.id);
         offer.earlier.resize(std::min(offer.earlier.size(), Offer::kEarlierMax));
-        if (offer.has_content_of(*before)) offer.same_earlier = before->same_earlier + 1;
+        offer.same_earlier =
+            offer.has_content_of(*before) ? before->same_earlier.value_or(0) + 1 : 0;
     }
     // For hosts that have missed the offer before, if that was for the same ones.
     if (before && before->held_for == offer.held_for) offer.inherit_update(*before);

@@ -96,13 +96,16 @@ void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_m
 void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own_key) {
     const std::string name = offer.at("name");
     const std::string hash = offer.at("root");
-    // An order knows a sealed file only by its offer. The first of `earlier` may be the same.
+    // Without a hash, an order knows a file only by its offer. The first of `earlier` may be the
+    // same.
     const auto earlier = offer.value("earlier", std::vector<std::string>());
     const auto replaces_version_of = [&](const api::RunOrder& order) {
         bool differs = false;  // from the newest, which it lists last
         for (const api::RunFile& file : order.files) {
-            if (file.name == name) differs = file.hash != hash;
-            if (const auto place = std::ranges::find(earlier, file.id); place != earlier.end())
+            const auto place = std::ranges::find(earlier, file.id);
+            if (file.name == name && !file.hash.empty())
+                differs = file.hash != hash;
+            else if (place != earlier.end())
                 differs = place - earlier.begin() >= offer.value("same_earlier", 0);
         }
         return differs;

@@ -68,6 +68,19 @@ def check_old_sender(sender, target):
         assert statuses[1] == "ok" and (target.folder / "applied").read_text().endswith("second\n"), statuses
 
 
+def check_same_content(sender, target):
+    """Twice what the target has, and then new content that is shared again behind its only command."""
+    for text, count in (("second", 2), ("third", 1)):
+        switch_off(target, sender)
+        runs = []
+        for _ in range(count):
+            share(sender, target, text)
+            runs.append(queue(sender, target))
+        share(sender, target, text)
+        switch_on(target, sender)
+        assert [outcome(sender, run)["status"] for run in runs] == ["ok"] * count, text
+
+
 def needed_files(old: Build, new: Build) -> str:
     if not old.seals:
         return "runs with files are compared from 0.2.0 on"
@@ -78,4 +91,5 @@ def needed_files(old: Build, new: Build) -> str:
         if not old.checks_needs:
             check_old_target(*hosts)
         check_old_sender(*reversed(hosts))
+        check_same_content(*reversed(hosts))
     return "the old host ran nothing with --needs, and the new one its orders with the right version"

@@ -107,16 +107,27 @@ class AfterShare(FilesAndRunsCase):
         self.switch_on(self.beta)  # without hearsay-files
         self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["old"]))
 
-    def test_the_orders_of_older_senders_have_no_hashes_or_no_list(self):
-        def listed():
-            offer = self.a.call("kept", topics=["hearsay/files"])["kept"][-1]
-            return [{"id": offer["id"], "name": "app.pkg", "created": offer["created"], "to": offer["to"]}]
+    def listed(self):
+        """The newest offer, as an order of 0.3.0 lists it."""
+        offer = self.a.call("kept", topics=["hearsay/files"])["kept"][-1]
+        return [{"id": offer["id"], "name": "app.pkg", "created": offer["created"], "to": offer["to"]}]
 
+    def test_an_order_without_hashes_takes_the_same_content_under_a_later_offer(self):
+        runs = []
+        for text in ("one", "two", "two", "two"):
+            warnings = self.share(text).stderr
+            runs.append(self.queue(f"cat {self.there.folder}/app.pkg >> $OUT", files=self.listed()))
+        self.assertEqual([run in warnings for run in runs], [True, False, False, False])
+        self.come_back()
+        self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
+                         (["failed", "ok", "ok", "ok"], ["two"] * 3))
+
+    def test_the_orders_of_older_senders_have_no_hashes_or_no_list(self):
         install = f"cat {self.there.folder}/app.pkg >> $OUT"
         self.share("one")
-        runs = [self.queue(install, files=listed())]
+        runs = [self.queue(install, files=self.listed())]
         self.share("two")
-        runs += [self.queue(install), self.queue(install, files=listed())]
+        runs += [self.queue(install), self.queue(install, files=self.listed())]
         self.come_back()
         self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
                          (["failed", "ok", "ok"], ["two", "two"]))

@@ -99,7 +99,7 @@ Json Offer::payload() const {
     json["held_for"] = held_for;
     if (is_sealed()) json["salt"] = hex_of(salt);
     if (!earlier.empty()) json["earlier"] = earlier;
-    if (same_earlier != 0) json["same_earlier"] = same_earlier;
+    if (same_earlier) json["same_earlier"] = *same_earlier;
     if (is_forced) json["force"] = true;
     if (update == Update::inherited)
         json["was_in_place"] = true;

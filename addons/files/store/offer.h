@@ -71,11 +71,13 @@ struct Offer {
         inherited,  // in place where that is possible
     };
     Update update = Update::unstated;
-    // Of a sealed one: the ids of the last offers of its name. A queued order
-    // cannot name the file, so by these its target finds what has replaced one that it never heard.
+    // The ids of the last offers of its name that were sealed like it, or not. A queued order has
+    // no hash of a sealed file, nor in 0.3.0 of any, so by these its target judges what has
+    // replaced an offer that it never heard.
     static constexpr std::size_t kEarlierMax = 16;
     std::vector<std::string> earlier{};
-    std::uint64_t same_earlier = 0;  // how many of those, from the first, had this content
+    // How many of those, from the first, had this content. 0.3.0 does not say.
+    std::optional<std::uint64_t> same_earlier{};
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);

@@ -109,13 +109,25 @@ std::vector<FileRecord> file_records_in(const std::string& folder) {
                        state == "removed"  ? removed
                        : state == "coming" ? coming
                                            : landed,
-                       text_at(json_member(text, "origin"), "message")});
+                       text_at(json_member(text, "origin"), "message"),
+                       text_at(json_member(text, "origin"), "created")});
         if (flag_at(text, "held"))
             record.state = held;
         else
             record.offer.is_only_for_others = false;
     }
     return records;
+}
+
+bool has_later_order_without(client::Client& daemon, const Event& event, const std::string& offer) {
+    const auto kept = client::ask_for<api::Kept>(
+        daemon, R"("payloads":true,"topics":)" + json_list_of({api::kRunTopic}));
+    return std::ranges::any_of(kept.messages, [&](const api::KeptMessage& message) {
+        const auto order = api::RunOrder::read(api::decoded(message.payload_base64));
+        return order && message.publisher == event.publisher && message.is_for_here &&
+               config::parse_timestamp(message.created).value_or(0) > event.created_ms &&
+               std::ranges::count(order->files, offer, &api::RunFile::id) == 0;
+    });
 }
 
 std::string ask_desk(files::Line& line, const platform::Fields& request) {
@@ -162,7 +174,8 @@ void AwaitedFiles::look(client::Client& daemon, const Event& event, const api::R
         {},
         needed.empty() ? std::vector<FileRecord>() : file_records_in(files.folder),
         [&](const api::FileOffer& offer) { return ask_about(files.folder, offer); },
-        [&](const std::string& name) { return files::is_there(files.folder + "/" + name); }};
+        [&](const std::string& name) { return files::is_there(files.folder + "/" + name); },
+        [&](const std::string& offer) { return has_later_order_without(daemon, event, offer); }};
     for (const api::KeptMessage& message : kept.messages)
         if (stands_here(message, event) &&
             (message.publisher == own_key || is_sender(message.publisher)))

@@ -17,7 +17,7 @@ const FileOffer* find_trace_of(const std::string& id, const HostFiles& host) {
     const FileOffer* found = nullptr;
     const auto note = [&](const FileOffer& offer, const std::string& origin) {
         if (offer.id == id || origin == id ||
-            (found == nullptr && std::ranges::count(offer.earlier, id) > 0))
+            (found == nullptr && offer.is_sealed && std::ranges::count(offer.earlier, id) > 0))
             found = &offer;
     };
     for (const FileOffer& offer : host.offers) note(offer, "");
@@ -63,6 +63,24 @@ bool is_needed_version(const NeededFile& need, const FileRecord& version) {
            (!need.file.hash.empty() && offer.hash == need.file.hash) ||
            (place != offer.earlier.end() && place - offer.earlier.begin() < offer.same_earlier) ||
            was_current;
+}
+
+// An order of 0.3.0 has no hash, and nothing may tell any more whether the replacement of its offer
+// has other content. It then takes the replacement, as in that release, unless that would apply one
+// version twice: a later order was queued for it, and its content is new to this host.
+bool takes_replacement(const NeededFile& need, const FileOffer& replacement, const FileRecord* last,
+                       const HostFiles& host) {
+    const bool is_known_to_differ =
+        !need.file.hash.empty() ||
+        (replacement.counts_same && replacement.same_earlier < std::ssize(replacement.earlier));
+    if (need.is_stated || is_known_to_differ ||
+        ms_of(replacement.created) < ms_of(need.file.created))
+        return false;
+    const bool had_content =
+        last != nullptr && last->offer.hash == replacement.hash &&
+        ms_of(last->origin.empty() ? last->offer.created : last->origin_created) <
+            ms_of(need.file.created);
+    return had_content || !host.has_order_without(need.file.id);
 }
 
 FileStatus failure_of(const NeededFile& need, std::string why, bool is_offered = false) {
@@ -139,6 +157,8 @@ FileStatus NeededFile::check(const HostFiles& host, const std::vector<NeededFile
     const bool is_removed = here && here->state == FileRecord::State::removed;
     const bool has_version = here ? !is_removed : host.is_there(name);
     if (!is_stated && (!has_version || (is_traced && trace->is_removal))) return {};
+    if (here && has_version && obstacle.empty() && takes_replacement(need, here->offer, last, host))
+        return {};
     const std::string title = title_of({file.id, "", file.name});
     if (obstacle.empty() && here && ms_of(here->offer.created) >= ms_of(file.created))
         return failure_of(need, "the " + title +

@@ -31,6 +31,7 @@ struct FileRecord {
     api::FileOffer offer;  // empty if this service may not read it
     State state = State::landed;
     std::string origin = {};  // the id of an earlier offer that brought the same content
+    std::string origin_created = {};
 };
 
 // What this host has, and is going to get.
@@ -39,6 +40,8 @@ struct HostFiles {
     std::vector<FileRecord> records;
     std::function<FileStatus(const api::FileOffer&)> status_of;  // as hearsay-files says now
     std::function<bool(const std::string& name)> is_there;
+    // Whether the sender has queued a later order for this host that no longer lists the offer.
+    std::function<bool(const std::string& id)> has_order_without = nullptr;
 };
 
 struct NeededFile {

@@ -62,6 +62,31 @@ TEST_CASE("in every state of a host, a command starts only with its version or w
               (has_it || (landed == 0 && !is_stated) ? Arrival::arrived : Arrival::missing));
 }
 
+TEST_CASE("an order of 0.3.0 takes a replacement unless it differs or would be applied twice") {
+    enum Said : std::uint8_t { nothing, same, other };
+    const Said said = GENERATE(nothing, same, other);
+    const bool had_content = GENERATE(false, true);
+    const bool has_later_order = GENERATE(false, true);
+    const bool has_landed = GENERATE(false, true);
+    CAPTURE(said, had_content, has_later_order, has_landed);
+    api::FileOffer replacement = offer_of_version(4, "new");
+    if (said != nothing) replacement.earlier = {"id2"};
+    replacement.counts_same = said != nothing;
+    replacement.same_earlier = said == same ? 1 : 0;
+    HostFiles host{{replacement},
+                   {{offer_of_version(1, had_content ? "new" : "old")}},
+                   [](const api::FileOffer&) { return FileStatus{}; },
+                   nullptr,
+                   [&](const std::string&) { return has_later_order; }};
+    if (has_landed)
+        host.records = {{replacement, FileRecord::State::landed, had_content ? "id1" : "",
+                         had_content ? time_of_version(1) : ""}};
+    NeededFile need = second_version(false);
+    need.file.hash.clear();
+    const bool starts = said == same || (said == nothing && (had_content || !has_later_order));
+    CHECK(need.check(host, {need}).state == (starts ? Arrival::arrived : Arrival::missing));
+}
+
 TEST_CASE("what another sender had shared before the order counts only if no file was stated") {
     const HostFiles host{{}, {{offer_of_version(3, "other")}}, nullptr, nullptr};
     CHECK(second_version(false).check(host, {}).state == Arrival::arrived);
