@@ -42,8 +42,8 @@ void create(const Globals& globals, const NetworkOptions& options) {
     const config::NetworkPlan plan =
         has_plan ? load_plan(options.plan_file) : config::NetworkPlan{};
     Visit visit(globals);
-    send_plan(visit, plan, options.plan_file);
-    const Json reply = visit.ask("network.create", {{"name", options.name}});
+    const Json reply = has_plan ? create_from_plan(visit, options.name, plan, options.plan_file)
+                                : visit.ask("network.create", {{"name", options.name}});
     std::string advice =
         has_plan ? "The join token admits the hosts in the file. On each of them, run: " +
                        config::hint::sudo() + "hearsay network join --replace\n"

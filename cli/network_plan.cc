@@ -20,6 +20,20 @@ std::string comment_on(const api::ListedHost& host) {
     return text + "\n";
 }
 
+// A request that plans nothing is refused in any case, and the code tells why.
+bool takes_plans(Visit& visit) try {
+    visit.client().request(R"({"op":"network.plan"})");
+    return true;
+} catch (const Error& error) {
+    return error.name() != "unknown_op";
+}
+
+void admit_now(Visit& visit, const config::NetworkPlan::Host& host) {
+    visit.ask("network.accept", {{"member", host.key}, {"name", host.name}});
+    for (const std::string& role : host.roles)
+        visit.ask("network.role", {{"member", host.key}, {"name", role}});
+}
+
 }  // namespace
 
 std::string export_plan(Visit& visit) {
@@ -60,23 +74,36 @@ config::NetworkPlan load_plan(const std::string& file) {
     return plan;
 }
 
-void send_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file) {
+Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
+                      const std::string& file) {
+    const auto create = [&] { return visit.ask("network.create", {{"name", name}}); };
+    // A daemon of 0.3.0 takes each decision by itself, in the network that it has just created.
+    const bool is_atomic = takes_plans(visit);
+    const Json created = is_atomic ? Json() : create();
     unsigned line = 0;
     try {
+        // The first invitation turns admission control on. Nobody gets this one.
+        if (!is_atomic) visit.ask("network.invite", {{"lifetime", 1}});
         for (const config::NetworkPlan::Host& host : plan.hosts) {
             line = host.line;
-            visit.ask("network.plan",
-                      {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
+            if (is_atomic)
+                visit.ask("network.plan",
+                          {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
+            else
+                admit_now(visit, host);
         }
         for (const config::NetworkPlan::Acl& acl : plan.acls) {
             line = acl.line;
-            visit.ask("network.plan", {{"topic", acl.topic}, {"roles", acl.roles}});
+            visit.ask(is_atomic ? "network.plan" : "network.allow",
+                      {{"topic", acl.topic}, {"roles", acl.roles}});
         }
     } catch (Stop& stop) {
+        if (!is_atomic) visit.ask("network.leave");
         stop.text = printable(config::to_text(config::Problem{file, line, 0, "", ""})) + stop.text +
                     "; no network was created";
         throw;
     }
+    return is_atomic ? create() : created;
 }
 
 }  // namespace hearsay::client

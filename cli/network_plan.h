@@ -10,9 +10,10 @@ namespace hearsay::client {
 
 // With comments that help to review it.
 std::string export_plan(Visit& visit);
-// This and send_plan() throw Stop.
+// This and create_from_plan() throw Stop.
 config::NetworkPlan load_plan(const std::string& file);
-// For the next `network.create` of this visit, whose network then admits nobody else.
-void send_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file);
+// Returns the reply of `network.create`. The network admits nobody but the hosts of the plan.
+Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
+                      const std::string& file);
 
 }  // namespace hearsay::client
