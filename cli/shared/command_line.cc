@@ -66,17 +66,26 @@ std::string swallowed_option(const LineWords& words, const CLI::App& verb) {
     return "";
 }
 
+// mysqldump has --where=CONDITION. Behind a command for named hosts it is left to
+// refuse_hosts_in_command(), which asks whether it means anything here.
+bool may_be_own_where(const LineWords& words, LineWords::const_iterator command,
+                      const std::string& word) {
+    return word.starts_with("--where=") &&
+           std::any_of(words.begin(), command,
+                       [](const std::string& before) { return before.starts_with("--to"); });
+}
+
 std::string option_behind_command(const LineWords& words, const CLI::App& verb) {
-    auto word = first_operand(words, verb).at;
-    if (word == words.end() || *word == "--") return "";
+    const auto command = first_operand(words, verb).at;
+    if (command == words.end() || *command == "--") return "";
     // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
     constexpr std::array kRefused{"--later", "--at-once", "--timeout", "--results",
                                   "--stop",  "--json",    "--help",    "--sealed"};
-    for (; word != words.end(); ++word) {
+    for (auto word = command; word != words.end(); ++word) {
+        if (may_be_own_where(words, command, *word)) continue;
         if (is_selection_option(*word) ||
             std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0)
-            return "is " + printable(*word) +
-                   " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
+            return doubt_about_option(*word);
         if (word->starts_with("--") && has_option(verb, *word))
             warn_once(printable(*word) +
                       " is passed to the command; options of hearsay go before the command");
@@ -85,6 +94,11 @@ std::string option_behind_command(const LineWords& words, const CLI::App& verb) 
 }
 
 }  // namespace
+
+std::string doubt_about_option(const std::string& word) {
+    return "is " + printable(word) +
+           " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
+}
 
 bool has_option(const CLI::App& verb, const std::string& word) {
     return verb.get_option_no_throw(word.substr(0, word.find('='))) != nullptr;
@@ -115,9 +129,18 @@ void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) 
 
 SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb) {
     const auto [first, option] = first_operand(words, verb);
-    if (!is_selection_option(option)) return {};
+    SelectionTail tail;
+    if (first == words.end() || *first == "--") return tail;
+    for (auto word = first; word != words.end(); ++word)
+        if (may_be_own_where(words, first, *word)) tail.conditions.push_back(*word);
+    if (!is_selection_option(option)) return tail;
     const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
-    return {option_name_in(option), {first, std::find_if(first, words.end(), is_option)}};
+    const auto end = std::find_if(first, words.end(), is_option);
+    tail.option = option_name_in(option);
+    tail.words.assign(first, end);
+    tail.needs_no_program = end == words.end() ? std::count(words.begin(), first, "--dry-run") > 0
+                                               : *end == "--" || has_option(verb, *end);
+    return tail;
 }
 
 bool follows_exception(const std::vector<std::string>& words, const std::string& operand) {

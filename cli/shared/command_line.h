@@ -15,6 +15,9 @@ namespace hearsay::client {
 // `word` may have a value, as in --to=web1.
 bool has_option(const CLI::App& verb, const std::string& word);
 
+// The sentence for an option of hearsay behind the command.
+std::string doubt_about_option(const std::string& word);
+
 // Slips that would run another command than is meant, or on other hosts. Empty: none.
 std::string slip_in_line(const std::vector<std::string>& words, const CLI::App& verb);
 
@@ -26,6 +29,9 @@ void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb);
 struct SelectionTail {
     std::string option;
     std::vector<std::string> words;
+    // The line would be whole without them: it goes on with a word of hearsay's, or is a dry run.
+    bool needs_no_program = false;
+    std::vector<std::string> conditions;  // each --where=VALUE that slip_in_line() has let pass
 };
 SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb);
 

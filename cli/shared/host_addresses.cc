@@ -3,6 +3,7 @@
 #include <netdb.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 
@@ -10,6 +11,7 @@
 #include "cli/shared/sending.h"
 #include "config/text/endpoint.h"
 #include "config/text/typed.h"
+#include "os/process/job_pool.h"
 #include "os/socket_address.h"
 
 namespace hearsay::client {
@@ -49,6 +51,18 @@ bool is_this_host(const HostEntry& entry, const std::vector<Endpoint>& endpoints
            std::ranges::any_of(endpoints, &Endpoint::is_loopback);
 }
 
+// The host that ssh connects to for this word, which may be an alias. Empty: it does not say.
+std::string ssh_host_of(const std::string& word) {
+    constexpr std::string_view kKey = "\nhostname ";
+    if (config::parse_endpoint(word, std::uint16_t{0})) return "";
+    const std::string settings =
+        os::output_of({"ssh", "-G", "--", word}, std::chrono::seconds(5), 64 << 10).value_or("");
+    const std::size_t at = settings.find(kKey);
+    if (at == settings.npos) return "";
+    const std::size_t begin = at + kKey.size();
+    return settings.substr(begin, settings.find('\n', begin) - begin);
+}
+
 std::string without_domain(const std::string& name) {
     return config::small_letters(name.substr(0, name.find('.')));
 }
@@ -62,20 +76,44 @@ public:
             if (!member.addresses.empty()) by_name_.emplace(without_domain(member.name), &member);
     }
 
-    // nullopt: no member has the name, so the host is unknown, or has been offline for long.
+    // nullopt: the name is not known to mean the machine of the entry.
     std::optional<std::string> word_for(const HostEntry& entry) const {
         const Members named = called(entry.word);
-        Members there = named;
-        std::erase_if(there, [&](const api::Member* member) {
-            return config::small_letters(member->name) != config::small_letters(entry.address);
-        });
-        if (there.empty()) there = at(entry, named);
         if (named.empty()) return std::nullopt;
+        Members there = at(entry.address, named);
+        if (there.empty() && is_this_host(entry, endpoints_at(entry.address)))
+            std::ranges::copy_if(named, std::back_inserter(there), &api::Member::is_self);
+        for (const std::string& address : entry.private_addresses)
+            if (there.empty()) there = at(address, named);
+        if (there.empty()) there = at(ssh_host_of(entry.address), named);
+        if (there.empty()) return std::nullopt;
         if (there.size() == named.size()) return entry.word;
         const auto living = std::ranges::find_if(
             there, [](const api::Member* member) { return !is_gone(member->state); });
         const api::Member& chosen = living == there.end() ? *there.front() : **living;
         return chosen.name + "#" + chosen.short_id;
+    }
+
+    // Of an entry without a word_for(). nullopt: no member has its name or address, so the host is
+    // unknown, or has been offline for long.
+    std::optional<AddressDoubt> doubt_about(const HostEntry& entry) const {
+        const Members named = called(entry.word);
+        const std::vector<Endpoint> endpoints = endpoints_at(entry.address);
+        const auto other = std::ranges::find_if(members_, [&](const api::Member& member) {
+            return is_at_one_of(member, endpoints) ||
+                   (member.is_self && is_this_host(entry, endpoints));
+        });
+        std::string text;
+        if (other != members_.end())
+            text = ", which is the member " + label_of(*other);
+        else if (named.empty())
+            return std::nullopt;
+        else if (endpoints.empty())
+            text = ", which cannot be resolved";
+        if (!named.empty())
+            text += "; the member " + label_of(*named.front()) + " is at " +
+                    some_of(named.front()->addresses);
+        return AddressDoubt{entry.word, text, other != members_.end()};
     }
 
 private:
@@ -92,28 +130,18 @@ private:
         return found;
     }
 
-    // Those of `named` that have the entry's address. Throws if the entry means another machine.
-    Members at(const HostEntry& entry, const Members& named) const {
-        const std::vector<Endpoint> endpoints = endpoints_at(entry.address);
-        const auto is_there = [&](const api::Member& member) {
-            return is_at_one_of(member, endpoints) ||
-                   (member.is_self && is_this_host(entry, endpoints));
-        };
-        Members there = named;
-        std::erase_if(there, [&](const api::Member* member) { return !is_there(*member); });
+    // Those of `named` that have this address, or this very name.
+    static Members at(const std::string& address, const Members& named) {
+        Members there;
+        std::ranges::copy_if(named, std::back_inserter(there), [&](const api::Member* member) {
+            return config::small_letters(member->name) == config::small_letters(address);
+        });
         if (!there.empty()) return there;
-        std::string text = "has " + printable(entry.word) + " at " + printable(entry.address);
-        const auto other = std::ranges::find_if(members_, is_there);
-        if (other != members_.end())
-            text += ", which is the member " + label_of(*other);
-        else if (endpoints.empty())
-            text += ", which cannot be resolved";
-        else if (named.empty())
-            return {};
-        if (!named.empty())
-            text += "; the member " + label_of(*named.front()) + " is at " +
-                    some_of(named.front()->addresses);
-        throw LineMistake{entry.line, text + ". " + kMatchByName};
+        const std::vector<Endpoint> endpoints = endpoints_at(address);
+        std::ranges::copy_if(named, std::back_inserter(there), [&](const api::Member* member) {
+            return is_at_one_of(*member, endpoints);
+        });
+        return there;
     }
 
     std::vector<api::Member> members_;
@@ -122,29 +150,38 @@ private:
 
 }  // namespace
 
-std::vector<std::string> verified_words(const Globals& globals,
-                                        const std::vector<HostEntry>& entries) {
+VerifiedWords verified_words(const Globals& globals, const std::vector<HostEntry>& entries,
+                             const std::string& path) {
     std::optional<MemberAddresses> members;
-    std::vector<std::string> words;
-    const HostEntry* unverified = nullptr;
+    VerifiedWords verified;
+    const auto add_doubt = [&](const HostEntry& entry, AddressDoubt doubt) {
+        doubt.text =
+            LineMistake{entry.line, "has " + printable(entry.word) + " at " +
+                                        printable(entry.address) + doubt.text + ". " + kMatchByName}
+                .text_in(path);
+        verified.doubts.push_back(std::move(doubt));
+    };
+    std::vector<const HostEntry*> unknown;
     bool is_any_verified = false;
     for (const HostEntry& entry : entries) {
-        words.push_back(entry.word);
+        verified.words.push_back(entry.word);
         if (entry.address.empty()) continue;
         if (!members) members.emplace(globals);
-        const auto word = members->word_for(entry);
-        words.back() = word.value_or(entry.word);
-        is_any_verified |= word.has_value();
-        if (!word) unverified = &entry;
+        if (const auto word = members->word_for(entry)) {
+            verified.words.back() = *word;
+            is_any_verified = true;
+        } else if (auto doubt = members->doubt_about(entry)) {
+            add_doubt(entry, std::move(*doubt));
+        } else {
+            unknown.push_back(&entry);
+        }
     }
     // Addresses are forgotten after a day offline. Such a host is still meant if the other lines
     // show that the inventory is one of this network.
-    if (unverified != nullptr && !is_any_verified)
-        throw LineMistake{unverified->line, "has " + printable(unverified->word) + " at " +
-                                                printable(unverified->address) +
-                                                ", and no member has that name or address. " +
-                                                kMatchByName};
-    return words;
+    if (is_any_verified) return verified;
+    for (const HostEntry* entry : unknown)
+        add_doubt(*entry, {entry->word, ", and no member has that name or address"});
+    return verified;
 }
 
 }  // namespace hearsay::client

@@ -14,6 +14,7 @@ namespace {
 
 constexpr const char* kAddressVariable = "ansible_host";
 constexpr const char* kConnectionVariable = "ansible_connection";
+constexpr const char* kPrivateVariable = "private_ip";
 constexpr const char* kMatchVariable = "hearsay_match";
 
 std::vector<std::string> names_in(const std::string& word) {
@@ -51,6 +52,9 @@ void take_variables(std::string_view text, const std::string& owner,
                     std::map<std::string, std::map<std::string, std::string>>& variables) {
     if (const auto value = value_in(text, "ansible_ssh_host"))  // its name before Ansible 2.0
         variables[owner][kAddressVariable] = *value;
+    for (const char* const variable : {"ip", "private_ip_address", kPrivateVariable})
+        if (const auto value = value_in(text, variable))
+            variables[owner][kPrivateVariable] = *value;
     for (const char* const variable : {kAddressVariable, kConnectionVariable, kMatchVariable})
         if (const auto value = value_in(text, variable)) variables[owner][variable] = *value;
 }
@@ -80,6 +84,10 @@ std::multimap<std::string, std::string> variable_lines_in(const std::filesystem:
 }
 
 }  // namespace
+
+std::string LineMistake::text_in(const std::string& path) const {
+    return printable(path) + ": line " + std::to_string(line) + " " + text;
+}
 
 void HostGroups::add_host(const std::string& group, const std::string& word, std::size_t line) {
     const std::vector<std::string> names = names_in(word);
@@ -176,9 +184,9 @@ std::vector<HostEntry> HostGroups::entries_of(const std::string& group) const {
         if (!groups.contains(own_group)) continue;
         std::vector<HostEntry> each;
         for (const std::string& name : names_in(entry.word))
-            each.push_back(
-                {name, entry.line, address_of(name, entry.line),
-                 values_of(kConnectionVariable, name) == std::set<std::string>{"local"}});
+            each.push_back({name, entry.line, address_of(name, entry.line),
+                            values_of(kConnectionVariable, name) == std::set<std::string>{"local"},
+                            values_of(kPrivateVariable, name)});
         // A range may have gaps and a name must exist, so a range stays one where it can.
         if (std::ranges::all_of(each, [](const HostEntry& one) { return one.address.empty(); }))
             each = {entry};

@@ -15,12 +15,16 @@ struct HostEntry {
     // Where Ansible would reach it, as an address or a DNS name. Empty: only the word counts.
     std::string address = {};
     bool is_local = false;  // ansible_connection=local
+    // Its own addresses, where the inventory states them beside that of a NAT.
+    std::set<std::string> private_addresses = {};
 };
 
 // A mistake in a list of hosts: `text` goes on from "line 3 ".
 struct LineMistake {
     std::size_t line;
     std::string text;
+
+    std::string text_in(const std::string& path) const;
 };
 
 // The hosts, groups and variables of an Ansible inventory, whatever its syntax. A plain list has

@@ -10,7 +10,6 @@
 #include <filesystem>
 #include <optional>
 
-#include "cli/shared/host_addresses.h"
 #include "cli/shared/sending.h"
 #include "config/text/encoding.h"
 #include "config/text/endpoint.h"
@@ -310,7 +309,7 @@ HostGroups parse_host_list(std::string_view bytes) {
         config::without_marks(config::as_typed(config::text_of_file(bytes))));
 }
 
-std::vector<std::string> read_host_list(const Globals& globals, const std::string& source) {
+VerifiedWords read_host_list(const Globals& globals, const std::string& source) {
     const std::size_t colon = access(source.c_str(), F_OK) == 0 ? source.npos : source.rfind(':');
     const std::string path = source.substr(0, colon);
     const std::string group = colon == source.npos ? "all" : source.substr(colon + 1);
@@ -320,10 +319,9 @@ std::vector<std::string> read_host_list(const Globals& globals, const std::strin
             throw Stop{kExitUsage, printable(path) + " has no group \"" + printable(group) +
                                        "\"; it has " + some_of(names)};
         if (path != "-") groups.read_variable_files(std::filesystem::path(path).parent_path());
-        return verified_words(globals, groups.entries_of(group));
+        return verified_words(globals, groups.entries_of(group), path);
     } catch (const LineMistake& mistake) {
-        throw Stop{kExitUsage,
-                   printable(path) + ": line " + std::to_string(mistake.line) + " " + mistake.text};
+        throw Stop{kExitUsage, mistake.text_in(path)};
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/shared/host_addresses.h"
 #include "cli/shared/host_groups.h"
 #include "cli/shared/visit.h"
 
@@ -18,6 +19,6 @@ std::vector<std::string> split_host_words(std::string_view text, std::string_vie
 // and line end of config::text_of_file(). Throws LineMistake.
 HostGroups parse_host_list(std::string_view bytes);
 // `source` is FILE or FILE:GROUP, with "-" for standard input. Throws Stop.
-std::vector<std::string> read_host_list(const Globals& globals, const std::string& source);
+VerifiedWords read_host_list(const Globals& globals, const std::string& source);
 
 }  // namespace hearsay::client

@@ -10,6 +10,7 @@
 #include "cli/shared/host_list.h"
 #include "client/handle.h"
 #include "client/requests.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -92,7 +93,7 @@ private:
     HostKeys keys_in_file(const std::string& path) try {
         std::error_code error;
         if (path.starts_with("/dev/") || !std::filesystem::is_regular_file(path, error)) return {};
-        const std::vector<std::string> words = read_host_list(globals_, path);
+        const std::vector<std::string> words = read_host_list(globals_, path).words;
         return words.empty() ? HostKeys() : keys_of(words);
     } catch (const Stop&) {
         return {};
@@ -118,6 +119,36 @@ bool changes_selection(const std::string& option, const HostKeys& selected, cons
     return std::ranges::any_of(meant, [&](const auto& key) { return selected.contains(key); });
 }
 
+bool is_program(const std::string& word) {
+    return !os::find_program(word).empty() || !os::find_program(word, os::kSystemPath).empty();
+}
+
+// A message to the wrong host does less harm than a command, and an unknown address is more often
+// that of a NAT. So only `run` and `share` refuse what is merely unverified, as they do typos.
+void judge_doubts(const Globals& globals, const CLI::App& verb,
+                  const std::vector<AddressDoubt>& doubts) {
+    if (doubts.empty()) return;
+    std::vector<std::string> conditions;
+    for (const auto& [option, mark] :
+         {std::pair("--where", "&"), {"--except", "!"}, {"--except-exactly", "!"}})
+        for (const std::string& word : verb.get_option(option)->results())
+            conditions.push_back(mark + typed_text(word));
+    SelectionProbe probe(globals);
+    const bool changes_hosts = verb.get_name() == "run" || verb.get_name() == "share";
+    const auto is_left_out = [&](const std::string& word) {
+        std::vector<std::string> words = conditions;
+        words.push_back(word);
+        return probe.keys_of(words).empty() && !probe.keys_of({word}).empty();
+    };
+    std::string warning;
+    for (const AddressDoubt& doubt : doubts) {
+        if (!conditions.empty() && is_left_out(doubt.word)) continue;
+        if (changes_hosts || doubt.is_another_member) throw Stop{kExitUsage, doubt.text};
+        if (warning.empty()) warning = doubt.text;
+    }
+    if (!warning.empty()) warn_once(warning);
+}
+
 std::string selected_state(const api::SelectedHost& host) {
     if (host.is_too_old) return "too old";
     return is_gone(host.state) ? "offline" : "online";
@@ -133,8 +164,11 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
         Globals globals;  // files are read before the verb is given its own
         verb.get_parent()->get_option("--socket")->results(globals.socket);
         const std::size_t before = to.size();
-        for (const std::string& path : paths)
-            for (std::string& word : read_host_list(globals, path)) to.push_back(std::move(word));
+        for (const std::string& path : paths) {
+            const VerifiedWords list = read_host_list(globals, path);
+            judge_doubts(globals, verb, list.doubts);
+            to.insert(to.end(), list.words.begin(), list.words.end());
+        }
         // No word at all would mean every host.
         if (to.size() == before && verb.count("--to") == 0)
             throw Stop{kExitRefused,
@@ -179,22 +213,38 @@ void refuse_mistake(const std::string& mistake) {
 
 void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
                              const std::vector<std::string>& words, bool are_arguments) {
+    for (const std::string& condition : tail.conditions) {
+        if (SelectionProbe(globals).meant_by("--where", condition.substr(condition.find('=') + 1)))
+            throw Stop{kExitUsage, doubt_about_option(condition)};
+        warn_once(printable(condition) +
+                  " is passed to the command; options of hearsay go before the command");
+    }
     // A host that is taken for the program fails visibly, and only on hosts that were asked for.
     // So `--to web1 docker ps` works in a network with a host called docker.
     const bool adds_hosts = tail.option.starts_with("--to");
     if (tail.words.empty() || (adds_hosts && !are_arguments)) return;
     SelectionProbe probe(globals);
     const HostKeys selected = probe.keys_of(words);
-    for (const std::string& word : tail.words) {
-        const auto meant = probe.meant_by(tail.option, word);
-        if (meant && (selected.empty() || changes_selection(tail.option, selected, *meant)))
-            throw Stop{kExitUsage, "does " + printable(word) +
-                                       " select hosts, or belong to the command? Write " +
-                                       tail.option +
-                                       " before each selector, and -- before the command"};
+    const std::string* doubtful = nullptr;
+    auto word = tail.words.begin();
+    for (; word != tail.words.end(); ++word) {
+        const auto meant = probe.meant_by(tail.option, *word);
+        if (meant && doubtful == nullptr &&
+            (selected.empty() || changes_selection(tail.option, selected, *meant)))
+            doubtful = &*word;
         // Among exceptions there may be a host that has been forgotten since.
-        if (!meant && !(are_arguments && tail.option.starts_with("--except"))) return;
+        if (!meant && !(are_arguments && tail.option.starts_with("--except"))) break;
     }
+    if (doubtful == nullptr) return;
+    // A host may be called like a program. The words are the command if nothing else could be, as
+    // in `nginx -t`, or if only the first is known as a program, as in `docker restart web`.
+    const bool is_command =
+        !are_arguments && !tail.needs_no_program &&
+        (word == tail.words.end() || (is_program(tail.words.front()) && !is_program(*word)));
+    if (!is_command)
+        throw Stop{kExitUsage, "does " + printable(*doubtful) +
+                                   " select hosts, or belong to the command? Write " + tail.option +
+                                   " before each selector, and -- before the command"};
 }
 
 void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,

@@ -41,6 +41,7 @@ class CommandLine(RunCase):
         hosts = self.file("hosts.txt", "web1\n")
         for words in ([self.up, "--to-file", hosts], [self.up, f"--to-file={hosts}"], [self.up, "--where=env=test"],
                       [self.up, "\u2014except", "db1"], [self.up, " --to", "web1"], [self.up, "--to web1"],
+                      ["--to", "db*", self.up, "--where=env=staging"], [self.up, "--where=id=5"],
                       ["--chdir", "--to=web1", self.up],
                       ["--except", "db1", "db2", "true"],
                       ["--dry-run", "--except", "db1", "db2", "true"],
@@ -54,7 +55,8 @@ class CommandLine(RunCase):
 
     def test_arguments_that_change_no_target_reach_the_command(self):
         for line, said in (("--to web1 UP --dry-run", "--dry-run"), ("--to web1 UP -to 5 db1", "-to 5 db1"),
-                           ("--to web1 -- UP --where=id=5", "--where=id=5"),
+                           ("--to web1 -- UP --where=env=prod", "--where=env=prod"),
+                           ("--to web1 UP --where=id=5", "--where=id=5"),
                            ("--to env=test --except db2 UP web1", "web1"),
                            ("--script UP --to web1 now db1", "now db1"), ("--script UP --to web1 web1", "web1"),
                            ("--script UP --to env=test --except db2 db1", "db1"),
@@ -62,6 +64,22 @@ class CommandLine(RunCase):
                            ("--script UP --to env=test --except db2 -- web1", "web1"),
                            ("--to web1 --script UP db1", "db1")):
             self.assertEqual(self.run_line(*line.replace("UP", self.up).split()), (0, {"web1": said + "\n"}), line)
+
+    def test_a_host_may_be_called_like_the_program(self):
+        for name in ("echo", "true"):
+            host = self.daemon(name).start()
+            host.call("network.join", token=self.a.call("network.token")["token"], seeds=[self.a.address()])
+            eventually(lambda: name in self.a.members() and host.call("network.rules")["hosts"], name)
+            self.allow(host)
+        for line, said in (("echo -n", ""), ("echo restart web", "restart web\n"), ("true", ""),
+                           ("echo web1", "web1\n")):
+            hosts = ("--to", "echo", "--to", "true", "--to", "db1", "--except", "db1")
+            self.assertEqual(self.run_line(*hosts, *line.split()), (0, {"echo": said, "true": said}), line)
+        self.assertEqual(self.run_line("--where", "env=test", "echo", "-n"), (0, {"db2": "", "web1": ""}))
+        for line in ("echo uname", "echo db2 uname", "echo ./up.sh", "echo -- restart", "echo --chdir / restart",
+                     "db2 restart"):
+            self.assertEqual(self.run_line("--except", "db1", *line.split()), (2, {}), line)
+        self.assertEqual(self.run_line("--dry-run", "--except", "db1", "db2"), (2, {}))
 
     def test_an_exception_that_matches_nobody_is_refused_only_as_a_typo(self):
         self.others[0].call("tags.set", tags=["pool=cpu", "app=web"])

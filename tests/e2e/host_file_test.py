@@ -1,6 +1,7 @@
 """An Ansible inventory in --to-file selects the machines that Ansible would reach, or is refused."""
 import json
 import pathlib
+import shutil
 import subprocess
 import unittest
 
@@ -50,10 +51,39 @@ class HostFile(Case):
         self.assert_refused("db1 ansible_host=127.0.0.3\n", "which is the member web1")
         self.assert_refused("db1 ansible_host=localhost\n", "which is the member alpha")
         self.assertEqual(self.selected(f"db1 ansible_host={STAGING} hearsay_match=name\n"), ["db1"])
-        for verb in (["run", "true"], ["share", str(self.file)], ["publish", "t", "x"]):
-            self.file.write_text(f"db1 ansible_host={STAGING}\n")
-            self.assertEqual(self.a.command(verb[0], "--to-file", str(self.file), *verb[1:]).returncode, 2)
+
+    def test_only_run_and_share_refuse_an_address_that_may_be_that_of_a_nat(self):
+        for verb, code in ((["run", "true"], 2), (["share", str(self.file)], 2), (["publish", "t", "x"], 0),
+                           (["members"], 0)):
+            for address, wanted in ((STAGING, code), (ADDRESSES["web1"], 2)):
+                self.file.write_text(f"db1 ansible_host={address}\n")
+                done = self.a.command(verb[0], "--to-file", str(self.file), *verb[1:])
+                self.assertEqual((done.returncode, "hearsay_match=name" in done.stderr), (wanted, True), verb)
         self.assertEqual(self.a.call("runs")["runs"], [])
+
+    def test_a_host_behind_nat_is_known_by_its_private_address_or_does_not_matter(self):
+        for variable in ("ip", "private_ip", "private_ip_address"):
+            self.assertEqual(self.selected(f"db1 ansible_host={STAGING} {variable}=127.0.0.2\n"), ["db1"])
+        for variable in ("ip=127.0.0.8", "primary_ip=127.0.0.2"):
+            self.assert_refused(f"db1 ansible_host={STAGING} {variable}\n", "the member db1 is at")
+        self.file.write_text(f"web1 ansible_host=127.0.0.3\ndb1 ansible_host={STAGING}\n")
+        for words, code in (("--except db1", 0), ("--where web*", 0), ("--except web1", 2), ("--where db*", 2)):
+            done = self.a.command("run", "--dry-run", "--to-file", self.file, *words.split())
+            self.assertEqual((done.returncode, "db1" in done.stdout), (code, False), words)
+
+    @unittest.skipUnless(shutil.which("ssh"), "it needs ssh")
+    def test_an_ssh_alias_stands_for_its_host_name(self):
+        aliases = pathlib.Path(self.folder, "ssh_config")
+        aliases.write_text(f"Host prod-db\n HostName 127.0.0.2\nHost staging-db\n HostName {STAGING}\n")
+        # Without a network, so that no name server is asked for the alias.
+        apart = ["unshare", "-rmn", "sh", "-c", 'mount --bind "$0" /etc/ssh/ssh_config && exec "$@"', aliases]
+        if subprocess.run([*apart, "true"], check=False).returncode != 0:
+            self.skipTest("no mount namespace can be made")
+        for alias, code in (("prod-db", 0), ("staging-db", 2)):
+            self.file.write_text(f"db1 ansible_host={alias}\n")
+            done = subprocess.run(apart + self.a.command_line("run", "--dry-run", "--to-file", self.file),
+                                  capture_output=True, text=True, check=False)
+            self.assertEqual((done.returncode, "db1" in done.stdout), (code, code == 0), done.stderr)
 
     def test_this_host_may_have_a_loopback_address_that_is_no_tunnel(self):
         self.assertEqual(self.selected("alpha ansible_host=127.0.1.1 ansible_connection=local\n"), ["alpha"])
