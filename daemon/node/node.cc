@@ -234,7 +234,8 @@ std::optional<Refusal> Node::create_network(const std::string& name,
     if (!p.state.save_keeper(network.id, keeper)) return refusals::kCannotWriteState;
     if (!plan) return p.enter(std::move(network));
 
-    // The token comes last, since it is what a restart goes by. No neighbour waits for the disk yet.
+    // The token comes last, since it is what a restart goes by. No neighbour waits for the disk
+    // yet.
     p.network = std::move(network);
     p.start_engine();
     p.state.write_aside(false);
