@@ -169,6 +169,21 @@ class AllowLists(Case):
         self.host.start()
         self.assertEqual(joined(10), 6)
 
+    def test_its_requests_for_one_reply_take_a_quarter_of_their_room(self):
+        self.configure(LISTS + f'[[api.account]]\nusers = [{ORDERS}]\nask = ["p?"]\n'
+                       '[[api.account]]\nusers = [20000, 20001, 20002]\nanswer = ["p?"]\n')
+        responders = [self.connect(20000 + number) for number in range(3)]
+        for number, responder in enumerate(responders):
+            responder.call("answer", topics=[f"p{number}"])
+
+        def ask(uid, number):
+            self.connect(uid).call("ask", bytes(1 << 20), topic=f"p{number % 3}", one=True, timeout=60)
+            responders[number % 3].next_event("question")
+        for number in range(16):
+            ask(ORDERS, number)
+        self.assertRaisesRegex(Refused, "^busy", ask, ORDERS, 16)
+        ask(FREE, 16)
+
     def test_abandoned_groups_lock_nobody_out(self):
         def joined(uid, count):
             return self.accepted(uid, "subscribe", count, lambda n: {"topics": ["j"], "group": f"g{uid}-{n}"})

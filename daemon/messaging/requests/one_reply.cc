@@ -22,6 +22,14 @@ void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<K
 void OneReplyQuestions::ask(Request request) {
     if (bytes_ + request.size > kBytesMax)
         return request.on_refused({"busy", "64 MiB of questions wait for an answer already"});
+    if (bytes_ + request.size > kBytesMax / 4 && !request.asker->may(ApiRight::crowd, "")) {
+        std::size_t own = request.size;
+        for (const auto& [number, open] : questions_)
+            if (open.request.asker->user() == request.asker->user()) own += open.request.size;
+        if (own > kBytesMax / 4)
+            return request.on_refused(
+                {"busy", "a user with an allow list has at most 16 MiB of open questions"});
+    }
     bytes_ += request.size;
     ++counts_[request.asker];
     const Instant now = now_().monotonic;
