@@ -2,6 +2,6 @@
 foreach(LANGUAGE c python go node)
   hearsay_script(libraries_scenarios_${LANGUAGE} "libraries;later" scenarios_test.py ${LANGUAGE})
 endforeach()
-foreach(NAME native python_jobs example)
+foreach(NAME native python_jobs python_requests example)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()

@@ -98,6 +98,7 @@ _KEEP_OWN = 60            # of a subscription that nobody can come back to
 _PUBLISH_OPS = ("publish", "publish.sealed")
 _SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
 _DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
+_TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders")
 
 _GAP_TEXTS = {
     "never_came": "messages may be missing here: some of unknown topic never reached this host",
@@ -123,7 +124,12 @@ _Items = Callable[[dict[str, Any], list[bytes]], list[Any]]
 
 
 class Error(Exception):
-    """What every exception of this module is; its text is a sentence for people."""
+    """What every exception of this module is; its text is a sentence for people.
+
+    `retryable`: it is certain that nothing was done, so it is safe to try again after a pause.
+    """
+
+    retryable = False
 
 
 class Refused(Error):
@@ -132,6 +138,7 @@ class Refused(Error):
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)
         self.code = code
+        self.retryable = code in _TRANSIENT
         self._reply: dict[str, Any] = {}
 
 
@@ -147,11 +154,13 @@ class TooOld(Error):
 
 
 class Unanswered(Error):
-    """The `answer` to ask_one() has another status than "ok". The responder may have started."""
+    """The `answer` to ask_one() has another status than "ok". Unless it is `retryable`, as after overload, the
+    responder may have started."""
 
     def __init__(self, answer: Answer) -> None:
         super().__init__(answer)
         self.answer = answer
+        self.retryable = answer.retryable
 
     def __str__(self) -> str:
         return ": ".join(filter(None, (self.answer.label, self.answer.status, self.answer.text())))
@@ -159,6 +168,8 @@ class Unanswered(Error):
 
 class NotRunning(Error):
     """Nobody listens on the socket, or this user may not connect."""
+
+    retryable = True
 
 
 class Closed(Error):
@@ -220,28 +231,7 @@ class Answer:
     label: str     # the name, made unique; for people
     took: float | None  # seconds, where something was said
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
-
-    def text(self) -> str:
-        """The payload as UTF-8, bytes that are none replaced."""
-        return self.payload.decode("utf-8", "replace")
-
-
-@dataclasses.dataclass(frozen=True)
-class Question:
-    """What a host wants to know. `publisher` is its id."""
-
-    id: str
-    topic: str
-    payload: bytes
-    publisher: str
-    name: str
-    label: str
-    created: datetime.datetime
-    timeout: float  # seconds that were left when it came
-    sealed: bool = False  # it came encrypted end to end, and so does the reply go
-    user: str = ""        # who asks, if its host says so: for logs, not for permissions
-    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
-    reply_headers: dict[str, str] = dataclasses.field(default_factory=dict, compare=False)  # to fill; go with the reply
+    retryable: bool = dataclasses.field(default=False, compare=False)  # no program has started on the question
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -544,7 +534,9 @@ class Client:
         except NotRunning as error:
             if self._reconnect:
                 raise
-            raise Closed(f"the daemon has gone: {error}") from None
+            gone = Closed(f"the daemon has gone: {error}")
+            gone.retryable = True
+            raise gone from None
 
     def _idle_one(self) -> _Connection | None:
         try:
@@ -1208,7 +1200,7 @@ def events_async(path: str | None = None, timeout: float = ANSWER_TIMEOUT,
     return AsyncEvents(path, timeout, reconnect)
 
 
-# ---- asking hosts, and answering ---------------------------------------------------------------
+# ---- asking hosts ----------------------------------------------------------------------------
 
 class Answers(_Listener[Answer]):
     """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
@@ -1239,53 +1231,6 @@ class Answers(_Listener[Answer]):
         _tell_too_old(reply)
 
 
-class Questions(_Listener[Question]):
-    """The questions that hosts put to this program; each is for one reply(). questions() makes it."""
-
-    def __init__(self, topics: Iterable[str], path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT) -> None:
-        super().__init__({"op": "answer", "topics": _words(topics)}, _questions_in, path, timeout, True)
-        self._open()
-
-    def receive(self, timeout: float | None = None) -> Question | None:
-        """The next question; None when none comes in `timeout` seconds (None: waits for ever)."""
-        question: Question | None = self._receive(timeout, math.inf)
-        return question
-
-    def reply(self, question: Question, payload: bytes | str, *, failed: bool = False) -> None:
-        """The answer, of at most 1 MiB, with `question.reply_headers`; `failed`: it says what went wrong.
-
-        One that comes too late is for nobody: the log says so.
-        """
-        data = _bytes_of(payload)
-        if len(data) > _ANSWER_MAX:
-            raise ValueError(f"an answer has at most 1 MiB, not {len(data)} bytes")
-        self._send_reply(f"reply-{question.id}", question.id, data, failed, question.reply_headers)
-
-    def _send_reply(self, request_id: str, question: str, data: bytes, failed: bool,
-                    headers: Mapping[str, str] | None = None) -> None:
-        line = _line_of({"op": "reply", "id": request_id, "question": question, "size": len(data),
-                         **({"failed": True} if failed else {}), **_headers(headers)}, data)
-        with self._lock:
-            connection = self._connection
-            if connection is None or not connection.is_ours():
-                return  # the daemon has forgotten the question
-            try:
-                connection.send(line + data, self._timeout)
-            except BaseException:  # half of it is on its way
-                connection.end()
-                raise
-
-    def _note_reply(self, reply: dict[str, Any]) -> None:
-        if "id" not in reply:
-            super()._note_reply(reply)
-        elif not reply["ok"]:
-            _log.warning("an answer was refused: %s", reply["error"]["message"])
-            question = reply["id"].partition("reply-")[2]
-            if question and reply["error"]["code"] != "no_such_question":  # or the asker would wait until its timeout
-                self._send_reply("failure", question, reply["error"]["message"].encode(), True)
-
-
 def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
         timeout: float | None = None, path: str | None = None, sealed: bool = False,
         headers: Mapping[str, str] | None = None) -> Answers:
@@ -1299,71 +1244,10 @@ def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | Non
     return Answers(_ask_request(topic, data, to, timeout, sealed, headers), data, path)
 
 
-def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-            timeout: float | None = None, path: str | None = None, sealed: bool = False,
-            headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
-    """Puts a question to one responder of many, chosen by load; the options are those of ask().
-
-    Raises Refused (`no_responders`) at once if there is none, and Unanswered if the answer is not "ok". With
-    `retry` another responder may be tried although the first may have started.
-    """
-    data = _bytes_of(payload)
-    request = {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry}
-    with Answers(request, data, path) as answers:
-        return _only_answer(next(answers, None), topic)
-
-
-async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-                        timeout: float | None = None, path: str | None = None, sealed: bool = False,
-                        headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
-    """The same as ask_one() for asyncio. Each call under way has a connection, of the daemon's 256."""
-    data = _bytes_of(payload)
-    request = {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry}
-    async with _AsyncListener[Answer](request, _answers_in, path, ANSWER_TIMEOUT, False, data) as answers:
-        return _only_answer(await answers.__anext__(), topic)
-
-
 def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
                  headers: Mapping[str, str] | None) -> dict[str, Any]:
     return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
             **_selection(to, sealed), **({} if timeout is None else {"timeout": timeout}), **_headers(headers)}
-
-
-def _only_answer(one: Answer | None, topic: str) -> Answer:
-    if one is None or one.status == "nobody":
-        raise Refused("no_responders", f"no program answers {topic}")
-    if one.status != "ok":
-        raise Unanswered(one)
-    return one
-
-
-def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT) -> Questions:
-    """Answers questions of these topics, patterns as for subscribe(): a loop gives them, reply() answers.
-
-    It goes on when the daemon is restarted. Of several programs of this host that answer a topic one
-    gets each question.
-    """
-    return Questions(topics, path, timeout)
-
-
-def answer(topics: str | Iterable[str], function: Callable[[Question], bytes | str], *,
-           path: str | None = None) -> None:
-    """Answers questions with what `function` returns, one after the other, for as long as this runs.
-
-    What it raises is an answer too, one that says what went wrong, and goes to the log.
-    """
-    with Questions([topics] if isinstance(topics, str) else topics, path) as asked:
-        for question in asked:
-            try:
-                said, failed = _bytes_of(function(question)), False
-                if len(said) > _ANSWER_MAX:
-                    raise ValueError(f"an answer has at most 1 MiB, not {len(said)} bytes")
-                _line_of(_headers(question.reply_headers))  # raises now what reply() would
-            except Exception as error:  # pylint: disable=broad-exception-caught
-                _log.exception("no answer to %s of %s", question.topic, question.label)
-                question.reply_headers.clear()
-                said, failed = f"{type(error).__name__}: {error}".encode(errors="replace"), True
-            asked.reply(question, said[:_ANSWER_MAX], failed=failed)
 
 
 # ---- values ----------------------------------------------------------------------------------
@@ -2760,21 +2644,28 @@ class _Connection:
     def send(self, data: bytes, patience: float | None, is_held: Callable[[], bool] = lambda: False) -> None:
         """All of it; NoAnswer when the daemon reads nothing for so long, unless `is_held()`."""
         rest = memoryview(data)
-        while rest:
-            try:
-                rest = rest[self._socket.send(rest, socket.MSG_NOSIGNAL):]
-                continue
-            except OSError as error:
-                if not _is_of_call(error):
-                    raise
-                if not isinstance(error, BlockingIOError):
-                    return  # it may have said why before it closed: who reads finds that
+        while rest := self.send_some(rest):
             ready = self.wait(select.POLLIN | select.POLLOUT, _deadline(patience))
             if not ready and not is_held():
                 raise NoAnswer(f"the daemon has read nothing for {patience:g} s")
             # It reads no further while its replies are not read.
             if ready & select.POLLIN and self.has_ended():
                 return
+
+    def send_some(self, data: memoryview) -> memoryview:
+        """Without waiting. Returns what there was no room for."""
+        try:
+            while data:
+                data = data[self._socket.send(data, socket.MSG_NOSIGNAL):]
+        except OSError as error:
+            if not _is_of_call(error):
+                raise
+            if not isinstance(error, BlockingIOError):
+                return data[:0]  # it may have said why before it closed: who reads finds that
+        return data
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
 
     def receive(self, timeout: float | None) -> Any:
         """The next item, None if none comes in time."""
@@ -2840,9 +2731,14 @@ class _Connection:
     def put_back(self, item: Any) -> None:
         self._came.insert(0, item)
 
-    def _cut(self) -> bool:
-        """Makes items of the bytes that have come. False: no line is whole."""
-        parts: list[bytes] = self._came
+    def look_ahead(self) -> None:
+        """Shows `items` all lines that are there, also behind items that have not been taken."""
+        self.fill()
+        self._cut(sum(not isinstance(item, bytes) for item in self._came))
+
+    def _cut(self, first: int = 0) -> bool:
+        """Makes items of the bytes that have come, which begin at `first`. False: no line is whole."""
+        parts: list[bytes] = self._came[first:]
         if not any(b"\n" in part for part in parts) or sum(map(len, parts)) < self._needed:
             return False
         data = b"".join(parts)
@@ -2862,7 +2758,7 @@ class _Connection:
             items += self._items(line, payloads)
             at = next_at
         self._needed = 0  # whatever happens between here and the end of the next line
-        self._came[:] = [*items, data[at:]]
+        self._came[first:] = [*items, data[at:]]
         self._needed = needed
         return at > 0
 
@@ -3098,23 +2994,19 @@ def _events_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
 
 def _answers_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if line.get("event") == "answer":
-        return [Answer(line["status"], payloads[0] if payloads else b"", line["host"], line["name"],
-                       line["label"], line.get("took"), line.get("headers", {}))]
+        return [_answer_of(line, payloads)]
     return [line] if "ok" in line or line.get("event") == "asked" else []
-
-
-def _questions_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
-    if line.get("event") == "question":
-        return [Question(line["question"], line["topic"], payloads[0] if payloads else b"",
-                         line["publisher"], line["name"], line["label"], _time_of(line["created"]),
-                         line["timeout"], line.get("sealed", False), line.get("user", ""), line.get("headers", {}))]
-    return [line] if "ok" in line else []
 
 
 def _values_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
     if line.get("event") == "value":
         return [_value_of(line)]
     return [line] if "ok" in line else []
+
+
+def _answer_of(line: dict[str, Any], payloads: list[bytes]) -> Answer:
+    return Answer(line["status"], b"".join(payloads), line["host"], line["name"], line["label"], line.get("took"),
+                  line.get("headers", {}), line.get("retryable", line["status"] == "nobody"))
 
 
 def _kept_of(line: dict[str, Any]) -> Kept:
@@ -3161,4 +3053,7 @@ def _has_passed(deadline: float | None) -> bool:
     return deadline is not None and time.monotonic() >= deadline
 
 
-from ._jobs import AsyncJobs, Job, Jobs, jobs, jobs_async  # noqa: E402 (it builds on all of the above)
+# They build on all of the above.
+from ._ask_one import ask_one, ask_one_async  # noqa: E402
+from ._jobs import AsyncJobs, Job, Jobs, jobs, jobs_async  # noqa: E402
+from ._responder import Question, Questions, answer, questions  # noqa: E402

@@ -1,10 +1,46 @@
 """The commands of scenarios_test.py with the Python module."""
+import asyncio
+import collections
 import sys
 import threading
+import time
 
 import hearsay
 
+
+def handle(question):
+    verb, *words = question.text().split()
+    if verb == "deadline":
+        return f"{question.time_left():.2f}"
+    if verb == "ask":
+        return hearsay.ask_one(words[0]).payload
+    if verb == "sleep":
+        time.sleep(int(words[0]) / 1000)
+    while verb == "wait" and not question.cancelled:
+        time.sleep(0.01)
+    return "done"
+
+
+def respond(questions):
+    with questions:
+        questions.run(handle)
+
+
+async def ask_many(topic, count, timeout):
+    async def ask():
+        try:
+            await hearsay.ask_one_async(topic, timeout=timeout)
+            return "answered"
+        except hearsay.Error as error:
+            return "retryable" if error.retryable else "failed"
+
+    counts = collections.Counter(await asyncio.gather(*(ask() for _ in range(count))))
+    return "{answered} {retryable} {failed}".format_map(counts)
+
+
 client = hearsay.Client()
+loop, sent = asyncio.new_event_loop(), {}
+threading.Thread(target=loop.run_forever, daemon=True).start()
 for line in sys.stdin:
     verb, *words = line.split()
     said = "ok"
@@ -30,6 +66,20 @@ for line in sys.stdin:
         elif verb == "request":
             answer = hearsay.ask_one(words[0], headers={"traceparent": words[1]})
             said = f"{answer.text()} {answer.headers['traceparent']}"
+        elif verb == "send":
+            asking = ask_many(words[0], int(words[1]), int(words[2]) / 1000)
+            sent[words[0]] = asyncio.run_coroutine_threadsafe(asking, loop)
+        elif verb == "collect":
+            said = sent.pop(words[0]).result()
+        elif verb == "abandon":
+            sent.pop(words[0]).cancel()
+        elif verb == "answer":
+            questions = hearsay.questions(words[0], limit=int(words[1]))
+            responder = threading.Thread(target=respond, args=(questions,), daemon=True)
+            responder.start()
+        elif verb == "leave":
+            questions.drain()
+            responder.join()
         else:
             if verb == "cancel":
                 threading.Timer(0.05, messages.close).start()

@@ -1,0 +1,217 @@
+"""Requests to one responder of many."""
+from __future__ import annotations
+
+import functools
+import os
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from . import (_ANSWER_MAX, ANSWER_TIMEOUT, Answer, Answers, Closed, Error, NoAnswer, Refused, Unanswered, _answer_of,
+               _ask_request, _bytes_of, _checked, _explained, _socket_path, _tell_warnings)
+from ._async_connection import _AsyncConnection
+
+if TYPE_CHECKING:
+    import asyncio
+    _Key = tuple[asyncio.AbstractEventLoop, str, int]
+    _Outcome = asyncio.Future[Answer | Exception | None]  # None: not sent, as the connection cannot be shared
+
+_OPEN_MAX = 16384   # requests on one connection
+_TIMEOUT_MIN = 0.1  # seconds; the daemon refuses less
+# Only a daemon that knows this operation has room for many requests, and their answers, on one connection.
+_PROBE = {"op": "cancel", "question": "0" * 32 + "/0"}
+
+# So many blocking calls at a time have a connection of their own, which is quicker and needs no thread. Each takes
+# an entry from here. Unlike a semaphore, that is safe in a signal handler and over a fork.
+_own_connections = [None] * 8
+_loops: dict[int, asyncio.AbstractEventLoop] = {}  # for further calls, by process
+
+
+def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+            timeout: float | None = None, path: str | None = None, sealed: bool = False,
+            headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
+    """Puts a question to one responder of many, chosen by load; the options are those of ask().
+
+    Raises Refused (`no_responders`) at once if there is none, and Unanswered if the answer is not "ok". The error is
+    `retryable` if no responder has started, as when all are overloaded. With `retry` another responder may be tried
+    although the first may have started.
+
+    The responder sees `timeout` as its deadline, and is told if this call is interrupted or its process ends. Any
+    number of threads may call this at once; beyond eight they share a connection.
+    """
+    data = _bytes_of(payload)
+    request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
+    try:
+        _own_connections.pop()
+    except IndexError:
+        pass
+    else:
+        try:
+            with Answers(request, data, path) as answers:
+                return _only_answer(next(answers, None), topic)
+        finally:
+            _own_connections.append(None)
+    import asyncio
+    call = asyncio.run_coroutine_threadsafe(_ask_shared(request, data, _socket_path(path)), _background_loop())
+    try:
+        return call.result()
+    finally:
+        call.cancel()
+
+
+async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+                        headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
+    """The same as ask_one() for asyncio. The calls under way in a loop share a connection, and none holds up another.
+    If a task is cancelled, so is its request."""
+    data = _bytes_of(payload)
+    request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
+    return await _ask_shared(request, data, _socket_path(path))
+
+
+def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
+                     headers: Mapping[str, str] | None, retry: bool) -> dict[str, Any]:
+    if isinstance(timeout, float) and 0 < timeout < _TIMEOUT_MIN:  # the rest of a caller's own deadline
+        timeout = _TIMEOUT_MIN
+    return {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry,
+            "while_connected": True}
+
+
+def _only_answer(one: Answer | None, topic: str) -> Answer:
+    if one is None or one.status == "nobody":
+        raise Refused("no_responders", f"no program answers {topic}")
+    if one.status != "ok":
+        raise Unanswered(one)
+    return one
+
+
+def _background_loop() -> asyncio.AbstractEventLoop:
+    import asyncio
+    if os.getpid() not in _loops:
+        loop = asyncio.new_event_loop()
+        threading.Thread(target=_run_and_close, args=(loop,), name="hearsay.ask_one", daemon=True).start()
+        if _loops.setdefault(os.getpid(), loop) is not loop:  # another thread was quicker
+            loop.call_soon_threadsafe(loop.stop)
+    return _loops[os.getpid()]
+
+
+def _run_and_close(loop: asyncio.AbstractEventLoop) -> None:
+    loop.run_forever()
+    loop.close()
+
+
+async def _ask_shared(request: dict[str, Any], payload: bytes, path: str) -> Answer:
+    if len(payload) > _ANSWER_MAX:  # the daemon may close the connection for it
+        raise Refused("payload_too_large", f"a payload has at most 1 MiB, not {len(payload)} bytes")
+    import asyncio
+    key = asyncio.get_running_loop(), path, os.geteuid()
+    outcome = await _Asker.shared(key).ask(request, payload) or await _Asker(key).ask(request, payload)
+    if isinstance(outcome, Exception):
+        raise outcome
+    return _only_answer(outcome, request["topic"])
+
+
+class _Asker:
+    """The open requests of one connection. It closes with the last one, so an idle process takes none of the daemon's
+    connections, and nothing is left over when a loop ends."""
+
+    # The one that takes further requests, for each loop, socket and user.
+    _current: dict[_Key, _Asker] = {}
+
+    @classmethod
+    def shared(cls, key: _Key) -> _Asker:
+        if key not in cls._current or len(cls._current[key]._calls) >= _OPEN_MAX:
+            cls._current[key] = cls(key)
+        return cls._current[key]
+
+    def __init__(self, key: _Key) -> None:
+        self._key, self._loop = key, key[0]
+        self._calls: set[_Outcome] = set()
+        self._can_share = False
+        self._deferred: dict[_Outcome, Callable[[], None]] = {}  # until the probe is answered
+        self._by_question: dict[str, _Outcome] = {}
+        self._early: dict[str, Answer] = {}  # an answer may overtake the reply that names its question
+        self._connection = _AsyncConnection(self._loop, key[1], self._note_event, self._fail_all)
+
+    async def ask(self, request: dict[str, Any], payload: bytes) -> Answer | Exception | None:
+        outcome: _Outcome = self._loop.create_future()
+        self._calls.add(outcome)
+        timer = self._loop.call_later(ANSWER_TIMEOUT, self._give_up, outcome)
+        send = functools.partial(self._connection.send, request, payload,
+                                 functools.partial(self._note_reply, request, outcome, timer))
+        try:
+            if self._can_share or len(self._calls) == 1:
+                send()
+            else:
+                if not self._deferred:
+                    self._connection.send(_PROBE, b"", self._note_probe)
+                self._deferred[outcome] = send
+            return await outcome
+        finally:
+            timer.cancel()
+            self._calls.remove(outcome)
+            if not self._calls:  # closing cancels what is left
+                self._retire()
+                self._connection.close()
+
+    def _retire(self) -> None:
+        """It takes no further request."""
+        if self._current.get(self._key) is self:
+            del self._current[self._key]
+
+    def _note_probe(self, reply: dict[str, Any]) -> None:
+        self._can_share = reply["ok"] or reply["error"]["code"] != "unknown_op"
+        for outcome, send in self._deferred.items():
+            try:
+                if not self._can_share:
+                    _settle(outcome, None)
+                elif not outcome.done():
+                    send()
+            except Exception as error:  # its request cannot be written as JSON
+                _settle(outcome, error)
+        self._deferred.clear()
+
+    def _note_reply(self, request: dict[str, Any], outcome: _Outcome, timer: asyncio.TimerHandle,
+                    reply: dict[str, Any]) -> None:
+        timer.cancel()  # from here on the daemon keeps the deadline
+        try:
+            question = _checked(reply)["question"]
+        except Refused as error:
+            _settle(outcome, _explained(error, request["op"]))
+            return
+        _tell_warnings(reply)
+        if question in self._early:
+            _settle(outcome, self._early.pop(question))
+        else:
+            self._by_question[question] = outcome
+            outcome.add_done_callback(functools.partial(self._cancel_if_open, question))
+
+    def _note_event(self, line: dict[str, Any], payloads: list[bytes]) -> None:
+        question = line.get("question", "")
+        if line["event"] == "answer" and question not in self._by_question:
+            self._early[question] = _answer_of(line, payloads)
+        elif line["event"] == "answer":
+            _settle(self._by_question.pop(question), _answer_of(line, payloads))
+        elif line["event"] == "asked" and question in self._by_question:
+            _settle(self._by_question.pop(question), NoAnswer("the answer was dropped: this program reads too slowly"))
+
+    def _cancel_if_open(self, question: str, _: _Outcome) -> None:
+        def forget(reply: dict[str, Any]) -> None:
+            if reply["ok"]:  # else the answer still comes
+                self._by_question.pop(question, None)
+
+        if question in self._by_question:
+            self._connection.send({"op": "cancel", "question": question}, b"", forget)
+
+    def _give_up(self, outcome: _Outcome) -> None:
+        _settle(outcome, NoAnswer(f"the daemon has not answered `ask` in {ANSWER_TIMEOUT:g} s"))
+
+    def _fail_all(self, error: Error) -> None:
+        self._retire()
+        for outcome in self._calls:  # each raises an exception of its own
+            _settle(outcome, Refused(error.code, str(error)) if isinstance(error, Refused) else Closed(str(error)))
+
+
+def _settle(outcome: _Outcome, result: Answer | Exception | None) -> None:
+    if not outcome.done():
+        outcome.set_result(result)

@@ -1,0 +1,352 @@
+"""Answering questions: a limit, deadlines, cancellation and draining."""
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import datetime
+import math
+import queue
+import select
+import signal
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any
+
+from . import (_ANSWER_MAX, ANSWER_TIMEOUT, Closed, Error, _bytes_of, _Connection, _deadline, _has_passed, _headers,
+               _line_of, _Listener, _log, _time_of, _words)
+
+_LIMIT_MAX = 16384
+_LEAVE_TIMEOUT = 5.0  # seconds for the daemon to accept the last replies
+_LEAVE_LOOK = 0.05    # seconds between two looks whether another thread has read that
+
+
+@dataclasses.dataclass(frozen=True)
+class Question:
+    """What a host wants to know. `publisher` is its id."""
+
+    id: str
+    topic: str
+    payload: bytes
+    publisher: str
+    name: str
+    label: str
+    created: datetime.datetime
+    timeout: float  # seconds that were left when it came
+    sealed: bool = False  # it came encrypted end to end, and so does the reply go
+    user: str = ""        # who asks, if its host says so: for logs, not for permissions
+    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    reply_headers: dict[str, str] = dataclasses.field(default_factory=dict, compare=False)  # to fill; go with the reply
+    _wait: _Wait | None = dataclasses.field(default=None, compare=False, repr=False)
+
+    def text(self) -> str:
+        """The payload as UTF-8, bytes that are none replaced."""
+        return self.payload.decode("utf-8", "replace")
+
+    def time_left(self) -> float:
+        """The seconds until its deadline; 0 once it is `cancelled`."""
+        return self.timeout if self._wait is None else self._wait.time_left()
+
+    @property
+    def cancelled(self) -> bool:
+        """Nobody waits for the answer any more: the asker has given up, the deadline has passed, or the connection
+        has ended. Look at it now and then during long work. Only a responder with a `limit` hears of the first."""
+        return self.time_left() == 0
+
+
+@dataclasses.dataclass
+class _Wait:
+    """An asker's wait for one answer, as far as this connection knows of it."""
+
+    deadline: float
+    responder: Questions | None = None
+    connection: _Connection | None = None
+    is_given_up: bool = False
+
+    def time_left(self) -> float:
+        is_connected = self.responder is None or self.responder._look_ahead(self.connection)
+        return max(0.0, self.deadline - time.monotonic()) if is_connected and not self.is_given_up else 0.0
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A question can be pickled for another process, which knows only its deadline."""
+        return _Wait, (self.deadline,)
+
+
+class Questions(_Listener[Question]):
+    """The questions that hosts put to this program; questions() makes it. Call run(), or loop over it in one thread
+    and reply() to each, from any thread."""
+
+    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+                 limit: int | None = None) -> None:
+        if limit is not None and not 1 <= limit <= _LIMIT_MAX:
+            raise ValueError(f"`limit` is from 1 to {_LIMIT_MAX}, not {limit}")
+        self._limit = limit
+        self._waits: dict[str, _Wait] = {}  # with a limit: of the questions without a reply
+        self._unsent: collections.deque[tuple[_Connection, bytes]] = collections.deque()
+        self._is_sending = False
+        self._unanswered = 0                # requests on this connection
+        self._receivers: list[None] = []    # an entry for each thread that waits for a question
+        self._is_draining = self._is_drained = False
+        self._drained_on: _Connection | None = None
+        super().__init__({"op": "answer", "topics": _words(topics), **({} if limit is None else {"limit": limit})},
+                         self._questions_in, path, timeout, True)
+        self._open()
+
+    def receive(self, timeout: float | None = None) -> Question | None:
+        """The next question; None when none comes in `timeout` seconds (None: waits for ever)."""
+        question: Question | None = self._receive(timeout, math.inf)
+        return question
+
+    def reply(self, question: Question, payload: bytes | str, *, failed: bool = False) -> None:
+        """The answer, of at most 1 MiB, with `question.reply_headers`; `failed`: it says what went wrong.
+
+        One that comes too late is for nobody: the log says so.
+        """
+        data = _bytes_of(payload)
+        if len(data) > _ANSWER_MAX:
+            raise ValueError(f"an answer has at most 1 MiB, not {len(data)} bytes")
+        is_given_up = question._wait is not None and question._wait.is_given_up
+        self._send_reply("unwanted" if is_given_up else f"reply-{question.id}", question.id, data, failed,
+                         question.reply_headers)
+
+    def run(self, function: Callable[[Question], bytes | str]) -> None:
+        """Answers with what `function` returns, until drain(). With a `limit` above 1 it is called in so many threads.
+
+        What it raises is an answer too, one that says what went wrong, and goes to the log.
+        """
+        if self._limit is not None and self._limit > 1:
+            self._run_in_threads(function, self._limit)
+        else:
+            for question in self:
+                self._respond(function, question)
+
+    def drain(self) -> None:
+        """Takes no more questions, from any thread or signal handler. The loop, or run(), ends after those that have
+        come. Unlike after close(), none of them fails, and those that wait in the daemon go to other responders."""
+        self._is_draining = True
+        with self._lock:
+            connection = self._connection
+            if connection is not self._drained_on:
+                self._drained_on = connection
+                self._send({"op": "answer", "id": "drain", "topics": []})
+
+    # ---- handlers
+
+    def _respond(self, function: Callable[[Question], bytes | str], question: Question) -> None:
+        try:
+            said, failed = _bytes_of(function(question)), False
+            if len(said) > _ANSWER_MAX:
+                raise ValueError(f"an answer has at most 1 MiB, not {len(said)} bytes")
+            _line_of(_headers(question.reply_headers))  # raises now what reply() would
+        except Exception as error:  # pylint: disable=broad-exception-caught
+            _log.exception("no answer to %s of %s", question.topic, question.label)
+            question.reply_headers.clear()
+            said, failed = f"{type(error).__name__}: {error}".encode(errors="replace"), True
+        self.reply(question, said[:_ANSWER_MAX], failed=failed)
+
+    def _run_in_threads(self, function: Callable[[Question], bytes | str], limit: int) -> None:
+        """Not with a ThreadPoolExecutor, which takes no work once the main thread has returned."""
+        waiting: queue.SimpleQueue[Question | None] = queue.SimpleQueue()
+        threads: list[threading.Thread] = []
+        idle = threading.Semaphore(0)
+        fatal: list[BaseException] = []
+
+        def work() -> None:
+            try:
+                while question := waiting.get():
+                    if not self._skips(question):  # an older daemon sends more than the limit
+                        self._respond(function, question)
+                    idle.release()
+            except BaseException as error:  # such as SystemExit, which ends run() as it would without threads
+                fatal.append(error)
+                self.close()
+
+        try:
+            for question in self:
+                waiting.put(question)
+                if len(threads) < limit and not idle.acquire(blocking=False):
+                    threads.append(threading.Thread(target=work, name="hearsay.answer", daemon=True))
+                    threads[-1].start()
+        finally:
+            for _ in threads:
+                waiting.put(None)
+        for thread in threads:
+            thread.join()
+        if fatal:
+            raise fatal[0]
+
+    def _skips(self, question: Question) -> bool:
+        """If nobody waits for it, frees its place."""
+        if self._limit is None or not question.cancelled:
+            return False
+        if question._wait is not None and question._wait.connection is self._connection:
+            self._send_reply("unwanted", question.id, b"", True)
+        return True
+
+    # ---- sending
+
+    def _send_reply(self, request_id: str, question: str, data: bytes, failed: bool,
+                    headers: Mapping[str, str] | None = None) -> None:
+        self._waits.pop(question, None)
+        self._send({"op": "reply", "id": request_id, "question": question, "size": len(data),
+                    **({"failed": True} if failed else {}), **_headers(headers)}, data)
+
+    def _send(self, request: dict[str, Any], payload: bytes = b"") -> None:
+        data = _line_of(request, payload) + payload
+        with self._lock:
+            connection = self._connection
+            if connection is None or not connection.is_ours():
+                return  # the daemon has forgotten this responder
+            self._unanswered += 1
+            self._unsent.append((connection, data))
+            # A signal handler that finds a reply half sent leaves its request to the call that it has interrupted.
+            while self._unsent and not self._is_sending:
+                try:
+                    self._is_sending = True
+                    if self._unsent:
+                        connection, data = self._unsent.popleft()
+                        connection.send(data, self._timeout)
+                except BaseException:  # half of it is on its way
+                    connection.end()
+                    raise
+                finally:
+                    self._is_sending = False
+
+    # ---- receiving
+
+    def _questions_in(self, line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
+        if line.get("event") == "cancelled" and (wait := self._waits.get(line["question"])):
+            wait.is_given_up = True
+        if line.get("event") != "question":
+            return [line] if "ok" in line else []
+        wait = _Wait(time.monotonic() + line["timeout"], self, self._connection)
+        if self._limit is not None:
+            self._waits[line["question"]] = wait
+        return [Question(line["question"], line["topic"], b"".join(payloads), line["publisher"], line["name"],
+                         line["label"], _time_of(line["created"]), line["timeout"], line.get("sealed", False),
+                         line.get("user", ""), line.get("headers", {}), _wait=wait)]
+
+    def _look_ahead(self, connection: _Connection | None) -> bool:
+        """Notes the cancellations that have come. False: that connection has ended."""
+        if connection is None or not connection.is_ours():
+            return True  # after a fork only the parent can know
+        with self._lock:
+            if connection is not self._connection:
+                return False
+            # A thread that waits for a question reads them itself, and would not wake for what is read here.
+            if not self._receivers:
+                try:
+                    connection.look_ahead()
+                except Closed:
+                    return False
+        return True
+
+    def _connect(self) -> None:
+        self._unanswered = 0
+        self._waits.clear()
+        super()._connect()
+
+    def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
+        if self._limit is not None:  # so that the time for which a question waits here is known
+            self._look_ahead(self._connection)
+        self._receivers.append(None)
+        try:
+            return super()._receive(timeout, patience, wants_reply)
+        finally:
+            self._receivers.pop()
+
+    def _take(self, taken: list[Any], wants_reply: bool) -> bool:
+        while super()._take(taken, wants_reply):
+            if not isinstance(taken[0], Question) or not self._skips(taken[0]):
+                return True
+            taken.clear()
+        if self._is_draining:
+            self.drain()  # again if it came while a connection was made
+            if self._is_drained or self._connection is None:
+                raise Closed("this responder has been drained")
+        return False
+
+    def _has_noted(self, item: Any) -> bool:
+        if "id" in item:
+            self._note_answer(item)
+            return False
+        if '"limit" is not a key' in item.get("error", {}).get("message", "") and self._connection is not None:
+            del self._request["limit"]  # a daemon before 0.3.0
+            self._connection.send(_line_of(self._request), self._timeout)
+            return False
+        return super()._has_noted(item)
+
+    def _note_answer(self, reply: dict[str, Any]) -> None:
+        self._unanswered -= 1
+        self._is_drained |= reply["id"] == "drain"  # no question follows this
+        if reply["ok"] or reply["id"] == "unwanted":
+            return
+        _log.warning("an answer was refused: %s", reply["error"]["message"])
+        question = reply["id"].partition("reply-")[2]
+        if question and reply["error"]["code"] != "no_such_question":  # or the asker would wait until its timeout
+            self._send_reply("failure", question, reply["error"]["message"].encode(), True)
+
+    def _end(self, is_in_order: bool) -> None:
+        """Waits until the daemon has accepted the replies, also after an exception."""
+        deadline = _deadline(_LEAVE_TIMEOUT)
+        try:
+            with contextlib.suppress(Error):
+                while self._unanswered and (connection := self._connection) and connection.is_ours():
+                    if super()._take([], False):
+                        continue
+                    if not self._unanswered or _has_passed(deadline):
+                        break
+                    if connection.wait(select.POLLIN, _deadline(_LEAVE_LOOK)):
+                        self._read(0.0)
+        finally:
+            self.close()
+
+
+def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+              limit: int | None = None) -> Questions:
+    """Answers questions of these topics, patterns as for subscribe(): a loop gives them, reply() answers.
+
+    `limit` is the number that this program works on at once. The others then wait in the daemon, which refuses those
+    that would be too late, and no question is given out that is `cancelled`. Reply to each, also if it is cancelled
+    later: only that frees its place. A question's time counts from when it is read, so keep the loop running.
+
+    It goes on when the daemon is restarted. Of several programs of this host that answer a topic one
+    gets each question.
+    """
+    return Questions(topics, path, timeout, limit)
+
+
+def answer(topics: str | Iterable[str], function: Callable[[Question], bytes | str], *, path: str | None = None,
+           limit: int = 1, drain_on: int | Iterable[int] = ()) -> None:
+    """Answers questions with what `function` returns: one after the other, or in `limit` threads.
+
+    What it raises is an answer too, one that says what went wrong, and goes to the log. It is not called for a
+    question that is `cancelled`.
+
+    After a signal of `drain_on`, such as signal.SIGTERM, this finishes the questions at hand and returns. A second
+    one has its earlier effect. That works in the main thread only; elsewhere use questions(), run() and drain().
+    """
+    signals = [drain_on] if isinstance(drain_on, int) else list(drain_on)
+    with Questions(topics, path, limit=limit) as asked, _on_first_signal(signals, asked.drain):
+        asked.run(function)
+
+
+@contextlib.contextmanager
+def _on_first_signal(numbers: list[int], action: Callable[[], None]) -> Iterator[None]:
+    earlier = {number: signal.getsignal(number) or signal.SIG_DFL for number in numbers}
+
+    def restore() -> None:
+        for number, handler in earlier.items():
+            signal.signal(number, handler)
+
+    def handle(*_: object) -> None:
+        restore()
+        action()
+
+    for number in numbers:
+        signal.signal(number, handle)
+    try:
+        yield
+    finally:
+        restore()

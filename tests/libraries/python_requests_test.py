@@ -1,0 +1,207 @@
+"""What scenarios_test.py does not cover of requests in Python: threads, signals, forks and older daemons."""
+import asyncio
+import concurrent.futures
+import json
+import os
+import pickle
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+import unittest
+
+from support.documents import ROOT
+from support.harness import HEARSAYD
+from support.python_client import hearsay
+from support.waiting import PATIENCE, eventually
+
+os.environ["HEARSAYD"] = HEARSAYD
+import hearsay.testing as testing
+
+RESPONDER = """
+import signal, sys, hearsay
+
+def work(question):
+    print("began", flush=True)
+    return sys.stdin.readline().strip()
+
+hearsay.answer("work", work, path=sys.argv[1], drain_on=signal.SIGTERM)
+"""
+
+
+class Requests(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.host = self.enterContext(testing.Network()).hosts[0]
+        self.path = self.host.path
+        self.client = self.enterContext(hearsay.Client(self.path))
+        self.threads = self.enterContext(concurrent.futures.ThreadPoolExecutor(300))
+
+    def questions(self, topic="work", limit=1000):
+        return self.enterContext(hearsay.questions(topic, path=self.path, limit=limit))
+
+    def ask(self, payload="", topic="work", timeout=PATIENCE):
+        return hearsay.ask_one(topic, payload, path=self.path, timeout=timeout).text()
+
+    def connections(self):
+        return self.client.status()["api"]["clients"]
+
+    def test_300_threads_ask_over_few_connections_and_leave_none(self):
+        questions = self.questions()
+        before = self.connections()
+        calls = [self.threads.submit(self.ask, str(number)) for number in range(300)]
+        asked = [questions.receive(PATIENCE) for _ in calls]
+        self.assertLessEqual(self.connections() - before, 9)
+        if (child := os.fork()) == 0:  # it has none of these threads, and must not touch their connection
+            os._exit(int(self.ask("child") != "child"))
+        for question in [questions.receive(PATIENCE), *reversed(asked)]:
+            questions.reply(question, question.payload)
+        self.assertEqual([call.result() for call in calls], [str(number) for number in range(300)])
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        eventually(lambda: self.connections() == before, "the connections to close")
+
+    async def test_a_task_is_cancelled_alone_before_or_after_its_request_has_an_id(self):
+        questions = self.questions()
+        early, late, kept = (asyncio.create_task(hearsay.ask_one_async("work", word, path=self.path, timeout=600))
+                             for word in ("early", "late", "kept"))
+        await asyncio.sleep(0)
+        early.cancel()
+        asked = {}
+        while not {"late", "kept"} <= asked.keys():
+            question = await asyncio.to_thread(questions.receive, PATIENCE)
+            asked[question.text()] = question
+        self.assertFalse(asked["late"].cancelled)
+        late.cancel()
+        await asyncio.to_thread(eventually, lambda: all(asked[word].cancelled for word in asked.keys() - {"kept"}),
+                                "the cancellations")
+        self.assertGreater(pickle.loads(pickle.dumps(asked["kept"])).time_left(), 500)
+        questions.reply(asked["kept"], "yes")
+        self.assertEqual((await kept).text(), "yes")
+
+    async def test_a_bad_request_fails_alone_and_the_end_of_the_daemon_fails_all(self):
+        questions = self.questions()
+        waiting = asyncio.create_task(hearsay.ask_one_async("work", path=self.path, timeout=600))
+        question = await asyncio.to_thread(questions.receive, PATIENCE)
+        for code, options in (("bad_timeout", {"timeout": 7200}), ("bad_request", {"timeout": "soon"}),
+                              ("bad_headers", {"headers": {"no name": ""}}),
+                              ("payload_too_large", {"payload": bytes(2 << 20)})):
+            with self.assertRaises(hearsay.Refused) as refused:
+                await hearsay.ask_one_async("work", path=self.path, **options)
+            self.assertEqual((refused.exception.code, refused.exception.retryable), (code, False))
+        self.assertFalse(waiting.done())
+        self.host.kill()
+        with self.assertRaises(hearsay.Closed) as closed:
+            await waiting
+        with self.assertRaises(hearsay.NotRunning) as absent:
+            await hearsay.ask_one_async("work", path=self.path)
+        self.assertEqual((closed.exception.retryable, absent.exception.retryable, question.cancelled),
+                         (False, True, True))
+
+    async def test_large_payloads_share_a_connection(self):
+        questions = self.questions(limit=2)
+        running = self.threads.submit(questions.run, lambda question: question.payload)
+        payloads = [os.urandom(1 << 20) for _ in range(6)]
+        answers = await asyncio.gather(*(hearsay.ask_one_async("work", one, path=self.path) for one in payloads))
+        self.assertTrue([answer.payload for answer in answers] == payloads)
+        questions.drain()
+        running.result(PATIENCE)
+
+    def test_an_interrupted_call_is_cancelled(self):
+        def interrupt():
+            question = questions.receive(PATIENCE)
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            eventually(lambda: question.cancelled, "the cancellation")
+
+        questions = self.questions()
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, signal.default_int_handler))
+        with self.assertRaises(KeyboardInterrupt):
+            responder = self.threads.submit(interrupt)
+            self.ask(timeout=600)
+        responder.result()
+
+    def test_a_late_question_is_not_given_out_and_frees_its_place(self):
+        questions = self.questions(limit=2)
+        self.threads.submit(self.ask, "slow")
+        slow = questions.receive(PATIENCE)
+        with self.assertRaises(hearsay.Unanswered) as silent:
+            self.ask("late", timeout=0.01)
+        self.assertFalse(silent.exception.retryable)
+        self.assertFalse(slow.cancelled)  # this reads the late one, whose time counts from now
+        time.sleep(0.2)
+        call = self.threads.submit(self.ask, "timely")
+        question = questions.receive(PATIENCE)
+        questions.reply(question, question.payload)
+        self.assertEqual(call.result(), "timely")
+        questions.reply(slow, "")
+
+    def test_answer_drains_on_its_signal_and_ends_on_a_second(self):
+        for is_impatient in (False, True):
+            with subprocess.Popen([sys.executable, "-c", RESPONDER, self.path], stdin=subprocess.PIPE, text=True,
+                                  stdout=subprocess.PIPE, env={"PYTHONPATH": ROOT / "client/python"}) as process:
+                self.addCleanup(process.kill)
+                eventually(lambda: self.client.values("hearsay/answers"), "the responder")
+                call = self.threads.submit(self.ask)
+                self.assertEqual(process.stdout.readline(), "began\n")
+                process.terminate()
+                eventually(lambda: not self.client.values("hearsay/answers"), "it to take no more requests")
+                if is_impatient:
+                    process.terminate()
+                    self.assertEqual(process.wait(PATIENCE), -signal.SIGTERM)
+                    self.assertIsInstance(call.exception(), hearsay.Unanswered)
+                else:
+                    print("done", file=process.stdin, flush=True)
+                    self.assertEqual((call.result(), process.wait(PATIENCE)), ("done", 0))
+
+    def test_system_exit_in_a_thread_ends_the_run(self):
+        questions = self.questions(limit=2)
+        call = self.threads.submit(self.ask)
+        with self.assertRaises(SystemExit):
+            questions.run(sys.exit)
+        self.assertIsInstance(call.exception(), hearsay.Unanswered)
+
+
+class OlderDaemon(unittest.IsolatedAsyncioTestCase):
+    """Stand-ins that say what the releases say."""
+
+    async def serve(self, talk):
+        async def accept(reader, writer):
+            state = {}
+            async for line in reader:
+                for said in talk(json.loads(line), state):
+                    writer.write(json.dumps(said).encode() + b"\n")
+            writer.close()
+
+        listener = socket.socket(socket.AF_UNIX)
+        listener.bind("")
+        await self.enterAsyncContext(await asyncio.start_unix_server(accept, sock=listener))
+        return listener.getsockname().decode()
+
+    async def test_each_request_has_a_connection_of_its_own(self):
+        def talk(request, state):
+            if request["op"] == "cancel":
+                yield {"id": request["id"], "ok": False, "error": {"code": "unknown_op", "message": ""}}
+                return
+            state[question := str(request["id"])] = None
+            yield {"event": "answer", "question": question, "status": "ok", "host": "", "name": "", "label": "",
+                   "took": len(state)}
+            yield {"id": request["id"], "ok": True, "question": question}
+
+        path = await self.serve(talk)
+        answers = await asyncio.gather(*(hearsay.ask_one_async("work", path=path) for _ in range(70)))
+        self.assertEqual({answer.took for answer in answers}, {1})
+
+    async def test_a_limit_that_is_refused_is_left_out(self):
+        def talk(request, _):
+            requests.append(request)
+            refusal = {"code": "bad_request", "message": '"limit" is not a key of a request'}
+            yield {"ok": False, "error": refusal} if "limit" in request else {"ok": True}
+
+        requests = []
+        path = await self.serve(talk)
+        (await asyncio.to_thread(hearsay.questions, "work", path=path, limit=4)).close()
+        self.assertEqual([request.get("limit") for request in requests], [4, None])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
