@@ -21,6 +21,7 @@ using hearsay::JsonWriter;
 using hearsay::client::copy_id;
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
+using hearsay::client::is_text;
 using hearsay::client::list_member;
 using hearsay::client::operation_member;
 using hearsay::client::read_reply;
@@ -35,10 +36,6 @@ constexpr std::size_t kTextSizeMax = 1024;
 constexpr std::size_t kTextsMax = 256;
 // The daemon's limit for a sealed message.
 constexpr std::size_t kRecipientsMax = 700;
-
-bool is_text(const char* text) {
-    return text != nullptr && strnlen(text, kTextSizeMax + 1) <= kTextSizeMax && is_utf8(text);
-}
 
 bool are_texts(const char* const* texts, std::size_t count) {
     return count == 0 ||
@@ -101,10 +98,13 @@ hearsay_code put_question(hearsay_client* handle, const char* const* to, std::si
         std::string request = secrecy == Secrecy::sealed ? R"("op":"ask.sealed")" : R"("op":"ask")";
         request += text_member("topic", topic) + more;
         if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
+        if (handle->cancels_on_close) request += R"(,"while_connected":true)";
+        const std::uint64_t kept_before = handle->kept_count;
         const hearsay_code code =
             send_to(handle, std::move(request), to, count, payload, size, secrecy);
         if (code != HEARSAY_OK) return code;
-        handle->open_question(json_text(json_member(handle->reply, "question")).value_or(""));
+        handle->open_question(json_text(json_member(handle->reply, "question")).value_or(""),
+                              handle->kept_count - kept_before);
         return copy_id(handle, "question", question_id);
     });
 }
@@ -118,6 +118,10 @@ std::string labels_in(std::string_view reply, const char* member) {
 }
 
 }  // namespace
+
+bool hearsay::client::is_text(const char* text) {
+    return text != nullptr && strnlen(text, kTextSizeMax + 1) <= kTextSizeMax && is_utf8(text);
+}
 
 void hearsay::client::note_reach(hearsay_client* handle) {
     const auto hosts = json_number(json_member(handle->reply, "hosts"));
@@ -225,29 +229,24 @@ hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, std:
         (flags & HEARSAY_ASK_RETRY) != 0 ? R"(,"one":true,"retry":true)" : R"(,"one":true)");
 }
 
-hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, std::size_t count) {
+hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id) {
     return guarded(handle, [&] {
-        if (count > 0 && (topics == nullptr || !std::all_of(topics, topics + count, is_safe_topic)))
-            return refuse_topic(handle);
-        const std::string request = hearsay::client::topics_request("answer", topics, count);
-        const hearsay_code code = handle->ask_newer(request);
-        if (code == HEARSAY_OK) handle->listening.repeat("answer", count > 0 ? request : "");
-        return code;
+        if (!is_text(question_id))
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a question is needed");
+        if (!handle->questions.contains(question_id)) return HEARSAY_OK;
+        const std::string question = text_member("question", question_id);
+        const hearsay_code code = handle->ask(R"("op":"cancel")" + question);
+        if (code == HEARSAY_OK && handle->questions.erase(question_id) > 0)
+            handle->keep({R"({"event":"abandoned")" + question + "}", {}});
+        return code == HEARSAY_REFUSED && handle->error_code == "unknown_op" ? HEARSAY_OK : code;
     });
 }
 
-hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
-                           std::size_t size, int failed) {
-    return guarded(handle, [&] {
-        if (!is_text(question_id) || (payload == nullptr && size > 0))
-            return handle->fail(HEARSAY_BAD_ARGUMENT,
-                                "the id of a question and an answer are needed");
-        std::string request = R"("op":"reply")" + text_member("question", question_id);
-        if (failed != 0) request += R"(,"failed":true)";
-        return handle->ask_newer(request + R"(,"size":)" + std::to_string(size),
-                                 {static_cast<const char*>(payload), size});
-    });
+void hearsay_set_cancel_on_close(hearsay_client* handle, int on) {
+    handle->cancels_on_close = on != 0;
 }
+
+int hearsay_is_retryable(const hearsay_client* handle) { return handle->is_retryable ? 1 : 0; }
 
 hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* value,
                          const hearsay_set_options* options) {

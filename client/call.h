@@ -59,6 +59,8 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
 hearsay_code refuse_topic(hearsay_client* handle);
+// The same for a key, a value or an id.
+bool is_text(const char* text);
 // selection_members() of a sealed request; nullopt: it cannot be sent, and the handle has why.
 std::optional<std::string> recipients_member(hearsay_client* handle, const char* const* to,
                                              std::size_t count);

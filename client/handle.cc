@@ -67,6 +67,7 @@ std::string last_id_in(std::string_view line) {
 hearsay_code hearsay_client::fail(Failure failure) {
     error_text = std::move(failure.text);
     error_code.clear();
+    is_retryable = failure.code == HEARSAY_NOT_RUNNING;
     // The rest of a frame, or of an answer, cannot be told from what comes next.
     if (failure.code == HEARSAY_CLOSED || failure.code == HEARSAY_PROTOCOL) connection.close();
     return failure.code;
@@ -82,7 +83,7 @@ void hearsay_client::forget() {
     run_left = 0;
     listening = {};
     following = {};
-    is_worker = false;
+    is_worker = has_answer_limit = false;
     group_request.clear();
     listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
@@ -203,11 +204,13 @@ hearsay_code hearsay_client::fail_refused(std::string_view answer) {
     const std::string_view error = json_member(answer, "error");
     fail(HEARSAY_REFUSED, json_text(json_member(error, "message")).value_or("refused"));
     error_code = json_text(json_member(error, "code")).value_or("");
+    is_retryable = hearsay::client::is_transient(error_code);
     return HEARSAY_REFUSED;
 }
 
 void hearsay_client::keep(Frame&& frame) {
-    const bool is_awaited = note_end_of_question(frame);
+    const bool is_awaited =
+        note_end_of_question(frame) || (has_answer_limit && deadlines.note(frame.line));
     // The daemon itself bounds what it sends to who follows or works.
     if (!is_awaited && !following.is_on() && !is_worker &&
         inbox_size + frame.size() > kInboxSizeMax) {
@@ -215,6 +218,7 @@ void hearsay_client::keep(Frame&& frame) {
         return;
     }
     inbox_size += frame.size();
+    ++kept_count;
     inbox.push_back(std::move(frame));
 }
 
@@ -245,12 +249,19 @@ bool hearsay_client::next_of_batch() {
 }
 
 // Its end may have come already, before the answer to the request that asked it.
-void hearsay_client::open_question(const std::string& id) {
+void hearsay_client::open_question(const std::string& id, std::uint64_t kept_since) {
     const auto ends_it = [&](const Frame& frame) {
         return json_member(frame.line, "event") == "\"asked\"" &&
                json_text(json_member(frame.line, "question")) == id;
     };
-    if (std::none_of(inbox.begin(), inbox.end(), ends_it)) questions.insert(id);
+    const auto count =
+        static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(kept_since, inbox.size()));
+    if (std::none_of(inbox.end() - count, inbox.end(), ends_it)) questions.insert(id);
+}
+
+int hearsay_client::time_left_ms(const std::string& question) {
+    if (connection.is_ours() && (connection.fd() < 0 || take_in().code == HEARSAY_CLOSED)) return 0;
+    return deadlines.left_ms(question);
 }
 
 // Whether it was one.
@@ -313,7 +324,20 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     }
 }
 
+bool hearsay_client::check_deadline() {
+    if (const int left_ms = time_left_ms(item.id); left_ms > 0) {
+        item.view.lifetime = left_ms / 1000.0;
+        return true;
+    }
+    // When this fails the connection has ended, which frees the place too.
+    if (deadlines.erase(item.id) && connection.fd() >= 0 && connection.is_ours())
+        connection.write(request_line(++last_id, hearsay::client::reply_request(item.id, true, 0)),
+                         deadline_in(timeout_ms));
+    return false;
+}
+
 bool hearsay_client::is_news() {
+    if (item.view.kind == HEARSAY_QUESTION && has_answer_limit) return check_deadline();
     return item.view.kind != HEARSAY_MESSAGE || !following.is_on() || following.receive(item.id);
 }
 
@@ -375,6 +399,8 @@ std::vector<std::string> hearsay_client::drop_messages() {
 
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
+    is_retryable = item.view.kind == HEARSAY_ANSWER &&
+                   (item.event == "nobody" || json_member(item.line, "retryable") == "true");
     *out = item.view;
     return HEARSAY_OK;
 }
@@ -450,6 +476,7 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
 
 // The daemon forgets them with the connection.
 void hearsay_client::lose_questions() {
+    deadlines.clear();
     for (const std::string& question : std::exchange(questions, {}))
         keep(Frame{R"({"event":"lost","question":")" + question + "\"}", {}});
 }
@@ -505,6 +532,7 @@ Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {
         Failure failure{HEARSAY_CLOSED, "not connected"};
         const bool was_ours = connection.is_ours();
         if (was_ours) failure = connection.read(frame, deadline, &interrupt);
+        if (failure.code == HEARSAY_OK && has_answer_limit) deadlines.note(frame.line);
         if (failure.code != HEARSAY_CLOSED || !is_connected || (was_ours && !reconnects))
             return failure;
         failure = come_back(deadline, true);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/connection.h"
+#include "client/deadlines.h"
 #include "client/following.h"
 #include "client/interrupt.h"
 #include "client/listening.h"
@@ -71,18 +72,22 @@ struct hearsay_client {
     hearsay::client::Reconnect reconnect;
     hearsay::client::Listening listening;
     hearsay::client::Following following;
+    hearsay::client::Deadlines deadlines;
     std::chrono::steady_clock::time_point finished_told_at;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
+    bool has_answer_limit = false;  // also after it has stopped answering
+    bool cancels_on_close = false;
+    bool is_retryable = false;  // of the last failure or item
     bool is_worker = false;     // of a queue group, also after it has left
     std::string group_request;  // by which each connection joins; empty: none does
     std::string headers;        // the member for all that is sent, with its comma; empty: none
     std::string path;
     int timeout_ms = 5000;
     bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
-    hearsay::client::Patience::OnHeld on_held;  // if set, such a publish always waits
+    hearsay::client::Patience::OnHeld on_held;         // if set, such a publish always waits
     void (*on_warning)(const std::string&) = nullptr;  // for each of a reply's "warnings"
-    bool is_connected = false;  // as far as the program knows
+    bool is_connected = false;                         // as far as the program knows
     bool reconnects = false;
     // 0: no call is under way; else 1 + fork_count(), so that a child is not kept waiting for a
     // thread that only its parent has.
@@ -109,6 +114,7 @@ struct hearsay_client {
 
     std::deque<hearsay::client::Frame> inbox;
     std::size_t inbox_size = 0;
+    std::uint64_t kept_count = 0;  // of all frames that have entered the inbox
     std::uint64_t dropped = 0;
 
     hearsay::client::Frame batch;                 // a "messages" frame being given out
@@ -130,7 +136,10 @@ struct hearsay_client {
     hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);
-    void open_question(const std::string& id);
+    // `kept_since`: so many frames have entered the inbox since it was asked.
+    void open_question(const std::string& id, std::uint64_t kept_since);
+    // Of a question to this handle, by all that the daemon has sent so far.
+    int time_left_ms(const std::string& question);
     void keep_values(std::string_view answer);
     hearsay_code next(hearsay_item* item, int wait_ms);
     hearsay_code follow(std::string request, bool by_hand);
@@ -171,6 +180,8 @@ private:
     hearsay_code await_confirmations();
     // Whether the item is to be given out.
     bool is_news();
+    // False: nobody waits for the item any more, and its place is freed.
+    bool check_deadline();
     bool next_of_batch();
     bool take_kept(hearsay::client::Frame& frame);
     bool note_end_of_question(const hearsay::client::Frame& frame);

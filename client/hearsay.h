@@ -91,6 +91,9 @@ int hearsay_fd(const hearsay_client* handle);
  * docs/API.md ("busy"), else "". */
 const char* hearsay_error_text(const hearsay_client* handle);
 const char* hearsay_error_code(const hearsay_client* handle);
+/* After a call has failed, or hearsay_next() has given a HEARSAY_ANSWER: 1 if it is certain that
+ * nothing was done, so that it is safe to try again after a pause. Else 0. */
+int hearsay_is_retryable(const hearsay_client* handle);
 
 /* ---- asking ----------------------------------------------------------------------------- */
 
@@ -180,7 +183,7 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
 
 /* Puts a question to all hosts, or with `count` not 0 to those of `to`, as of hearsay_publish_to().
  * What they say comes from hearsay_next(): a HEARSAY_ANSWER of each host, as it comes, then
- * HEARSAY_ASKED. Other questions may be open meanwhile.
+ * HEARSAY_ASKED. A handle may have 16,384 open questions; 64 with a daemon before 0.4.0.
  *
  *     hearsay_ask(client, NULL, 0, "load", NULL, 0, 0, NULL);
  *     while (hearsay_next(client, &item, -1) == HEARSAY_OK && item.kind != HEARSAY_ASKED)
@@ -200,15 +203,22 @@ hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t c
 #define HEARSAY_ASK_SEALED 2u
 
 /* hearsay_ask() for one responder of many, chosen by load: one HEARSAY_ANSWER comes, then
- * HEARSAY_ASKED. HEARSAY_REFUSED with "no_responders", and the answer "nobody", mean that no
- * program has got it, so it is safe to ask again. `flags` is 0, or those above joined by |. */
+ * HEARSAY_ASKED. Without a responder it is refused with "no_responders", or the answer is "nobody".
+ * hearsay_is_retryable() tells those, and overload, from a failure after a responder has started.
+ * `flags` is 0, or those above joined by |. */
 hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size_t count,
                              const char* topic, const void* payload, size_t size,
                              uint32_t timeout_ms, unsigned flags, char* question_id);
 
+/* Gives a question up, and its responders are told. What has come of it so far is followed by
+ * HEARSAY_ASKED. Harmless for one that is over. A daemon before 0.4.0 lets it run to its end. */
+hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id);
+/* `on` not 0: questions from now on are cancelled if the handle is closed, or its process ends,
+ * while they are open. By default their responders go on. */
+void hearsay_set_cancel_on_close(hearsay_client* handle, int on);
+
 /* From now on this handle answers questions of these topics, patterns as of hearsay_subscribe(),
- * and of no others; `count` 0 ends it. hearsay_next() gives a HEARSAY_QUESTION, and hearsay_reply()
- * is for each:
+ * and of no others. hearsay_next() gives a HEARSAY_QUESTION, and hearsay_reply() is for each:
  *
  *     const char* const topics[] = {"load"};
  *     hearsay_set_reconnect(client, 1);
@@ -216,8 +226,26 @@ hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size
  *     while (hearsay_next(client, &item, -1) == HEARSAY_OK)
  *         if (item.kind == HEARSAY_QUESTION) hearsay_reply(client, item.id, "0.7", 3, 0);
  *
- * Of several programs of this host that answer a topic one gets each question. */
+ * Of several programs of this host that answer a topic one gets each question.
+ *
+ * `count` 0 drains: no further question is sent to this handle. Reply to those at hand and to those
+ * that hearsay_next() still gives with a wait of 0; then closing the handle fails none. */
 hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, size_t count);
+
+#define HEARSAY_ANSWER_LIMIT_MAX 16384u
+
+/* hearsay_answer() for a program that works on `limit` questions at once; 1 for the loop above.
+ * The others wait in the daemon, which refuses those that would be too late. hearsay_next() gives
+ * no question that is late or cancelled, and the HEARSAY_EVENT "cancelled" with the `id` of one
+ * whose asker has given up. Reply to every question, also then: only that frees its place.
+ *
+ * A daemon before 0.4.0 sends up to 64 at once, and no cancellation. */
+hearsay_code hearsay_answer_limited(hearsay_client* handle, const char* const* topics, size_t count,
+                                    uint32_t limit);
+/* The milliseconds until the deadline of such a question. 0: nobody waits for it any more, as it is
+ * late, cancelled or answered, or the daemon has ended. -1: the call is wrong. It never waits, and
+ * the last item stays good, so call it now and then during long work. */
+int hearsay_time_left(hearsay_client* handle, const char* question_id);
 
 /* The answer, of at most 1 MiB. `failed` not 0: this says what went wrong. HEARSAY_REFUSED with
  * "no_such_question": it came too late, or there was one already. */
@@ -471,8 +499,9 @@ typedef enum hearsay_kind {
      * topic there; "gone": it has failed, or left meanwhile; "silent": it had time enough. */
     HEARSAY_ANSWER,
     /* No more comes to the question `id`: `missed` hosts were silent, gone or had an error. `event`
-     * is "asked", or "lost" when the daemon went away before all had answered. Hosts that had left
-     * before the question do not count: `line` names them in "left". */
+     * is "asked", "abandoned" after hearsay_cancel(), or "lost" when the daemon went away before
+     * all had answered. Hosts that had left before the question do not count: `line` names them in
+     * "left". */
     HEARSAY_ASKED,
     /* Of hearsay_answer(): `publisher` asks `topic` with `payload`, and waits `lifetime` seconds.
      */

@@ -143,10 +143,26 @@ public:
                               payload.size(), timeout_ms, flags, id));
         return id;
     }
-    // From now on next() gives questions of these topics, each for a reply(): see hearsay_answer().
+    // See hearsay_cancel() and what follows it.
+    void cancel(const std::string& question) { check(hearsay_cancel(get(), question.c_str())); }
+    void set_cancel_on_close(bool on = true) { hearsay_set_cancel_on_close(get(), on ? 1 : 0); }
+    // Of the last Error or answer: see hearsay_is_retryable().
+    bool is_retryable() const { return hearsay_is_retryable(handle_.get()) != 0; }
+    // From now on next() gives questions of these topics, each for a reply(). Without topics it
+    // drains. See hearsay_answer().
     void answer(const std::vector<std::string>& topics) {
         const std::vector<const char*> views = views_of(topics);
         check(hearsay_answer(get(), views.data(), views.size()));
+    }
+    // At most `limit` at once: see hearsay_answer_limited() and hearsay_time_left().
+    void answer_limited(const std::vector<std::string>& topics, std::uint32_t limit) {
+        const std::vector<const char*> views = views_of(topics);
+        check(hearsay_answer_limited(get(), views.data(), views.size(), limit));
+    }
+    int time_left_ms(const std::string& question) {
+        const int left_ms = hearsay_time_left(get(), question.c_str());
+        if (left_ms < 0) check(HEARSAY_BAD_ARGUMENT);
+        return left_ms;
     }
     // False: it came too late, or there was one already.
     bool reply(const std::string& question, std::string_view payload, bool has_failed = false) {

@@ -53,7 +53,7 @@ bool Item::read_talk() {
         view.kind = HEARSAY_ANSWER;
         take("status", event);
         take("host", publisher);
-    } else if (event == "asked" || event == "lost") {
+    } else if (event == "asked" || event == "lost" || event == "abandoned") {
         view.kind = HEARSAY_ASKED;
         ListScanner missing(json_member(line, "missing"));
         for (std::string_view one; missing.next(one);) ++view.missed;
@@ -68,7 +68,7 @@ bool Item::read_talk() {
         take("host", publisher);
         take("since", created);
         return false;
-    } else {
+    } else if (event != "cancelled") {
         return false;
     }
     take("question", id);

@@ -66,6 +66,11 @@ std::optional<std::string> selection_members(const char* const* words, std::size
     return members;
 }
 
+std::string reply_request(const std::string& question, bool has_failed, std::size_t size) {
+    return R"("op":"reply","question":)" + json_of(question) +
+           (has_failed ? R"(,"failed":true)" : "") + R"(,"size":)" + std::to_string(size);
+}
+
 std::string confirm_request(const std::string& message_id, bool is_alone) {
     std::string request = R"("op":"confirm","message":)";
     append_json_string(request, message_id);

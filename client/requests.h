@@ -17,6 +17,12 @@ enum class Secrecy : std::uint8_t { plain, sealed };
 // Whether an error code says that this user may not do it, so that a retry is of no use.
 inline bool is_denial(std::string_view code) { return code == "forbidden" || code == "reserved"; }
 
+// Whether an error code says that nothing was done, and that it may succeed after a pause.
+inline bool is_transient(std::string_view code) {
+    return code == "busy" || code == "leaving" || code == "too_many_clients" ||
+           code == "no_network" || code == "clock_skewed" || code == "no_responders";
+}
+
 // All but its "size" or "sizes".
 std::string publish_request(const char* topic, const hearsay_publish_options* options,
                             Secrecy secrecy = Secrecy::plain);
@@ -31,6 +37,7 @@ std::optional<std::string> selection_members(const char* const* words, std::size
 inline constexpr const char* kSelectionLimits =
     "hosts are selected by at most 4096 words of at most 255 bytes of UTF-8, and 60 KiB together";
 std::string seconds_text(std::uint32_t milliseconds);
+std::string reply_request(const std::string& question, bool has_failed, std::size_t size);
 // Of one message, or of all up to it.
 std::string confirm_request(const std::string& message_id, bool is_alone);
 // Adds them to a subscribe request. False: they contradict each other, or the id is none.

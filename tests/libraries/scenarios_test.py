@@ -56,7 +56,7 @@ import hearsay.testing as testing
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 LANGUAGE = sys.argv.pop(1)
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
-WITH_REQUESTS = []
+WITH_REQUESTS = ["c", "python"]
 HOUR_MS = 3_600_000
 
 

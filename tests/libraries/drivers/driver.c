@@ -1,9 +1,12 @@
 /* The commands of scenarios_test.py with the C library. */
 #include <hearsay.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { LINE_SIZE = 4096 };
@@ -64,6 +67,149 @@ static void request(hearsay_client* client, const char* topic, const char* trace
         printf("%.*s %s\n", (int)item.payload_size, (const char*)item.payload, trace_of(client));
 }
 
+/* ---- many open requests, and a responder */
+
+// NOLINTBEGIN(clang-analyzer-security.insecureAPI.*): glibc has no snprintf_s
+
+enum { SENT_MAX = 16384, HANDLERS_MAX = 64, WORD_SIZE = 32, TICK_MS = 2 };
+
+typedef enum { OPEN, ANSWERED, RETRYABLE, FAILED, FORGOTTEN } Outcome;
+
+static struct {
+    char topic[WORD_SIZE];
+    char id[HEARSAY_MESSAGE_ID_SIZE];
+    Outcome outcome;
+} sent[SENT_MAX];
+static size_t sent_count;
+
+static Outcome failure_of(const hearsay_client* client) {
+    return hearsay_is_retryable(client) ? RETRYABLE : FAILED;
+}
+
+static hearsay_code send_requests(hearsay_client* client, const char* topic, const char* count,
+                                  const char* timeout_ms) {
+    hearsay_set_cancel_on_close(client, 1);
+    for (size_t left = strtoul(count, NULL, 10); left > 0; --left, ++sent_count) {
+        if (sent_count == SENT_MAX) return HEARSAY_BAD_ARGUMENT;
+        snprintf(sent[sent_count].topic, WORD_SIZE, "%s", topic);
+        if (hearsay_ask_one(client, NULL, 0, topic, "", 0, strtoul(timeout_ms, NULL, 10), 0,
+                            sent[sent_count].id) != HEARSAY_OK)
+            sent[sent_count].outcome = failure_of(client);
+    }
+    return HEARSAY_OK;
+}
+
+static void receive_answer(hearsay_client* client) {
+    hearsay_item item;
+    if (hearsay_next(client, &item, -1) != HEARSAY_OK) abort();
+    for (size_t i = 0; i < sent_count; ++i) {
+        if (sent[i].outcome != OPEN || strcmp(sent[i].id, item.id) != 0) continue;
+        sent[i].outcome = strcmp(item.event, "ok") == 0 ? ANSWERED : failure_of(client);
+        return;
+    }
+}
+
+static void collect(hearsay_client* client, const char* topic) {
+    int counts[FORGOTTEN + 1] = {0};
+    for (size_t i = 0; i < sent_count; ++i) {
+        if (strcmp(sent[i].topic, topic) != 0) continue;
+        while (sent[i].outcome == OPEN) receive_answer(client);
+        ++counts[sent[i].outcome];
+        sent[i].outcome = FORGOTTEN;
+    }
+    printf("%d %d %d\n", counts[ANSWERED], counts[RETRYABLE], counts[FAILED]);
+}
+
+static hearsay_code abandon(hearsay_client* client, const char* topic) {
+    hearsay_code code = HEARSAY_OK;
+    for (size_t i = 0; i < sent_count && code == HEARSAY_OK; ++i) {
+        if (strcmp(sent[i].topic, topic) != 0) continue;
+        code = hearsay_cancel(client, sent[i].id);
+        sent[i].outcome = FORGOTTEN;
+    }
+    return code;
+}
+
+/* The responder is an event loop in one thread. A handler waits for a time, for its cancellation,
+ * or for the answer to a request of its own. */
+typedef struct {
+    char question[HEARSAY_MESSAGE_ID_SIZE];
+    char asked[HEARSAY_MESSAGE_ID_SIZE];
+    long long wake_ms; /* 0: it does not sleep */
+} Handler;
+
+static Handler handlers[HANDLERS_MAX];
+static size_t handler_count;
+static pthread_t responder;
+static atomic_int is_leaving;
+
+static long long now_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+static void begin_handler(hearsay_client* client, const hearsay_item* item) {
+    char text[WORD_SIZE];
+    if (handler_count == HANDLERS_MAX) abort();
+    Handler* const handler = &handlers[handler_count++];
+    *handler = (Handler){.wake_ms = 0};
+    snprintf(handler->question, sizeof handler->question, "%s", item->id);
+    snprintf(text, sizeof text, "%.*s", (int)item->payload_size, (const char*)item->payload);
+    if (strncmp(text, "sleep ", 6) == 0) {
+        handler->wake_ms = now_ms() + strtol(text + 6, NULL, 10);
+    } else if (strncmp(text, "ask ", 4) == 0) {
+        hearsay_ask_one(client, NULL, 0, text + 4, "", 0, 0, 0, handler->asked);
+    } else if (strcmp(text, "deadline") == 0) {
+        snprintf(text, sizeof text, "%.2f", hearsay_time_left(client, item->id) / 1000.0);
+        hearsay_reply(client, item->id, text, strlen(text), 0);
+        --handler_count;
+    }
+}
+
+/* `answer` is NULL unless one has just come. */
+static void end_handlers(hearsay_client* client, const hearsay_item* answer) {
+    for (size_t i = handler_count; i-- > 0;) {
+        const Handler* const handler = &handlers[i];
+        if (handler->asked[0] != '\0') {
+            if (answer == NULL || strcmp(answer->id, handler->asked) != 0) continue;
+            hearsay_reply(client, handler->question, answer->payload, answer->payload_size, 0);
+        } else {
+            if (handler->wake_ms != 0 ? now_ms() < handler->wake_ms
+                                      : hearsay_time_left(client, handler->question) > 0)
+                continue;
+            hearsay_reply(client, handler->question, "done", 4, 0);
+        }
+        handlers[i] = handlers[--handler_count];
+    }
+}
+
+static void* respond(void* client) {
+    int has_left = 0;
+    while (1) {
+        hearsay_item item;
+        if (is_leaving && !has_left) has_left = hearsay_answer(client, NULL, 0) == HEARSAY_OK;
+        const hearsay_code code = hearsay_next(client, &item, TICK_MS);
+        if (code != HEARSAY_OK && code != HEARSAY_TIMEOUT) return NULL;
+        if (code == HEARSAY_TIMEOUT && has_left && handler_count == 0) return NULL;
+        if (code == HEARSAY_OK && item.kind == HEARSAY_QUESTION) begin_handler(client, &item);
+        end_handlers(client, code == HEARSAY_OK && item.kind == HEARSAY_ANSWER ? &item : NULL);
+    }
+}
+
+static hearsay_code answer(hearsay_client* client, const char* topic, const char* limit) {
+    const hearsay_code code = hearsay_answer_limited(client, &topic, 1, strtoul(limit, NULL, 10));
+    if (code != HEARSAY_OK) return code;
+    return pthread_create(&responder, NULL, respond, client) == 0 ? HEARSAY_OK : HEARSAY_SYSTEM;
+}
+
+static hearsay_code leave(void) {
+    is_leaving = 1;
+    return pthread_join(responder, NULL) == 0 ? HEARSAY_OK : HEARSAY_SYSTEM;
+}
+
+// NOLINTEND(clang-analyzer-security.insecureAPI.*)
+
 int main(void) {
     hearsay_client* const client = hearsay_new();
     char line[LINE_SIZE];
@@ -98,6 +244,16 @@ int main(void) {
             report(reader, hearsay_leave_group(reader));
         } else if (strcmp(verb, "request") == 0) {
             request(client, topic, word);
+        } else if (strcmp(verb, "send") == 0) {
+            report(client, send_requests(client, topic, word, strtok(NULL, " \n")));
+        } else if (strcmp(verb, "collect") == 0) {
+            collect(client, topic);
+        } else if (strcmp(verb, "abandon") == 0) {
+            report(client, abandon(client, topic));
+        } else if (strcmp(verb, "answer") == 0) {
+            report(reader, answer(reader, topic, word));
+        } else if (strcmp(verb, "leave") == 0) {
+            report(reader, leave());
         } else {
             if (strcmp(verb, "cancel") == 0) ualarm(50000, 0);
             next(strcmp(verb, "job") == 0);

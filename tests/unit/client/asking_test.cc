@@ -79,6 +79,75 @@ TEST_CASE("a question is for one reply, and one that comes too late is told apar
     CHECK_FALSE(client.reply(item->id, ""));
 }
 
+TEST_CASE("a responder with a limit gets no late or cancelled question, and frees their places") {
+    const auto question = [](const std::string& id, const std::string& timeout) {
+        return R"({"event":"question","question":")" + id + R"(","timeout":)" + timeout + "}\n";
+    };
+    std::vector<std::string> lines;
+    FakeDaemon daemon([&](FakeConnection& connection) {
+        lines.push_back(connection.line());
+        connection.send(question("u/1", "0") + question("u/2", "600") + question("u/3", "600") +
+                        R"({"event":"cancelled","question":"u/2"})"
+                        "\n");
+        connection.answer(lines.back(), R"("ok":true)");
+        for (int i = 0; i < 3; ++i) lines.push_back(connection.line());
+        connection.send(R"({"event":"cancelled","question":"u/3"})"
+                        "\n");
+        connection.answer(lines.back(), R"("ok":true,"version":"9.9","api":1)");
+        connection.line();
+    });
+    Client client;
+    client.connect(daemon.path());
+    CHECK_THROWS_AS(client.answer_limited({"load"}, 0), Error);
+    client.answer_limited({"load"}, 3);
+    const auto item = client.next(5000);
+    REQUIRE((item && item->id == std::string("u/3")));
+    CHECK(client.time_left_ms("u/3") > 500'000);
+    client.version();
+    CHECK(client.time_left_ms("u/3") == 0);
+    CHECK(lines[0] == R"({"id":1,"op":"answer","topics":["load"],"limit":3})");
+    CHECK(lines[1] == R"({"id":2,"op":"reply","question":"u/1","failed":true,"size":0})");
+    CHECK(lines[2] == R"({"id":3,"op":"reply","question":"u/2","failed":true,"size":0})");
+    const auto event = client.next(5000);
+    CHECK((event && event->event == std::string("cancelled") && event->id == std::string("u/2")));
+}
+
+TEST_CASE("a limit that an older daemon refuses is left out") {
+    std::string second;
+    FakeDaemon daemon([&](FakeConnection& connection) {
+        connection.answer(connection.line(), R"("ok":false,"error":{"code":"bad_request",)"
+                                             R"("message":"\"limit\" is not a key of a request"})");
+        second = connection.line();
+        connection.answer(second, R"("ok":true)");
+    });
+    Client client;
+    client.connect(daemon.path());
+    client.answer_limited({"load"}, 3);
+    CHECK(second == R"({"id":2,"op":"answer","topics":["load"]})");
+}
+
+TEST_CASE("a cancelled question ends at once, or with an older daemon when it is over") {
+    const bool is_older = GENERATE(false, true);
+    FakeDaemon daemon([&](FakeConnection& connection) {
+        connection.answer(connection.line(), R"("ok":true,"question":"u/1","hosts":1)");
+        connection.answer(connection.line(), is_older
+                                                 ? R"("ok":false,"error":{"code":"unknown_op"})"
+                                                 : R"("ok":true)");
+        if (is_older)
+            connection.send(R"({"event":"asked","question":"u/1"})"
+                            "\n");
+        connection.line();
+    });
+    Client client;
+    client.connect(daemon.path());
+    client.cancel(client.ask("load"));
+    const auto item = client.next(5000);
+    REQUIRE((item && item->kind == HEARSAY_ASKED && item->id == std::string("u/1")));
+    CHECK(item->event == std::string(is_older ? "asked" : "abandoned"));
+    client.cancel("u/1");
+    CHECK_FALSE(client.next(0));
+}
+
 TEST_CASE("what a handle answers, watches and holds goes on when the daemon is back") {
     std::vector<std::string> again;
     int connections = 0;
