@@ -1,12 +1,13 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cli/exec/exec.h"
+#include "cli/exec/responder.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "os/process/program.h"
+#include "platform/question_job.h"
 
 namespace hearsay::client {
 namespace {
@@ -16,6 +17,7 @@ struct AnswerOptions {
     std::vector<std::string> command;
     std::vector<std::string> headers;
     std::size_t jobs = 4;
+    std::string drain_timeout = std::to_string(platform::kDrainTimeout.count()) + "s";
 };
 
 // One word may hold a whole command, as for `subscribe --exec`.
@@ -33,13 +35,13 @@ void answer(const Globals& globals, const AnswerOptions& options) {
     const std::vector<std::string> words = command_words(options.command);
     if (const std::string why = os::why_not_run(words.front()); !why.empty())
         throw Stop{kExitUsage, why};
+    const Milliseconds drain_timeout = duration_argument("--drain-timeout", options.drain_timeout);
     std::vector<std::string> topics;
     for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));
     Visit visit(globals);
     set_headers(visit, options.headers);
     visit.client().set_reconnect();
-    visit.use([&](Client& client) { client.answer(topics); });
-    answer_each(visit, {words, options.jobs});
+    answer_each(visit, topics, {words, options.jobs}, drain_timeout);
 }
 
 }  // namespace
@@ -54,6 +56,8 @@ void add_answer(CLI::App& app, Globals& globals) {
     verb.add_option("--exec-jobs", options->jobs, "Maximum number of parallel commands (4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N");
+    add_duration(verb, "--drain-timeout", options->drain_timeout,
+                 "How long open requests may take after SIGTERM (" + options->drain_timeout + ")");
     add_header_option(verb, options->headers);
     add_command(verb, "--exec", options->command,
                 "Run this for each request, without a shell; must come last")

@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "api/json/reader.h"
+#include "api/names.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
@@ -81,12 +82,13 @@ Json object_of(const hearsay_item& item) {
     return object;
 }
 
-void show_answer(const hearsay_item& item, const Globals& globals, const AskOptions& options,
-                 Others& others) {
+void show_answer(const hearsay_item& item, bool is_retryable, const Globals& globals,
+                 const AskOptions& options, Others& others) {
     const std::string status = item.event;
     const std::string host = host_of(item);
     if (options.is_json) {
         Json answer = object_of(item);
+        answer["retryable"] = is_retryable;
         add_payload(answer, said_in(item));
         print_json_line(answer);
     } else if (status == "ok") {
@@ -123,7 +125,7 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
         if (!item) continue;
         if (item->kind == HEARSAY_ANSWER) {
             answered += std::string_view(item->event) == "ok" ? 1 : 0;
-            show_answer(*item, globals, options, others);
+            show_answer(*item, visit.client().is_retryable(), globals, options, others);
         }
         if (item->kind != HEARSAY_ASKED) continue;
         ListScanner left(json_member(item->line, "left"));
@@ -161,6 +163,8 @@ void ask(const Globals& globals, const AskOptions& options) {
     Visit visit(globals);
     set_headers(visit, options.headers);
     Client& client = visit.client();
+    // A run or a transfer goes on when its asker is gone.
+    client.set_cancel_on_close(!api::is_service_topic(topic));
     try {
         if (options.is_for_one)
             client.ask_one(topic, question, options.to, timeout_ms,

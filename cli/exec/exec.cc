@@ -68,40 +68,6 @@ std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, b
     return seen;
 }
 
-void send_reply(Client& client, const std::string& question, const std::string& text,
-                bool has_failed) {
-    try {
-        if (!client.reply(question, text, has_failed))
-            std::fprintf(stderr, "hearsay: the answer to %s came too late\n", question.c_str());
-    } catch (const Error& error) {
-        std::fprintf(stderr, "hearsay: the answer to %s could not be sent: %s\n", question.c_str(),
-                     error.what());
-    }
-}
-
-os::Job job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
-    const auto output = std::make_shared<std::string>();
-    const auto errors = std::make_shared<std::string>();
-    os::Job job = platform::job_for_message(question);
-    std::erase_if(job.environment,  // it is not told of questions
-                  [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
-    job.on_output = [output](std::string_view more) {
-        return (*output += more).size() <= kPayloadSizeMax;
-    };
-    job.on_errors = [errors](std::string_view more) {
-        return (*errors += more).size() <= kPayloadSizeMax;
-    };
-    job.on_end = [=, &client, id = std::string(question.id)](const os::JobEnd& end) {
-        std::fwrite(errors->data(), 1, errors->size(), stderr);
-        if (output->size() > kPayloadSizeMax)
-            return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
-        if (end.failure.empty()) return send_reply(client, id, *output, false);
-        const std::string said = (*output + *errors).substr(0, kPayloadSizeMax);
-        send_reply(client, id, said.empty() ? command + " " + end.failure : said, true);
-    };
-    return job;
-}
-
 }  // namespace
 
 int wait_ms(const std::optional<Clock::time_point>& end) {
@@ -156,25 +122,6 @@ void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
     if (pool.failed() + pool.dropped() > 0)
         throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed, " +
                                      std::to_string(pool.dropped()) + " dropped"};
-}
-
-void answer_each(Visit& visit, ExecOptions options) {
-    const std::string command = printable(options.words[0]);
-    options.timeout = std::chrono::hours(1);  // no question lasts longer
-    ExecPool pool(std::move(options));
-    Client& client = visit.client();
-    while (true) {
-        pool.advance();
-        const auto item = visit.use([](Client& used) { return used.next(0); });
-        if (item && item->kind == HEARSAY_QUESTION &&
-            !pool.add(job_that_replies(client, *item, command)))
-            send_reply(client, item->id, "busy", true);
-        if (item) continue;
-        std::vector<pollfd> descriptors{{client.fd(), POLLIN, 0}};
-        pool.add_descriptors(descriptors);
-        poll(descriptors.data(), descriptors.size(),
-             platform::bounded_wait(client, pool.wait_ms()));
-    }
 }
 
 }  // namespace hearsay::client

@@ -37,8 +37,4 @@ void send_confirmations(Client& client);
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
                   bool follows = false, OnceEvents* once = nullptr);
 
-// Runs the command for each question that comes, and answers with what it prints; with what it says
-// of its errors, too, if it fails. What it prints beyond 1 MiB is not read. Ends only by a Stop.
-[[noreturn]] void answer_each(Visit& visit, ExecOptions options);
-
 }  // namespace hearsay::client

@@ -100,8 +100,22 @@ bool ExecPool::add(os::Job job) {
     return true;
 }
 
+void ExecPool::cancel(const std::string& question) {
+    const std::string suffix = " " + question;
+    for (os::Job& job : waiting_)
+        if (job.about.ends_with(suffix)) job.until = Clock::now();
+    for (auto& [about, is_cancelled] : is_cancelled_) {
+        if (!about.ends_with(suffix)) continue;
+        is_cancelled = true;
+        pool_.stop(about);
+    }
+}
+
 void ExecPool::start(os::Job job) {
+    is_cancelled_[job.about] = false;
     job.on_end = [this, on_end = std::move(job.on_end), about = job.about](os::JobEnd end) {
+        if (is_cancelled_[about] && end.is_stopped) end.failure = "was cancelled by its asker";
+        is_cancelled_.erase(about);
         const int error = end.exit ? end.exit->exec_error : 0;
         // Without on_end, which would confirm a message that nothing has run for.
         if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR) {
@@ -135,7 +149,10 @@ void ExecPool::advance() {
         os::Job job = std::move(waiting_.front());
         waiting_.pop_front();
         waiting_bytes_ -= job.input.size();
-        if (Clock::now() < job.until) start(std::move(job));
+        if (Clock::now() < job.until)
+            start(std::move(job));
+        else if (job.on_end)
+            job.on_end({"was not started in time", std::nullopt, true});
     }
     // The rest of a burst, which came too soon after the last line.
     if (dropped_ > dropped_told_) tell("", waiting_.empty());

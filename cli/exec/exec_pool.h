@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 
 #include "os/process/job_pool.h"
 
@@ -34,8 +35,10 @@ public:
 
     explicit ExecPool(ExecOptions options);
 
-    // False: it was dropped. One that still waits at its `until` is forgotten.
+    // False: it was dropped. One that still waits at its `until` ends without having run.
     bool add(os::Job job);
+    // Ends the job for the question with this id, as its `until` would.
+    void cancel(const std::string& question);
     // Takes leave of what has ended or taken too long, and starts what waits. Throws Stop when this
     // command is told to end, or the program cannot be started at all.
     void advance();
@@ -64,6 +67,7 @@ private:
     int fatal_error_ = 0;  // of exec, if trying again will not help
     std::deque<os::Job> waiting_;
     std::size_t waiting_bytes_ = 0;
+    std::map<std::string, bool> is_cancelled_;  // of those that run, by their `about`
     std::size_t dropped_ = 0;
     std::size_t dropped_told_ = 0;
     std::size_t failed_ = 0;

@@ -29,7 +29,8 @@ _hearsay()
             mapfile -t COMPREPLY < <(compgen -W "10s 1min 1h 1d 7d 30d" -- "$cur")
             return
             ;;
-        --timeout | --interval | --exec-timeout | --confirm-timeout | --since | --for | --pause | --wait-timeout)
+        --timeout | --interval | --exec-timeout | --confirm-timeout | --drain-timeout | --since | --for | \
+            --pause | --wait-timeout)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -137,7 +138,7 @@ _hearsay()
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;
-        answer) choices="--exec-jobs --header --exec" ;;
+        answer) choices="--exec-jobs --drain-timeout --header --exec" ;;
         set)
             choices="--for --ttl --json --while-running"
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"

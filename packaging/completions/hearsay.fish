@@ -185,6 +185,7 @@ complete -c hearsay -n '__hearsay_verb_is run' -l stop -x -d 'Stop an earlier ru
 complete -c hearsay -n '__hearsay_verb_is run' -l json -d 'JSON, for programs'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec -x -a '(__fish_complete_command)' -d 'Run this for each; stands last'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec-jobs -x -d 'So many at once at most'
+complete -c hearsay -n '__hearsay_verb_is answer' -l drain-timeout -x -a '8s 30s 5min' -d 'How long open requests may take after SIGTERM'
 for verb in set get unset
     complete -c hearsay -n "__hearsay_verb_is $verb" -a '(__hearsay_ask keys)' -d Key
 end

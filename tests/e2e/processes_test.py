@@ -114,7 +114,7 @@ class Processes(Case):
             "run": ["run", "--to=alpha", "--timeout", limit, "--", *words],
             "subscribe": ["subscribe", name, "--since=1h", "--count=1", "--exec-timeout", limit,
                           "--exec", shlex.join(words)],
-            "answer": ["answer", name, "--exec", *words],
+            "answer": ["answer", name, "--drain-timeout=0", "--exec", *words],
             "while-running": ["set", name, "x", "--while-running", *words],
             "once": ["once", name, "--", *words],
             "hold": ["hold", name, "--grace=1s", "--", *words]}[starter]))
