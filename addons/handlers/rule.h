@@ -51,6 +51,7 @@ struct Event {
     os::Job job;                     // what each command for it is given: `input` is the payload
     std::set<const Rule*> owed;      // where it waits or runs
     bool is_open_order = false;      // likewise for an order, which may move between rules
+    bool is_cancelled = false;   // a question, by its asker
     bool is_echo = false;            // see LoopWatch
     bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
     // Of a job of a queue group, which is for one handler. It has failed unless this says

@@ -9,6 +9,7 @@
 #include "config/text/escape.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
+#include "platform/question_job.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -41,12 +42,20 @@ os::Job job_for(const config::Handler& handler, const Event& event) {
     os::Job job = event.job;
     job.environment.emplace_back("HEARSAY_NAME", event.label);  // it may have come later
     job.environment.emplace_back("HEARSAY_HANDLER", handler.name);
+    if (event.is_question) {
+        job.until = std::min<Clock::time_point>(job.until, Clock::now() + handler.timeout);
+        platform::export_deadline(job);
+    }
     return job;
 }
 
 // As Undecided::Entry has it.
 Rule* holder_of(Rule& rule, const Event& event) {
     return event.is_question || rule.handler.takes_orders ? nullptr : &rule;
+}
+
+bool is_ready(const Rule& rule) {
+    return !rule.is_running && !rule.is_held && !rule.waiting.empty();
 }
 
 bool is_run_question(const Event& event) {
@@ -62,6 +71,9 @@ Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
       system_(system),
       authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
       workers_(socket),
+      responders_(
+          socket, [this](const std::shared_ptr<Event>& question) { hand_out(question, 0); },
+          [this](const std::shared_ptr<Event>& question) { cancel(*question); }),
       denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
       orders_(client, journal, pool_, system, state, run_folder, [this](const std::string& id) {
@@ -323,12 +335,21 @@ void Runner::answer(Run& run, const std::string& failure) {
 }
 
 void Runner::answer(const Event& event, const std::string& text, bool has_failed) {
+    client::Client* const asked_on =
+        is_run_question(event) ? &client_ : responders_.take_for_reply(event.id);
     try {
-        client_.reply(event.id, text, has_failed);
+        if (asked_on != nullptr) asked_on->reply(event.id, text, has_failed);
     } catch (const client::Error& error) {  // the daemon has ended, and forgotten the question
         os::log_warning("no answer to " + config::printable(event.topic) + " of " +
                         config::printable(event.label) + ": " + error.what());
     }
+}
+
+// Wherever it waits, it is dropped as late.
+void Runner::cancel(Event& question) {
+    question.is_cancelled = true;
+    question.job.until = Clock::now();
+    pool_.stop(question.job.about);
 }
 
 // Once for each message that a handler allows. False: its run was cut off, and stays so.
@@ -406,6 +427,7 @@ bool Runner::drop_stale(Rule& rule) {
             break;
         }
         take_next(rule);
+        retry_in(0ms);  // so that a question's place is freed
         has_news_ = true;
     }
     return true;
@@ -509,7 +531,8 @@ void Runner::start(Rule& rule) {
 }
 
 void Runner::end(Run& run, const os::JobEnd& how) {
-    const std::string& failure = how.failure;
+    const std::string failure =
+        run.event->is_cancelled && how.is_stopped ? "was cancelled by its asker" : how.failure;
     if (is_ending_ && how.is_stopped) return;  // the next process finds it cut off
     Rule& rule = run.rule;
     system_.note_end(false, run.schedule_before, Clock::now());
@@ -590,19 +613,49 @@ void Runner::advance(bool may_start) {
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     next_start_.reset();
     for (Rule& rule : rules_) advance_bids(rule, may_start);
-    if (!may_start) return;
+    responders_.advance(rules_, may_start);
+    if (!may_start) return start_questions();
     for (Rule& rule : rules_)
-        if (!rule.is_running && !rule.is_held && !rule.waiting.empty() && pool_.has_room())
-            try_start(rule);
+        if (is_ready(rule) && pool_.has_room()) try_start(rule);
+}
+
+// They overtake the messages, which the next process gets again.
+void Runner::start_questions() {
+    for (Rule& rule : rules_) {
+        if (!is_ready(rule) || !pool_.has_room()) continue;
+        const auto question = std::ranges::find_if(rule.waiting, &Event::is_question);
+        if (question == rule.waiting.end()) continue;
+        std::rotate(rule.waiting.begin(), question, question + 1);
+        if (rule.waiting.front()->job.until <= Clock::now())
+            take_next(rule);
+        else if (is_next_allowed(rule, authorizer_.fresh_for(*rule.waiting.front())))
+            start(rule);
+    }
+}
+
+// False: another signal has come.
+bool Runner::drain() try {
+    responders_.advance(rules_, false);
+    while (responders_.is_draining()) {
+        decide_undecided();
+        start_questions();
+        wait_for_pool();
+        responders_.advance(rules_, false);
+    }
+    return true;
+} catch (const os::JobPool::Terminated&) {
+    return false;
 }
 
 void Runner::shut_down() {
     workers_.leave_all();
     const bool is_stopping =
         !pool_.is_idle() && (system_.is_stopping_now() || system_.is_going_down(Clock::now()));
+    const auto grace_until = Clock::now() + kShutdownGrace;
+    if (is_stopping) orders_.note_shutdown();
+    const bool is_patient = drain();
     if (is_stopping) {
-        orders_.note_shutdown();
-        wait_for_commands(Clock::now() + kShutdownGrace);
+        if (is_patient) wait_for_commands(grace_until);
         orders_.note_shutdown();
     }
     is_ending_ = true;
@@ -617,23 +670,26 @@ void Runner::shut_down() {
 
 // Or until another signal comes.
 void Runner::wait_for_commands(Clock::time_point until) try {
-    while (!pool_.is_idle() && Clock::now() < until) {
-        std::vector<pollfd> descriptors;
-        pool_.add_descriptors(descriptors);
-        const int most_ms = static_cast<int>(kRetryPause.count());
-        const int pool_ms = pool_.wait_ms();
-        poll(descriptors.data(), descriptors.size(),
-             pool_ms < 0 ? most_ms : std::min(pool_ms, most_ms));
-        pool_.advance();
-        orders_.advance();
-    }
+    while (!pool_.is_idle() && Clock::now() < until) wait_for_pool();
 } catch (const os::JobPool::Terminated&) {
     return;
+}
+
+void Runner::wait_for_pool() {
+    std::vector<pollfd> descriptors;
+    pool_.add_descriptors(descriptors);
+    const int most_ms = static_cast<int>(kRetryPause.count());
+    const int pool_ms = pool_.wait_ms();
+    poll(descriptors.data(), descriptors.size(),
+         pool_ms < 0 ? most_ms : std::min(pool_ms, most_ms));
+    pool_.advance();
+    orders_.advance();
 }
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
     workers_.add_descriptors(descriptors);
+    responders_.add_descriptors(descriptors);
     descriptors.push_back({authorizer_.fd(), POLLIN, 0});
     for (const Rule& rule : rules_)
         if (rule.bids) descriptors.push_back({rule.bids->lookout().fd(), POLLIN, 0});
@@ -643,7 +699,7 @@ int Runner::wait_ms() const {
     auto most = next_start_.value_or(std::chrono::milliseconds::max());
     for (const Rule& rule : rules_)
         if (rule.bids) most = std::min(most, std::chrono::milliseconds(rule.bids->wait_ms()));
-    for (const int wanted_ms : {pool_.wait_ms(), workers_.wait_ms()})
+    for (const int wanted_ms : {pool_.wait_ms(), workers_.wait_ms(), responders_.wait_ms()})
         if (wanted_ms >= 0) most = std::min(most, std::chrono::milliseconds(wanted_ms));
     if (orders_.has_waiting()) most = std::min(most, kRetryPause);
     if (authorizer_.fd() < 0)

@@ -13,6 +13,7 @@
 #include "addons/handlers/group_workers.h"
 #include "addons/handlers/journal.h"
 #include "addons/handlers/output.h"
+#include "addons/handlers/responders.h"
 #include "addons/handlers/rule.h"
 #include "addons/handlers/run/orders.h"
 #include "addons/handlers/run/refusal_log.h"
@@ -31,7 +32,7 @@ namespace hearsay::handlers {
 // counted and told; but not a kept message, which runs if it still stands when its turn comes.
 //
 // A question is for the first handler that answers its topic and its host. It waits in the same
-// queue, and no longer than the one who asked.
+// queue, once Responders has taken it from the daemon, and no longer than the one who asked.
 //
 // Permission is checked twice: with a cached view when an event enters a queue, and with a fresh
 // one just before its command starts. What fails either check goes to Undecided, from where a fresh
@@ -51,6 +52,8 @@ public:
     // What waits for a handler that was edited gets the new command, behind the one that runs. What
     // waits for one that is there no more does not run.
     void set_handlers(const std::vector<Listed>& handlers);
+    // Tells the daemon now which questions they answer; advance() does that too.
+    void answer_questions(bool may_take) { responders_.advance(rules_, may_take); }
     // With `since_ms` it came before the rules that have this one were read, and is for them alone.
     void take(const hearsay_item& item, std::uint64_t since_ms = 0);
     // For the [[run]] tables alone, whenever it came.
@@ -60,15 +63,19 @@ public:
     void end_missed(std::uint64_t since_ms);
     // Whether an end of this program would lose one of those.
     bool owes_missed() const;
-    // Takes leave of commands that have ended, and starts others unless told otherwise. Throws
-    // os::JobPool::Terminated when this program is told to end.
+    // Takes leave of commands that have ended, and starts others. Without `may_start` it drains: it
+    // starts only the questions that it has. Throws os::JobPool::Terminated when this program is
+    // told to end.
     void advance(bool may_start);
-    // After that: ends all commands, and reports the runs among them as far as the daemon is there.
+    // After that: drains, ends all commands, and reports the runs among them as far as the daemon
+    // is there.
     void shut_down();
 
     void add_descriptors(std::vector<pollfd>& descriptors) const;
     int wait_ms() const;
-    bool is_running() const { return !pool_.is_idle() || orders_.has_unread_output(); }
+    bool is_running() const {
+        return !pool_.is_idle() || orders_.has_unread_output() || responders_.is_draining();
+    }
     const std::list<Rule>& rules() const { return rules_; }
     const Undecided& undecided() const { return undecided_; }
     const std::string& distrust() const { return authorizer_.distrust(); }
@@ -120,7 +127,11 @@ private:
     bool choose_order(Rule& rule);
     void try_start(Rule& rule);
     bool waits_for_boot(const Rule& rule, const Event& event);
+    void start_questions();
+    void cancel(Event& question);
+    bool drain();
     void wait_for_commands(Clock::time_point until);
+    void wait_for_pool();
     void retry_in(std::chrono::milliseconds pause);
     void start(Rule& rule);
     void end(Run& run, const os::JobEnd& how);
@@ -136,6 +147,7 @@ private:
     // The messages that are not finished, by id: one may come twice, on two connections.
     std::map<std::string, std::shared_ptr<Event>> open_;
     GroupWorkers workers_;
+    Responders responders_;
     Undecided undecided_;
     RefusalLog denials_;
     std::string shown_distrust_;

@@ -130,11 +130,11 @@ void Service::look_around() {
         runner_.set_handlers(folder_.handlers());
         write_news();
     }
+    runner_.answer_questions(!is_replaced_);
     listen_to_topics();
     std::set<std::string> answered;
     for (const Listed& listed : folder_.handlers())
-        if (listed.handler.answer && (!is_replaced_ || listed.handler.takes_orders))
-            answered.insert(listed.handler.topic);
+        if (listed.handler.takes_orders) answered.insert(listed.handler.topic);
     if (answered != answered_) answer_topics(answered);
     catch_up();
     if (!is_replaced_ && client_.fd() >= 0 && Clock::now() >= next_file_look_) {

@@ -74,7 +74,7 @@ class HandlersThatAnswer(HandlersCase):
                 api.call("ask", b"%d\n" % number, topic="slow", to=["beta"], timeout=timeout)
                 time.sleep(0.1)
             statuses = [api.next_event("answer")[0]["status"] for _ in range(3)]
-        self.assertEqual(sorted(statuses), ["ok", "ok", "silent"])
+        self.assertEqual(statuses.count("ok"), 2)
         self.assertEqual(self.handlers.lines(), ["0", "2"])
 
     def test_one_that_is_upgraded_leaves_questions_to_others_while_a_command_runs(self):

@@ -1,0 +1,188 @@
+"""The life cycle of `hearsay answer` and of handlers with `answer = true`, with real daemons."""
+import json
+import os
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+import unittest.mock
+
+from support.handlers import PROGRAM, HandlersCase
+from support.waiting import PATIENCE, eventually
+
+# What a request does is in its payload.
+SCRIPT = 'read -r what; eval "$what"'
+HOLD = b'echo began >> $OUT; until [ -e $OUT.go -o ! -e $OUT ]; do sleep 0.02; done; echo done'
+HANG = b'trap "echo terminated >> $OUT; exit 1" TERM; echo began >> $OUT; sleep 60 & wait'
+
+
+class LifeCycle:
+    """`start(daemon)` gives the process of a responder for the topic `work` that runs one command at a time."""
+
+    def setUp(self):
+        super().setUp()
+        self.a, self.b = self.network_of("alpha", "beta")
+        self.api = self.enterContext(self.a.api())
+
+    def responder(self, daemon):
+        process = self.start(daemon)
+        eventually(lambda: self.a.command("ask", "work", "true", "--one", "--to", daemon.name).returncode == 0,
+                   "the responder")
+        return process
+
+    def ask(self, payload, count=1, timeout=600, topic="work"):
+        return [self.api.call("ask", payload, topic=topic, one=True, timeout=timeout)["question"]
+                for _ in range(count)]
+
+    def answers(self, count):
+        return [(line["status"], said) for line, said in (self.api.next_event("answer") for _ in range(count))]
+
+    def lines(self, daemon):
+        file = daemon.folder / "ran"
+        return file.read_text().splitlines() if file.exists() else []
+
+    def await_lines(self, daemon, *lines):
+        eventually(lambda: self.lines(daemon) == list(lines), f"the command to write {lines}")
+
+    def release(self, daemon):
+        (daemon.folder / "ran.go").touch()
+
+    def await_drain(self, daemon):
+        eventually(lambda: "nobody" in self.a.command("ask", "work", "--to", daemon.name, "--timeout=200ms").stderr,
+                   "it to take no more requests")
+
+    def test_sigterm_to_one_of_two_fails_none_of_ten(self):
+        leaving = self.responder(self.b)
+        self.responder(self.a)
+        self.ask(HOLD, 10)
+        self.await_lines(self.b, "began")
+        leaving.terminate()
+        self.await_drain(self.b)
+        self.release(self.b)
+        self.assertEqual(leaving.wait(PATIENCE), self.EXIT_CODE)
+        self.release(self.a)
+        self.assertEqual(self.answers(10), [("ok", b"done\n")] * 10)
+        self.assertEqual((len(self.lines(self.a)), len(self.lines(self.b))), (9, 1))
+
+    def test_a_second_signal_ends_the_drain(self):
+        process = self.responder(self.b)
+        self.ask(HANG)
+        self.await_lines(self.b, "began")
+        process.terminate()
+        self.await_drain(self.b)
+        self.assertEqual(self.lines(self.b), ["began"])
+        process.terminate()
+        self.assertEqual(process.wait(7), self.EXIT_CODE)  # before the drain's own bound
+        self.assertEqual((self.lines(self.b), self.answers(1)[0][0]), (["began", "terminated"], "error"))
+
+    def test_300_requests_at_once_succeed(self):
+        self.responder(self.b)
+        self.ask(HOLD, 300)
+        self.release(self.b)
+        self.assertEqual(self.answers(300), [("ok", b"done\n")] * 300)
+
+    def test_an_asker_that_is_interrupted_or_killed_terminates_the_command(self):
+        self.responder(self.b)
+        for number, options in ((signal.SIGINT, ["--one"]), (signal.SIGKILL, ["--to=beta"])):
+            (self.b.folder / "ran").write_text("")
+            asker = self.enterContext(subprocess.Popen(
+                ["env", "--default-signal=INT", *self.a.command_line("ask", "work", HANG, "--timeout=1h", *options)]))
+            self.addCleanup(asker.kill)
+            self.await_lines(self.b, "began")
+            asker.send_signal(number)
+            self.await_lines(self.b, "began", "terminated")
+
+    def test_requests_that_are_cancelled_or_late_never_run_and_free_their_places(self):
+        self.responder(self.b)
+        self.ask(HOLD)
+        self.await_lines(self.b, "began")
+        self.api.call("cancel", question=self.ask(b"echo cancelled >> $OUT")[0])
+        self.ask(b"echo late >> $OUT", timeout=0.1)
+        self.assertNotEqual(self.answers(1)[0][0], "ok")
+        time.sleep(0.5)  # beta counts the timeout from the arrival
+        self.release(self.b)
+        self.ask(b"echo last")
+        self.assertEqual(self.answers(2), [("ok", b"done\n"), ("ok", b"last\n")])
+        self.assertEqual(self.lines(self.b), ["began"])
+
+    def test_the_command_has_its_deadline(self):
+        self.responder(self.b)
+        began = time.time()
+        self.ask(b"echo $HEARSAY_DEADLINE", timeout=20)
+        said = self.answers(1)[0][1].decode()
+        self.assertRegex(said, r"^\d+\.\d{3}\n$")
+        self.assertTrue(began + 19.9 < float(said) < time.time() + 20.1, (began, said))
+
+
+class Command(LifeCycle, HandlersCase):
+    EXIT_CODE = 128 + signal.SIGTERM
+    options = ()
+
+    def start(self, daemon):
+        process = self.enterContext(subprocess.Popen(
+            daemon.command_line("answer", "work", "--exec-jobs=1", *self.options, "--exec", "sh", "-c", SCRIPT),
+            stderr=subprocess.DEVNULL, env={**os.environ, "OUT": str(daemon.folder / "ran")}))
+        self.addCleanup(process.kill)
+        return process
+
+    def test_the_drain_has_a_bound(self):
+        self.options = ["--drain-timeout=200ms"]
+        process = self.responder(self.b)
+        self.ask(HANG)
+        self.await_lines(self.b, "began")
+        process.terminate()
+        self.assertEqual((process.wait(7), self.lines(self.b)), (self.EXIT_CODE, ["began", "terminated"]))
+
+    def test_json_says_what_is_safe_to_retry(self):
+        self.responder(self.b)
+        *answers, _ = map(json.loads, self.a.command("ask", "work", "false", "--json").stdout.splitlines())
+        self.assertEqual({(one["status"], one["retryable"]) for one in answers}, {("nobody", True), ("error", False)})
+
+
+class Handler(LifeCycle, HandlersCase):
+    EXIT_CODE = 0
+
+    def start(self, daemon):
+        self.service = self.handlers_at(daemon)
+        self.service.write("work", SCRIPT, "answer = true", topic="work")
+        return self.service.start().process
+
+    def test_a_handler_that_is_removed_finishes_its_request(self):
+        self.responder(self.b)
+        self.ask(HOLD, 2)
+        self.await_lines(self.b, "began")
+        self.service.write_file("work", '[[on]]\ntopic = "other"\nfrom = ["*"]\nrun = ["/bin/true"]\nuser = "nobody"\n')
+        self.assertTrue(self.api.next_event("answer")[0].get("retryable"))
+        self.release(self.b)
+        self.assertEqual(self.answers(1), [("ok", b"done\n")])
+
+    def test_an_upgrade_fails_no_request(self):
+        program = self.b.folder / "hearsay-handlers"
+        shutil.copy(shutil.which(PROGRAM), program)
+        with unittest.mock.patch("support.handlers.PROGRAM", str(program)):
+            process = self.responder(self.b)
+        self.a.call("publish", HOLD, topic="work")
+        self.await_lines(self.b, "began")
+        self.ask(b"echo behind the message")
+        program.unlink()
+        self.await_drain(self.b)
+        self.release(self.b)
+        self.assertEqual((self.answers(1), process.wait(PATIENCE)), ([("ok", b"behind the message\n")], 0))
+
+    def test_a_busy_handler_holds_up_no_other(self):
+        """Neither one with the same topic, nor one beyond the topics that have a connection each."""
+        self.responder(self.b)
+        self.service.write("first", "echo own", "answer = true", topic="work", publisher="beta")
+        for number in range(10):
+            self.service.write(f"more{number}", f"echo {number}", "answer = true", topic=f"more{number}")
+        eventually(lambda: len(self.service.status()) == 12, "the handlers to be read")
+        self.ask(HOLD, 5)
+        self.await_lines(self.b, "began")
+        self.assertEqual(self.b.command("ask", "work", "--to=beta").stdout, "beta: own\n")
+        for number in range(10):
+            self.assertEqual(self.a.command("ask", f"more{number}", "--to=beta").stdout, f"beta: {number}\n")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
