@@ -2,6 +2,8 @@
 // What scenarios_test.py does not cover of the library for Node.js. The process must end by itself.
 
 const assert = require("node:assert/strict");
+const { getEventListeners } = require("node:events");
+const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { connect } = require("../../client/node");
@@ -15,6 +17,7 @@ function withHosts(name, hosts, body) {
 }
 
 const next = async (feed) => (await feed[Symbol.asyncIterator]().next()).value;
+const inParallel = (length, task) => Promise.all(Array.from({ length }, task));
 
 withHosts("ask and answer", 2, async (client, _, beta) => {
   const responder = await (await beta.connect()).answer("shout", ({ payload }) => {
@@ -44,6 +47,44 @@ withHosts("a signal ends a question, and an aborted call sends nothing", 1, asyn
   await assert.rejects(client.set("k", "v", options), { name: "AbortError" });
   await assert.rejects(client.subscribe("t", options), { name: "AbortError" });
   assert.deepEqual(await client.values("*"), []);
+});
+
+withHosts("an abort before the daemon's reply cancels the question too", 1, async (client) => {
+  const aborted = (signal) => new Promise((resolve) => signal.addEventListener("abort", () => resolve("")));
+  const handler = ({ payload, signal }) => (payload.length > 0 ? aborted(signal) : "free");
+  await client.answer("q", handler, { concurrency: 1 });
+  await client.askOne("q");
+  const cancel = new AbortController();
+  const asked = client.askOne("q", "hang", { signal: cancel.signal, timeoutMs: 3600000 });
+  for (let turn = 0; turn < 100; turn++) await null; // it is sent, and nothing is read
+  cancel.abort();
+  await assert.rejects(asked, { name: "AbortError" });
+  assert.equal(`${(await client.askOne("q")).payload}`, "free");
+  assert.deepEqual(getEventListeners(cancel.signal, "abort"), []);
+});
+
+withHosts("handlers that never return leave the default places free", 1, async (client) => {
+  let stuck = 0;
+  await client.answer("q", ({ payload }) => (payload.length > 0 ? new Promise(() => stuck++) : "free"));
+  while (stuck < 64) await inParallel(64 - stuck, () => client.ask("q", "hang", { timeoutMs: 1000 }));
+  assert.equal(`${(await client.askOne("q")).payload}`, "free");
+});
+
+withHosts("a burst of large questions waits for its turn", 1, async (client) => {
+  await client.answer("echo", ({ payload }) => payload);
+  const payload = Buffer.alloc(1 << 20);
+  const sizes = await inParallel(80, async () => (await client.askOne("echo", payload)).payload.length);
+  assert.deepEqual(sizes, Array(80).fill(payload.length));
+});
+
+withHosts("a question waits for a daemon that has gone while the program was busy", 1, async (client, alpha) => {
+  await client.ask("q");
+  const { pid } = alpha.running.child;
+  const stopped = alpha.stop();
+  const hasEnded = () => /State:\s+Z.*Threads:\s+1\n/s.test(readFileSync(`/proc/${pid}/status`, "utf8"));
+  while (!hasEnded());
+  const [{ answers }] = await Promise.all([client.ask("q"), stopped.then(() => alpha.start())]);
+  assert.equal(answers[0].status, "nobody");
 });
 
 withHosts("values over a restart", 1, async (client, alpha) => {
@@ -163,7 +204,7 @@ withHosts("an option is honoured or refused", 1, async (client, alpha) => {
   }
   const numbers = {
     publish: ["lifetimeMs"], subscribe: ["sinceMs"], ask: ["timeoutMs"], askOne: ["timeoutMs"], set: ["lifetimeMs"],
-    work: ["concurrency", "timeoutMs", "attempts", "retryDelayMs", "sinceMs"],
+    answer: ["concurrency"], work: ["concurrency", "timeoutMs", "attempts", "retryDelayMs", "sinceMs"],
   };
   for (const [name, option] of Object.entries(numbers).flatMap(([call, all]) => all.map((one) => [call, one]))) {
     for (const value of [Infinity, -Infinity, -1]) {

@@ -56,7 +56,6 @@ import hearsay.testing as testing
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 LANGUAGE = sys.argv.pop(1)
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
-WITH_REQUESTS = ["c", "python"]
 HOUR_MS = 3_600_000
 
 
@@ -338,7 +337,6 @@ class Scenarios(unittest.TestCase):
         self.assertRegex(program(f"request price {'x' * 2048}"), "refused bad_headers|at most 16 headers")  # C checks
 
 
-@unittest.skipUnless(LANGUAGE in WITH_REQUESTS, "its driver lacks the commands")
 class Requests(unittest.TestCase):
     """The program runs on one host, and its peers on the other."""
 
@@ -379,6 +377,17 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.program(f"send service 10000 {HOUR_MS}"), "ok")
         responder.reply(reversed(responder.questions(10_000)))
         self.assertEqual(self.program("collect service"), "10000 0 0")
+
+    def test_32_large_answers_wait_for_a_busy_asker(self):
+        responder = self.enterContext(Peer(self.here.path, timeout=PATIENCE * SLACK))
+        responder.call("answer", topics=["service"])
+        self.assertEqual(self.program(f"send service 32 {HOUR_MS}"), "ok")
+        questions = responder.questions(32)
+        self.program.process.send_signal(signal.SIGSTOP)
+        for question in questions:
+            responder.call("reply", bytes(1 << 20), question=question["question"])
+        self.program.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.program("collect service"), "32 0 0")
 
     def test_300_requests_at_once_wait_for_a_handler(self):
         asker = self.asker(limit=64)

@@ -45,6 +45,18 @@ func code(err error) string {
 	return fmt.Sprint(err)
 }
 
+func inParallel(count int, task func(int)) {
+	var all sync.WaitGroup
+	for i := 0; i < count; i++ {
+		all.Add(1)
+		go func(i int) {
+			defer all.Done()
+			task(i)
+		}(i)
+	}
+	all.Wait()
+}
+
 func shout(_ context.Context, question *hearsay.Question) ([]byte, error) {
 	if len(question.Payload) == 0 {
 		return nil, errors.New("say something")
@@ -68,17 +80,11 @@ func TestAskAndAnswer(t *testing.T) {
 	equal(t, ask("hi"), "[host1 nobody  host2 ok HI] []")
 	equal(t, ask("", "!host1"), "[host2 error say something] [host2]")
 
-	var all sync.WaitGroup // more than the daemon has connections
-	for i := 0; i < 300; i++ {
-		all.Add(1)
-		go func(i int) {
-			defer all.Done()
-			if got := ask(fmt.Sprint(i), "host2"); got != fmt.Sprintf("[host2 ok %d] []", i) {
-				t.Error(got)
-			}
-		}(i)
-	}
-	all.Wait()
+	inParallel(300, func(i int) { // more than the daemon has connections
+		if got := ask(fmt.Sprint(i), "host2"); got != fmt.Sprintf("[host2 ok %d] []", i) {
+			t.Error(got)
+		}
+	})
 
 	hosts[1].Stop()
 	hosts[1].Start()
@@ -101,6 +107,88 @@ func TestAskEndsWithItsContext(t *testing.T) {
 	}, nil))
 	_, err := client.Ask(asking, "slow", nil, &hearsay.AskOptions{Timeout: time.Hour})
 	equal(t, err, context.Canceled)
+}
+
+func hang(ctx context.Context, _ *hearsay.Question) ([]byte, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestADeadlineHasOneResultWhoeverNoticesItFirst(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	must(client.Answer(ctx, []string{"slow"}, hang, nil))
+	inParallel(200, func(i int) {
+		short, cancel := context.WithTimeout(ctx, time.Duration(1+2*i)*time.Millisecond)
+		defer cancel()
+		if _, err := client.AskOne(short, "slow", nil, nil); err != context.DeadlineExceeded && !hearsay.Retryable(err) {
+			t.Error(i, err)
+		}
+	})
+}
+
+func TestTheSoonerOfDeadlineAndTimeoutTravels(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	must(client.Answer(ctx, []string{"q"}, func(ctx context.Context, _ *hearsay.Question) ([]byte, error) {
+		deadline, _ := ctx.Deadline()
+		return []byte(time.Until(deadline).String()), nil
+	}, nil))
+	for _, c := range []struct{ deadline, timeout, want time.Duration }{
+		{0, 0, 10 * time.Second},
+		{time.Minute, 0, 59400 * time.Millisecond}, // Ask keeps the time to name silent hosts
+		{time.Minute, time.Hour, time.Minute},
+		{time.Hour, time.Minute, time.Minute},
+		{48 * time.Hour, 0, time.Hour},
+	} {
+		asking := context.Background()
+		if c.deadline != 0 {
+			var cancel context.CancelFunc
+			asking, cancel = context.WithTimeout(asking, c.deadline)
+			defer cancel()
+		}
+		began := time.Now()
+		answers := must(client.Ask(asking, "q", nil, &hearsay.AskOptions{Timeout: c.timeout}))
+		left := must(time.ParseDuration(string(answers.Answers[0].Payload)))
+		if left > c.want || left < c.want-time.Since(began)-10*time.Millisecond {
+			t.Error(c, left)
+		}
+	}
+}
+
+func TestHandlersThatNeverReturnLeaveTheDefaultPlacesFree(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, stuck := hosts[0].Client(), make(chan bool, 64)
+	responder := must(client.Answer(ctx, []string{"q"}, func(_ context.Context, q *hearsay.Question) ([]byte, error) {
+		if len(q.Payload) > 0 {
+			stuck <- true
+			<-ctx.Done()
+		}
+		return nil, nil
+	}, nil))
+	for len(stuck) < cap(stuck) {
+		inParallel(cap(stuck)-len(stuck), func(int) {
+			client.Ask(ctx, "q", []byte("hang"), &hearsay.AskOptions{Timeout: time.Second})
+		})
+	}
+	must(client.AskOne(ctx, "q", nil, nil))
+	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	equal(t, responder.Drain(short), context.DeadlineExceeded)
+}
+
+func TestABurstOfLargeQuestionsWaitsForItsTurn(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	must(client.Answer(ctx, []string{"echo"}, func(_ context.Context, question *hearsay.Question) ([]byte, error) {
+		return question.Payload, nil
+	}, nil))
+	payload := make([]byte, 1<<20)
+	inParallel(80, func(int) {
+		if answer, err := client.AskOne(ctx, "echo", payload, nil); len(answer.Payload) != len(payload) {
+			t.Error(err)
+		}
+	})
 }
 
 func TestValuesOverARestart(t *testing.T) {
@@ -242,6 +330,8 @@ func TestBadInputSendsNothing(t *testing.T) {
 	_, err = client.Subscribe(ctx, []string{"t"}, &hearsay.SubscribeOptions{Since: time.Second, After: after})
 	equal(t, code(err), "bad_request")
 	_, err = client.Work(ctx, "workers", []string{"t"}, nil, &hearsay.WorkOptions{RetryDelay: 1000 * time.Hour})
+	equal(t, code(err), "bad_request")
+	_, err = client.Answer(ctx, []string{"t"}, nil, &hearsay.AnswerOptions{Concurrency: 20_000})
 	equal(t, code(err), "bad_request")
 	equal(t, code(client.Set(ctx, "k", "\xff", nil)), "bad_request")
 	equal(t, hearsay.Retryable(err), false)
