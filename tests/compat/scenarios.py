@@ -22,6 +22,7 @@ from leaf_host import automatic_leaf, leaf_host, leaf_of_release
 from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
+from planned_network import planned_network
 from queue_groups import one_reply, queue_groups
 from release import GOLDEN, Build
 from run_command import run_command
@@ -141,4 +142,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
-             headers, queue_groups, one_reply, confirmed_names, needed_files, lasting_network]
+             headers, queue_groups, one_reply, confirmed_names, needed_files, planned_network, lasting_network]
