@@ -56,7 +56,7 @@ struct Connection {
     // Until the socket or the backlog is at its end.
     void write_some();
     bool wants_turn() {
-        return takes_input ? conversation.wants_turn() : conversation.follower().can_follow();
+        return takes_input ? conversation.wants_turn() : conversation.has_more_to_send();
     }
     // Watches what there is to wait for.
     void settle() {
@@ -102,8 +102,7 @@ void Connection::read_some() {
 }
 
 void Connection::write_some() {
-    conversation.follower().follow();
-    conversation.output().flush_batch();
+    conversation.flush();
     ApiBacklog& backlog = conversation.output().backlog();
     while (!is_broken && !backlog.empty()) {
         const std::string_view bytes = backlog.pending();
@@ -317,6 +316,7 @@ void Control::Parts::end_turn() {
             (conversation.is_finished() && connection->conversation.output().backlog().empty())) {
             places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
+            std::erase(dirty, connection);  // writing and ending can wake it again
             continue;
         }
         connection->settle();
@@ -404,7 +404,7 @@ void Control::take_no_more() {
     parts_->socket.reset();
     for (const auto& connection : parts_->connections) {
         connection->takes_input = false;
-        connection->conversation.follower().end_named();
+        connection->conversation.end_named();
         connection->touch();
     }
 }

@@ -54,18 +54,22 @@ bool may_change_network(const ApiRequest& request) {
     return std::ranges::count(kNames, request.op->name) > 0;
 }
 
+// Whether it can add to what its channel listens to.
+bool has_patterns(const ApiRequest& request) {
+    return request.op->right == ApiRight::read || request.op->right == ApiRight::answer ||
+           request.watch;
+}
+
+bool is_for_channel(const ApiRequest& request) {
+    return request.channel &&
+           (request.op == nullptr ||
+            !std::holds_alternative<ApiOperation::ByConnection>(request.op->serve));
+}
+
 }  // namespace
 
 Conversation::Conversation(ApiHub& hub, Peer peer)
-    : hub_(hub),
-      caller_(hub.access(), std::move(peer)),
-      output_(caller_, hub.config().subscriber_queue),
-      publisher_(hub.publishing(), reader_, caller_, program_),
-      subscriber_(hub.feed(), program_) {
-    hub_.add(subscriber_, [this] { check_rights(); });
-}
-
-Conversation::~Conversation() { hub_.remove(subscriber_); }
+    : hub_(hub), caller_(hub.access(), std::move(peer)) {}
 
 void Conversation::receive(ByteView bytes) {
     reader_.feed(bytes);
@@ -76,66 +80,59 @@ void Conversation::receive_end() {
     is_ended_ = true;
     reader_.end();
     if (!has_stopped_) advance();
-    stop_listening();
-}
-
-void Conversation::stop_listening() {
-    subscriber_.stop();
-    hub_.questions().stop_listening(program_);
-    hub_.groups().stop_listening(program_);
-    output_.wake();  // to see whether it is finished
-}
-
-void Conversation::check_rights() {
-    publisher_.check_rights();
-    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
-    const api::Texts jobs = worker == nullptr ? api::Texts() : worker->topics.texts();
-    const std::pair<ApiRight, std::vector<std::string>> awaited[] = {
-        {ApiRight::read, jobs},
-        {ApiRight::answer, jobs.empty() ? jobs : api::Texts{group_key(worker->group())}},
-        {ApiRight::read, subscriber_.patterns()},
-        {ApiRight::answer, hub_.questions().answering().patterns_of(program_)},
-        {ApiRight::get, hub_.values().watched_by(output_)}};
-    const bool is_barred = hub_.groups().is_barred(program_);
-    for (const auto& [right, subjects] : awaited)
-        for (const std::string& subject : subjects) {
-            if (caller_.may(right, subject) && !is_barred) continue;
-            AuditEntry entry("connection.close");
-            entry.add("topic", subject).set_result("forbidden");
-            caller_.record(entry);
-            is_closing_ = true;
-            hub_.values().stop_watching(output_);
-            return stop_listening();
-        }
+    own_.stop_listening();
+    channels_.for_each([](ApiChannel& channel) { channel.stop_listening(); });
 }
 
 void Conversation::resume() {
-    publisher_.resume();
+    if (current_publisher() != nullptr) current_->publisher().resume();
     turns_left_ = kRequestsPerTurn;
     is_out_of_turn_ = false;
     advance();
 }
 
+void Conversation::flush() {
+    follower().follow();
+    output_.flush_batch();
+    if (current_ != nullptr && current_ != &own_ && current_->is_barred()) current_ = nullptr;
+    channels_.flush();
+}
+
+void Conversation::end_named() {
+    follower().end_named();
+    channels_.for_each([](ApiChannel& channel) { channel.subscriber().follower().end_named(); });
+}
+
+const Publisher* Conversation::current_publisher() const {
+    return current_ == nullptr ? nullptr : current_->publisher_if_used();
+}
+
+bool Conversation::is_waiting_for_room() const {
+    return current_publisher() != nullptr && current_publisher()->is_waiting_for_room();
+}
+
+bool Conversation::is_busy() const {
+    return current_publisher() != nullptr && current_publisher()->is_busy();
+}
+
 bool Conversation::is_blocked() const {
-    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
-    return (worker != nullptr && worker->is_unsaved) || publisher_.is_blocked() ||
-           is_out_of_turn_ || output_.is_full() || subscriber_.follower().is_unsaved() ||
-           (parked_ && saving_count_ > 0);
+    return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ ||
+           output_.is_full() || (parked_ && saving_count_ > 0);
 }
 
 bool Conversation::has_requests_to_serve() const {
-    return has_stopped_ && !is_closing_ && !output_.is_full() && !publisher_.is_waiting_for_room();
+    return has_stopped_ && !is_closing() && !output_.is_full() && !is_waiting_for_room();
 }
 
 bool Conversation::is_finished() const {
-    return is_closing_ || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
-                           hub_.questions().count_of(program_) == 0);
+    return is_closing() || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
+                            hub_.questions().count_of(own_.program()) == 0);
 }
 
 void Conversation::advance() {
     has_stopped_ = false;
-    while (!is_closing_) {
-        if (is_blocked() || publisher_.is_busy()) {
+    while (!is_closing()) {
+        if (is_blocked() || is_busy()) {
             has_stopped_ = true;
             return;
         }
@@ -156,7 +153,7 @@ void Conversation::advance() {
                 handle_problem();
                 break;
             case ApiReader::Step::payload:
-                publisher_.take_payload();
+                if (current_ != nullptr) current_->publisher().take_payload();
                 break;
         }
     }
@@ -174,29 +171,52 @@ void Conversation::handle_problem() {
     scratch_.clear();
     append_error(scratch_, problem.id, {problem.code, problem.message});
     is_closing_ = problem.is_fatal;
-    output_.reply(scratch_);
+    const ApiRequest& request = reader_.request();
+    ApiChannel* const channel =
+        problem.is_fatal || !is_for_channel(request) ? nullptr : channels_.find(*request.channel);
+    (channel == nullptr ? output_ : channel->output()).reply(scratch_);
+}
+
+bool Conversation::choose_channel(const ApiRequest& request) {
+    current_ = is_for_channel(request) ? channels_.find(*request.channel) : &own_;
+    if (current_ == &own_) return true;
+    if (current_ == nullptr) {
+        output_.reply_error(request, ApiChannels::not_open(*request.channel));
+        return false;
+    }
+    std::optional<ApiError> error;
+    if (has_patterns(request)) error = channels_.refuse_patterns(subjects_of(request).size());
+    // Answers could not wait for a window, and they have ids already.
+    if (request.op->right == ApiRight::ask)
+        error = {"bad_request", R"(ask takes no "channel": a connection has many open requests)"};
+    if (error) std::exchange(current_, nullptr)->output().reply_error(request, *error);
+    return !error;
 }
 
 void Conversation::handle_request() {
     const ApiRequest& request = reader_.request();
+    if (!choose_channel(request)) return;
     // One with payloads is refused for each of them, as they come: begin_publish().
     if (request.op->payloads != ApiOperation::Payloads::none)
-        return std::get<ApiOperation::ByConnection>(request.op->serve)(*this, request);
+        return std::get<ApiOperation::ByChannel>(request.op->serve)(*current_, request);
     is_out_of_turn_ = --turns_left_ <= 0;
-    output_.set_warning(request.warning);
+    Output& output = current_->output();
+    output.set_warning(request.warning);
     if (request.op->saves.empty())
         serve_if_allowed(request);
     else
-        reply_when_saved(request, output_.divert([&] { serve_if_allowed(request); }));
-    output_.set_warning("");
+        reply_when_saved(request, output.divert([&] { serve_if_allowed(request); }));
+    output.set_warning("");
+    if (current_ != &own_ && (has_patterns(request) || request.op->name == "unsubscribe"))
+        channels_.recount_patterns(*request.channel);
 }
 
 void Conversation::reply_when_saved(const ApiRequest& request, std::string reply) {
     const bool is_promise = promises_to_save(request) && flag_at(reply, "ok");
-    if (!is_promise && saving_count_ == 0) return output_.reply(reply);
+    if (!is_promise && saving_count_ == 0) return current_->output().reply(reply);
     saving_ = request.op->saves;
     ++saving_count_;
-    const auto on_saved = [this, alive = output_.lifetime(), send = output_.defer(),
+    const auto on_saved = [this, alive = output_.lifetime(), send = current_->output().defer(),
                            id = request.id, is_promise, only_warns = only_warns_if_unsaved(request),
                            reply = std::move(reply)](const std::string& problem) {
         if (alive.expired()) return;
@@ -212,6 +232,7 @@ void Conversation::reply_when_saved(const ApiRequest& request, std::string reply
             }
         }
         send(line);
+        output_.wake();  // also if its channel has gone
     };
     hub_.target().when_saved(saving_, on_saved);
 }
@@ -219,7 +240,7 @@ void Conversation::reply_when_saved(const ApiRequest& request, std::string reply
 void Conversation::serve_if_allowed(const ApiRequest& request) {
     for (const std::string& subject : subjects_of(request))
         if (const auto why = caller_.refuse(request, right_for(request), subject))
-            return output_.reply_error(request, {"forbidden", *why});
+            return current_->output().reply_error(request, {"forbidden", *why});
     AuditEntry audit = is_audited(request) ? AuditEntry::of(request) : AuditEntry("");
     may_change_network(request) ? serve_minding_trust(request, audit) : serve(request, audit);
     if (is_audited(request)) caller_.record(audit);
@@ -228,8 +249,10 @@ void Conversation::serve_if_allowed(const ApiRequest& request) {
 void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
     if (const auto* method = std::get_if<ApiOperation::ByConnection>(&request.op->serve))
         return (*method)(*this, request);
+    if (const auto* method = std::get_if<ApiOperation::ByChannel>(&request.op->serve))
+        return (*method)(*current_, request);
     write_answer(request, audit);
-    output_.reply(scratch_);
+    current_->output().reply(scratch_);
 }
 
 void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
@@ -250,7 +273,7 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
     const NetworkTrust suspended{before.is_pinned, caller_.user()};
     if (const auto refusal = is_trusted ? std::nullopt : target.set_trust(suspended)) {
         audit.set_result(refusal->code);
-        return output_.reply_result(request, refusal);
+        return current_->output().reply_result(request, refusal);
     }
     const auto former = authority();
     write_answer(request, audit);
@@ -268,7 +291,7 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
                     "`files.senders` will grant nothing on this host until: " +
                         config::hint::sudo() + "hearsay network trust");
     }
-    output_.reply(scratch_);
+    current_->output().reply(scratch_);
 }
 
 }  // namespace hearsay::host

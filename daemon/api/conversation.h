@@ -3,9 +3,8 @@
 #include <functional>
 #include <string>
 
-#include "daemon/api/hub.h"
+#include "daemon/api/channels.h"
 #include "daemon/api/operations.h"
-#include "daemon/api/publishing/publisher.h"
 
 namespace hearsay::host {
 
@@ -17,7 +16,7 @@ public:
     static constexpr int kRequestsPerTurn = 16;
 
     Conversation(ApiHub& hub, Peer peer);
-    ~Conversation();
+    ~Conversation() { output_.on_ready = nullptr; }  // channels can wake it as they end
     Conversation(const Conversation&) = delete;
     Conversation& operator=(const Conversation&) = delete;
 
@@ -29,39 +28,42 @@ public:
     void receive_end();
     // Takes up what waited: for room, for output to drain, for the next turn.
     void resume();
+    // Reads from the store, and puts all that has gathered into the backlog. Before each write.
+    void flush();
+    // The daemon stops: see Follower::end_named().
+    void end_named();
 
     // Whether to read on from the socket.
-    bool wants_input() const {
-        return !is_ended_ && !is_closing_ && !is_blocked() && !publisher_.is_busy();
-    }
+    bool wants_input() const { return !is_ended_ && !is_closing() && !is_blocked() && !is_busy(); }
     // For resume() to be called in the next turn.
     bool wants_turn() const {
-        return is_out_of_turn_ || (has_stopped_ && !is_blocked()) ||
-               subscriber_.follower().can_follow();
+        return is_out_of_turn_ || (has_stopped_ && !is_blocked()) || has_more_to_send();
     }
+    bool has_more_to_send() const { return follower().can_follow() || channels_.wants_turn(); }
     // To be closed once the backlog is empty.
     bool is_finished() const;
     // They have been read, and wait for nothing that needs the client.
     bool has_requests_to_serve() const;
 
-    bool is_waiting_for_room() const { return publisher_.is_waiting_for_room(); }
+    bool is_waiting_for_room() const;
 
-    ApiHub& hub() { return hub_; }
     const Caller& caller() const { return caller_; }
+    ApiChannels& channels() { return channels_; }
+    // Those of the connection itself.
     Output& output() { return output_; }
-    SocketProgram& program() { return program_; }
-    Publisher& publisher() { return publisher_; }
-    SubscriberConnection& subscriber() { return subscriber_; }
-    Follower& follower() { return subscriber_.follower(); }
+    SubscriberConnection& subscriber() { return own_.subscriber(); }
+    Follower& follower() { return subscriber().follower(); }
+    const Follower& follower() const { return own_.subscriber().follower(); }
 
 private:
-    // After a reload or a new ACL. It ends if it waits for what it may not have any more: its
-    // program would wait for ever, and a reader with a name would skip messages. Asked again, it
-    // is refused.
-    void check_rights();
+    bool is_closing() const { return is_closing_ || own_.is_barred(); }
     bool is_blocked() const;
+    // A payload is in hand.
+    bool is_busy() const;
+    const Publisher* current_publisher() const;
     void advance();
-    void stop_listening();
+    // Makes the channel of the request the current one. False: the request has been refused.
+    bool choose_channel(const ApiRequest& request);
     bool must_wait_for_disk(ApiReader::Step step) const;
     void handle_request();
     void reply_when_saved(const ApiRequest& request, std::string reply);
@@ -76,10 +78,12 @@ private:
     ApiHub& hub_;
     Caller caller_;
     ApiReader reader_{api_operations()};
-    Output output_;
-    SocketProgram program_{hub_.lines(), output_};
-    Publisher publisher_;
-    SubscriberConnection subscriber_;
+    ApiChannel own_{hub_, caller_, reader_};
+    Output& output_ = own_.output();
+    ApiChannels channels_{hub_, caller_, reader_, output_};
+    // Of the last request. Null: it was refused or its channel is gone, so its payloads are
+    // skipped.
+    ApiChannel* current_ = &own_;
     PlannedNetwork plan_;
     std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for

@@ -38,26 +38,43 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
     group_operations_.on_report = [this](const std::string& group, std::string_view line) {
         for (const Client& client : clients_) {
             const WorkerConnection* const worker = groups().worker_of(client.subscriber->program());
-            if (worker != nullptr && worker->group() == group && !worker->is_unsaved)
+            if ((worker != nullptr && worker->group() == group && !worker->is_unsaved) ||
+                with_events_.contains(client.subscriber))
                 client.subscriber->output().add_event(line);
-            else
-                client.subscriber->tell(line);
         }
     };
 }
 
-void ApiHub::add(SubscriberConnection& subscriber, std::function<void()> check_rights) {
-    clients_.push_back({&subscriber, std::move(check_rights)});
+ApiHub::Place ApiHub::add(SubscriberConnection& subscriber, std::function<void()> check_rights) {
+    if (subscriber.output().is_channel()) ++channels_[subscriber.program().user()];
+    return clients_.insert(clients_.end(), {&subscriber, std::move(check_rights)});
 }
 
-void ApiHub::remove(SubscriberConnection& subscriber) {
+void ApiHub::remove(Place place) {
+    SubscriberConnection& subscriber = *place->subscriber;
     Output& output = subscriber.output();
     messaging_.remove(subscriber.program());
     runs_.remove(output);
     values_.remove(output);
-    std::erase_if(clients_, [&](const Client& client) { return client.subscriber == &subscriber; });
+    clients_.erase(place);
+    with_events_.erase(&subscriber);
+    if (const uid_t user = subscriber.program().user();
+        output.is_channel() && --channels_[user] == 0)
+        channels_.erase(user);
     lagged_before_ += output.backlog().missed_total();
-    missed_before_ += subscriber.follower().missed();
+    missed_before_ += subscriber.reader().missed();
+}
+
+void ApiHub::set_events(SubscriberConnection& subscriber, bool is_on) {
+    if (is_on)
+        with_events_.insert(&subscriber);
+    else
+        with_events_.erase(&subscriber);
+}
+
+std::size_t ApiHub::channels_of(uid_t user) const {
+    const auto found = channels_.find(user);
+    return found == channels_.end() ? 0 : found->second;
 }
 
 void ApiHub::handle_reload() {
@@ -72,16 +89,18 @@ void ApiHub::sample_rates() {
 }
 
 ApiContext ApiHub::context() {
-    ApiUse use{{clients_.size(), 0, lagged_before_, missed_before_}};
+    ApiUse use{{0, 0, lagged_before_, missed_before_}};
     if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
     use.groups = [this](bool only_own) { return groups().list(only_own); };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         SubscriberConnection& subscriber = *client.subscriber;
         const bool is_worker = groups().worker_of(subscriber.program()) != nullptr;
-        use.counts.subscribers += subscriber.is_subscribed() || is_worker ? 1 : 0;
+        use.counts.clients += subscriber.output().is_channel() ? 0 : 1;
+        if (subscriber.is_subscribed() || is_worker || with_events_.contains(&subscriber))
+            ++use.counts.subscribers;
         use.counts.lagged += subscriber.output().backlog().missed_total();
-        use.counts.missed += subscriber.follower().missed();
+        use.counts.missed += subscriber.reader().missed();
         for (const std::string& pattern : subscriber.uncovered())
             if (use.uncovered.size() < kUncoveredMax &&
                 std::ranges::count(use.uncovered, pattern) == 0)
@@ -113,7 +132,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
         event.kind == gossip::EventKind::member_recalled)
         return;
     const std::string line = event_line(event, messaging_.names(), now().wall);
-    for (const Client& client : clients_) client.subscriber->tell(line);
+    for (SubscriberConnection* const client : with_events_) client->output().add_event(line);
 }
 
 void ApiHub::serve_letters() {

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <functional>
-#include <vector>
+#include <list>
+#include <map>
+#include <set>
 
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
@@ -31,6 +33,12 @@ public:
         std::function<std::string()> disk_problem = nullptr;
     };
 
+    struct Client {
+        SubscriberConnection* subscriber;
+        std::function<void()> check_rights;
+    };
+    using Place = std::list<Client>::iterator;
+
     ApiHub(NodeCommands& target, Environment environment);
     ApiHub(const ApiHub&) = delete;
     ApiHub& operator=(const ApiHub&) = delete;
@@ -43,8 +51,11 @@ public:
     void sample_rates();
 
     // `check_rights` is called when the configuration or the ACLs of the network have changed.
-    void add(SubscriberConnection& subscriber, std::function<void()> check_rights);
-    void remove(SubscriberConnection& subscriber);
+    Place add(SubscriberConnection& subscriber, std::function<void()> check_rights);
+    void remove(Place place);
+    // Whether it gets the events of the operation `events`.
+    void set_events(SubscriberConnection& subscriber, bool is_on);
+    std::size_t channels_of(uid_t user) const;
 
     NodeCommands& target() { return target_; }
     const config::Api& config() const { return target_.config().api; }
@@ -68,11 +79,6 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Client {
-        SubscriberConnection* subscriber;
-        std::function<void()> check_rights;
-    };
-
     Now now() const { return environment_.now(); }
 
     NodeCommands& target_;
@@ -88,7 +94,9 @@ private:
     GroupOperations group_operations_{target_, groups(), environment_.now};
     Publishing publishing_{
         {target_, questions(), runs_, sealed_, environment_.now, environment_.run_aside}};
-    std::vector<Client> clients_;
+    std::list<Client> clients_;  // connections, and their channels
+    std::set<SubscriberConnection*> with_events_;
+    std::map<uid_t, std::size_t> channels_;  // by user
     RecentTopics topics_;
     ApiRates rates_;
     std::uint64_t lagged_before_ = 0;  // of connections that have gone

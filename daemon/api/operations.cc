@@ -11,31 +11,31 @@ namespace hearsay::host {
 namespace {
 
 template <auto Method>
-void by_publisher(Conversation& from, const ApiRequest& request) {
+void by_publisher(ApiChannel& from, const ApiRequest& request) {
     (from.publisher().*Method)(request);
 }
 
 template <auto Method>
-void by_subscriber(Conversation& from, const ApiRequest& request) {
-    (from.subscriber().*Method)(request);
+void by_channels(Conversation& from, const ApiRequest& request) {
+    (from.channels().*Method)(request);
 }
 
 template <auto Method>
-void by_values(Conversation& from, const ApiRequest& request) {
+void by_values(ApiChannel& from, const ApiRequest& request) {
     (from.hub().values().*Method)(request, from.output());
 }
 
 template <auto Method>
-void by_groups(Conversation& from, const ApiRequest& request) {
+void by_groups(ApiChannel& from, const ApiRequest& request) {
     (from.hub().group_operations().*Method)(request, from.program());
 }
 
-bool is_worker(Conversation& from) {
+bool is_worker(ApiChannel& from) {
     return from.hub().groups().worker_of(from.program()) != nullptr;
 }
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
-void subscribe(Conversation& from, const ApiRequest& request) {
+void subscribe(ApiChannel& from, const ApiRequest& request) {
     from.hub().groups().remove_if_drained(from.program());
     if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
@@ -48,27 +48,32 @@ void subscribe(Conversation& from, const ApiRequest& request) {
                   : from.subscriber().subscribe(request);
 }
 
-void unsubscribe(Conversation& from, const ApiRequest& request) {
+void unsubscribe(ApiChannel& from, const ApiRequest& request) {
     is_worker(from) ? by_groups<&GroupOperations::unsubscribe>(from, request)
                     : from.subscriber().unsubscribe(request);
 }
 
-void confirm(Conversation& from, const ApiRequest& request) {
+void confirm(ApiChannel& from, const ApiRequest& request) {
     is_worker(from) && !request.name ? by_groups<&GroupOperations::confirm>(from, request)
                                      : from.subscriber().confirm(request);
 }
 
-void ping(Conversation& from, const ApiRequest& request) {
+void switch_events(ApiChannel& from, const ApiRequest& request) {
+    from.hub().set_events(from.subscriber(), request.on);
+    from.output().reply_result(request);
+}
+
+void ping(ApiChannel& from, const ApiRequest& request) {
     std::string line;
     ApiReply reply(line, request.id, true);
-    if (from.follower().is_replaying()) reply.json().key("replaying").flag(true);
+    if (from.subscriber().reader().is_replaying()) reply.json().key("replaying").flag(true);
     reply.end();
     from.output().reply(line);
 }
 
 void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
-void cancel_question(Conversation& from, const ApiRequest& request) {
+void cancel_question(ApiChannel& from, const ApiRequest& request) {
     const auto id = message_id_from(*request.question);
     if (!id)
         return from.output().reply_error(
@@ -77,7 +82,7 @@ void cancel_question(Conversation& from, const ApiRequest& request) {
     from.output().reply_result(request);
 }
 
-void answer_questions(Conversation& from, const ApiRequest& request) {
+void answer_questions(ApiChannel& from, const ApiRequest& request) {
     // Releases up to 0.3.0 accepted any limit, and ignored it.
     std::optional<std::size_t> limit;
     if (request.limit) limit = std::clamp<std::uint64_t>(*request.limit, 1, Answering::kLimitMax);
@@ -96,15 +101,15 @@ void answer_questions(Conversation& from, const ApiRequest& request) {
     from.hub().questions().listen(std::move(topics), from.program(), limit);
 }
 
-void record_run(Conversation& from, const ApiRequest& request) {
+void record_run(ApiChannel& from, const ApiRequest& request) {
     from.hub().runs().record(from.output(), request);
 }
 
-void list_runs(Conversation& from, const ApiRequest& request) {
+void list_runs(ApiChannel& from, const ApiRequest& request) {
     from.output().reply(from.hub().runs().list(from.caller(), request));
 }
 
-void ping_member(Conversation& from, const ApiRequest& request) {
+void ping_member(ApiChannel& from, const ApiRequest& request) {
     from.hub().pings().ping(request, from.output());
 }
 
@@ -150,7 +155,10 @@ ApiOperations api_operations() {
          by_groups<&GroupOperations::release>},
         {"groups", inspect, "", "", list_groups},
         {"group.leave", manage, "group", "", by_groups<&GroupOperations::leave_group>},
-        {"events", inspect, "", "on", by_subscriber<&SubscriberConnection::switch_events>},
+        {"events", inspect, "", "on", switch_events},
+        {"channel.open", inspect, "channel", "window", by_channels<&ApiChannels::open>},
+        {"channel.credit", inspect, "channel bytes", "", by_channels<&ApiChannels::credit>},
+        {"channel.close", inspect, "channel", "", by_channels<&ApiChannels::close>},
         {"set", set, "value key", "lifetime while_connected sealed", by_values<&Values::set>,
          "values"},
         {"unset", set, "key", "", by_values<&Values::unset>, "values"},

@@ -12,7 +12,8 @@ bool is_end_of_member(gossip::EventKind kind) {
 bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
     if (groups_.take(delivery)) return false;
     if (delivery.letter != nullptr && questions_.take(delivery)) return false;
-    for (Subscriber* const subscriber : feed_.subscribers()) subscriber->deliver(delivery);
+    for (Subscriber* const subscriber : feed_.live().find(delivery.topic))
+        subscriber->deliver(delivery);
     return true;
 }
 
@@ -43,16 +44,13 @@ std::optional<Instant> Messaging::next_deadline() const {
 
 void Messaging::end_turn() {
     if (feed_.take_patterns_changed()) tell_patterns();
-    if (feed_.follower_count() == 0) return;
-    for (Subscriber* const subscriber : feed_.subscribers())
-        if (subscriber->follower().can_follow()) subscriber->program().wake();
+    for (const bool in_order : {false, true}) feed_.tail(in_order).read();
+    for (const auto& [number, subscriber] : feed_.polled())
+        if (subscriber->can_follow()) subscriber->program().wake();
 }
 
 void Messaging::tell_patterns() {
-    std::set<std::string> patterns = feed_.readers().patterns(now_().wall);
-    for (const Subscriber* const subscriber : feed_.subscribers())
-        for (std::string& pattern : subscriber->topics().texts())
-            patterns.insert(std::move(pattern));
+    std::set<std::string> patterns = feed_.collect_patterns();
     groups_.add_patterns_to(patterns);
     node_.set_readers(std::move(patterns));
 }

@@ -42,6 +42,9 @@ OPERATIONS = [
     ("reply", {"question": "<question>", "payload": b"x"}, ""),
     ("subscribe", {"topics": ["u"]}, ""),
     ("unsubscribe", {}, ""),
+    ("channel.open", {"channel": 1}, ""),
+    ("channel.credit", {"channel": 1, "bytes": 1}, ""),
+    ("channel.close", {"channel": 1}, ""),
     ("tags.set", {"tags": ["a=1"]}, ""),
     ("disconnect", {"member": "delta"}, ""),
 

@@ -1,10 +1,13 @@
 // Any bytes from a local client. Goals: no crash; the quick reader of publish lines agrees with the
-// library; how the bytes are cut into reads changes nothing; memory stays within its bound.
+// library; how the bytes are cut into reads changes nothing; memory stays within its bound;
+// whatever is asked of channels, what is sent back is whole lines and frames.
 #include <cstddef>
 #include <cstdint>
+#include <nlohmann/json.hpp>
 
 #include "base/insist.h"
 #include "daemon/api/conversation.h"
+#include "tests/unit/daemon/api/fake.h"
 #include "wire/limits.h"
 
 using namespace hearsay;
@@ -65,6 +68,45 @@ Digest read_in_pieces(std::string_view input, std::size_t piece) {
     return digest;
 }
 
+// Each line is an object, and is followed by as many bytes as it says. So is what a frame holds.
+void check_lines(std::string_view bytes) {
+    while (!bytes.empty()) {
+        const std::size_t end = bytes.find('\n');
+        INSIST(end != bytes.npos);
+        const nlohmann::json line = nlohmann::json::parse(bytes.substr(0, end));
+        std::size_t size = line.value("size", std::size_t{0});
+        for (const std::size_t one : line.value("sizes", std::vector<std::size_t>())) size += one;
+        INSIST(end + size < bytes.size());
+        if (line.value("event", "") == "data") check_lines(bytes.substr(end + 1, size));
+        bytes.remove_prefix(end + 1 + size);
+    }
+}
+
+// A scripted daemon serves the input, and delivers a message after each piece of it.
+void serve_channels(std::string_view input) {
+    constexpr std::size_t kPiece = 64;
+    host::FakeTarget target;
+    const auto nobody = [](const std::string&) { return std::nullopt; };
+    host::ApiHub hub(target, {[] { return Now{}; }, 0, {nobody, nobody}});
+    {
+        Conversation conversation(hub, host::Peer{0, 0, {}});
+        host::ApiBacklog& backlog = conversation.output().backlog();
+        for (std::size_t at = 0; at < input.size(); at += kPiece) {
+            if (conversation.wants_input())
+                conversation.receive(bytes_of(input.substr(at, kPiece)));
+            hub.handle_delivery(host::delivery("t", std::string(400, 'x')));
+            hub.serve_letters();
+            hub.messaging().end_turn();
+            conversation.flush();
+            INSIST(backlog.load() == backlog.size());
+            check_lines(backlog.pending());
+            backlog.consume(backlog.size());
+            conversation.resume();
+        }
+    }
+    INSIST(hub.channels_of(0) == 0 && hub.feed().live().empty() && hub.feed().polled().empty());
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -73,5 +115,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const Digest whole = read_in_pieces(input, size + 1);
     INSIST(read_in_pieces(input, 1) == whole);
     INSIST(read_in_pieces(input, 7) == whole);
+    if (input.find("channel.open") != input.npos) serve_channels(input);
     return 0;
 }

@@ -1,5 +1,7 @@
 #include "daemon/api/lines/backlog.h"
 
+#include <utility>
+
 #include "api/json/writer.h"
 
 namespace hearsay::host {
@@ -13,10 +15,20 @@ constexpr std::size_t kCutAt = std::size_t{256} << 10;
 
 }  // namespace
 
-// An empty queue takes anything: a large message must not be larger than every queue.
 bool ApiBacklog::has_room(std::size_t planned, std::size_t added) const {
-    const std::size_t queued = size() + planned;
-    return !is_lagging() && (queued == 0 || queued + added <= limit_);
+    if (is_lagging()) return false;
+    if (carrier_ != nullptr) return is_window_open(planned) && carrier_->fits(0, added);
+    return fits(planned, added);
+}
+
+// An empty queue takes anything: a large message must not be larger than every queue.
+bool ApiBacklog::fits(std::size_t planned, std::size_t added) const {
+    const std::size_t queued = load() + planned;
+    return queued == 0 || queued + added <= limit_;
+}
+
+bool ApiBacklog::is_half_free() const {
+    return uncredited_ + load() <= limit_ / 2 && (carrier_ == nullptr || carrier_->is_half_free());
 }
 
 bool ApiBacklog::add_message(std::string_view line, ByteView payload) {
@@ -67,7 +79,23 @@ void ApiBacklog::consume(std::size_t count) {
         bytes_.erase(0, written_);
         written_ = 0;
     }
-    if (is_lagging() && size() <= limit_ / 2) end_lag();
+    add_notices();
+}
+
+void ApiBacklog::reserve(std::size_t gathered) {
+    carrier_->reserved_ -= std::exchange(own_reserve_, gathered);
+    carrier_->reserved_ += gathered;
+}
+
+std::string ApiBacklog::take() {
+    add_notices();
+    reserve(0);
+    uncredited_ += bytes_.size();
+    return std::exchange(bytes_, {});  // thousands of idle channels must keep no buffers
+}
+
+void ApiBacklog::add_notices() {
+    if (is_lagging() && is_half_free()) end_lag();
     if (unreported_loss_) add_loss(0);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,9 +18,14 @@ namespace hearsay::host {
 //    not makes the reader a lagging one: nothing but replies enters until half of the limit is
 //    free, and then a notice with the counts comes first. So the notice stands where they miss.
 // 3. Gaps are never dropped. Those that find no room are added up and enter as one, as in 2.
+//
+// The backlog of a channel is emptied into that of its connection, the carrier, in each turn. Its
+// limit is the channel's window, and what it has sent counts until the client credits it. A message
+// enters if some of the window is free, however large it is, and the carrier has room for it.
 class ApiBacklog {
 public:
-    explicit ApiBacklog(std::uint64_t limit) : limit_(limit) {}
+    explicit ApiBacklog(std::uint64_t limit, ApiBacklog* carrier = nullptr)
+        : limit_(limit), carrier_(carrier) {}
 
     void add_reply(std::string_view line) { bytes_ += line; }
     // Both: false when it was counted instead.
@@ -41,6 +47,18 @@ public:
     // `size` bytes of pending() have been written. May append the notice.
     void consume(std::size_t size);
 
+    // With what its channels have gathered.
+    std::size_t load() const { return size() + reserved_; }
+
+    // Of a channel: it has gathered so many bytes in all, which count as the carrier's load.
+    void reserve(std::size_t gathered);
+    // Of a channel: all that is pending, which now counts as sent. May append the notice first.
+    std::string take();
+    void credit(std::uint64_t bytes) { uncredited_ -= std::min(bytes, uncredited_); }
+    bool is_window_open(std::size_t planned) const {
+        return uncredited_ + size() + planned < limit_;
+    }
+
     std::uint64_t missed_total() const { return missed_total_; }
     // Something was missed and the notice of it does not stand there yet.
     bool is_lagging() const { return missed_messages_ + missed_events_ > 0; }
@@ -48,9 +66,16 @@ public:
 
 private:
     bool has_room(std::size_t planned, std::size_t added) const;
+    bool fits(std::size_t planned, std::size_t added) const;
+    bool is_half_free() const;
+    void add_notices();
     void end_lag();
 
     std::uint64_t limit_;
+    ApiBacklog* carrier_;
+    std::size_t reserved_ = 0;     // by its channels
+    std::size_t own_reserve_ = 0;  // at its carrier
+    std::uint64_t uncredited_ = 0;
     std::string bytes_;
     std::size_t written_ = 0;
     std::uint64_t missed_messages_ = 0;

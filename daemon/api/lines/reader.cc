@@ -131,6 +131,7 @@ ApiReader::Step ApiReader::next_line() {
     }
     if (size > kApiLineSizeMax) {
         state_ = State::rest_of_line;
+        request_ = ApiRequest{};
         return refuse({"", "line_too_long", "the line is longer than 64 KiB", false});
     }
     if (!end) return Step::nothing;

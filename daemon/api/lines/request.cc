@@ -180,6 +180,7 @@ bool has_word(std::string_view words, std::string_view word) {
 bool ApiOperation::needs(std::string_view key) const { return has_word(needed_keys, key); }
 
 bool ApiOperation::takes(std::string_view key) const {
+    if (key == "channel") return true;
     if (key == "headers") return payloads != Payloads::none;
     return needs(key) || has_word(optional_keys, key);
 }

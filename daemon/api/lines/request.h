@@ -23,12 +23,15 @@ inline constexpr std::size_t kApiMessagesPerPublishMax = 1024;
 
 struct ApiCall;
 struct ApiRequest;
+class ApiChannel;
 class Conversation;
 
 // All there is to know of one operation: a row of api_operations().
 struct ApiOperation {
     enum class Payloads { none, one, many };
     using ByNode = void (*)(const ApiCall&);
+    using ByChannel = void (*)(ApiChannel&, const ApiRequest&);
+    // It is answered on the connection itself, whichever channel it names.
     using ByConnection = void (*)(Conversation&, const ApiRequest&);
 
     std::string_view name;
@@ -37,7 +40,7 @@ struct ApiOperation {
     // It sees no other key: see take_foreign_keys().
     std::string_view needed_keys;
     std::string_view optional_keys;
-    std::variant<ByNode, ByConnection> serve;
+    std::variant<ByNode, ByChannel, ByConnection> serve;
     // The file of the state directory that must be on disk before the reply; empty: none.
     // Publishing, named readers and runs see to that themselves.
     std::string_view saves = {};
@@ -112,6 +115,9 @@ struct ApiRequest {
     std::optional<std::vector<std::string>> messages;
     std::optional<std::uint64_t> uid;
     std::optional<std::vector<std::string>> gids;
+    std::optional<std::uint64_t> channel;
+    std::optional<std::uint64_t> window;
+    std::optional<std::uint64_t> bytes;
     bool one = false;
     bool retry = false;
     Bytes headers;        // encoded: daemon/gossip/told/headers.h
@@ -192,6 +198,9 @@ inline constexpr ApiKey kApiKeys[] = {
     {"messages", &ApiRequest::messages},
     {"uid", &ApiRequest::uid},
     {"gids", &ApiRequest::gids},
+    {"channel", &ApiRequest::channel},
+    {"window", &ApiRequest::window},
+    {"bytes", &ApiRequest::bytes},
     {"one", &ApiRequest::one},
     {"retry", &ApiRequest::retry},
 };

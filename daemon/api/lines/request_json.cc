@@ -289,8 +289,8 @@ std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiOpera
     RequestBuilder builder(operations, request);
     const bool is_whole = Json::sax_parse(line.begin(), line.end(), &builder);
     auto problem = builder.verdict(is_whole);
-    // A line that was not read counts as one without payload.
-    if (problem && !is_whole) request.sizes.clear();
+    // A line that was not read counts as one without payload or channel.
+    if (problem && !is_whole) request = ApiRequest{};
     return problem;
 }
 

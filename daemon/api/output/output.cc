@@ -13,6 +13,25 @@ std::string with_warning(std::string reply, const std::string& warning) {
 
 }  // namespace
 
+Output::~Output() {
+    if (carrier_ == nullptr) return;
+    backlog_.reserve(0);
+    for (; pending_ > 0; --pending_) carrier_->end_pending();
+}
+
+void Output::wake() {
+    if (carrier_ != nullptr) backlog_.reserve(queued());
+    if (on_ready) on_ready();
+}
+
+// One message may be for thousands of channels, so together they get more than `queued_max`.
+bool Output::has_room(std::size_t queued_max) const {
+    if (carrier_ == nullptr)
+        return queued() < std::min<std::uint64_t>(queued_max, backlog_.limit() / 2);
+    const ApiBacklog& shared = carrier_->backlog_;
+    return backlog_.is_window_open(batch_.bytes()) && shared.load() < shared.limit() / 2;
+}
+
 void Output::reply(const std::string& line) {
     if (!warning_.empty()) return reply(with_warning(line, std::exchange(warning_, {})));
     if (diverted_) return void(*diverted_ += line);
@@ -53,14 +72,22 @@ std::string Output::divert(const std::function<void()>& serve) {
     return std::exchange(diverted_, std::nullopt).value_or("");
 }
 
+void Output::begin_pending() {
+    ++pending_;
+    if (carrier_ != nullptr) carrier_->begin_pending();
+}
+
 void Output::end_pending() {
+    if (carrier_ != nullptr) carrier_->end_pending();
     if (pending_-- == kPendingMax) wake();  // to be read on
 }
 
 bool Output::hand(std::string_view line, ByteView payload, std::size_t more_room) {
     const std::size_t size = line.size() + payload.size();
-    if (backlog_.size() + size >
-        std::max<std::uint64_t>(backlog_.limit(), 2 * kUnreadMax) + more_room)
+    const ApiBacklog& shared = carrier_ == nullptr ? backlog_ : carrier_->backlog_;
+    if (shared.load() + size >
+            std::max<std::uint64_t>(shared.limit(), 2 * kUnreadMax) + more_room ||
+        (carrier_ != nullptr && more_room == 0 && !backlog_.is_window_open(batch_.bytes())))
         return false;
     backlog_.add_reply(line);
     backlog_.add_reply(text_of(payload));
@@ -121,6 +148,11 @@ void Output::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
 
 void Output::flush_batch() {
     if (!batch_.empty()) batch_.flush(backlog_.admitted());
+}
+
+std::string Output::take_gathered() {
+    if (!batch_.empty()) std::exchange(batch_, {}).flush(backlog_.admitted());
+    return backlog_.take();
 }
 
 }  // namespace hearsay::host

@@ -12,8 +12,8 @@
 
 namespace hearsay::host {
 
-// All that goes to one connection. Replies, events, gaps and messages share one backlog, and this
-// keeps their order with the batch of messages that is still open.
+// All that goes to one connection, or to one channel of it. Replies, events, gaps and messages
+// share one backlog, and this keeps their order with the batch of messages that is still open.
 class Output {
 public:
     // Requests are not served while this much waits to be read by their sender,
@@ -24,22 +24,29 @@ public:
     // Sends the reply. It is called once, and does nothing if the connection has gone by then.
     using Later = std::function<void(const std::string& line)>;
 
-    Output(const Caller& caller, std::uint64_t limit) : caller_(caller), backlog_(limit) {}
+    // With a `carrier`, the output of its connection, it is a channel's and `limit` is its window.
+    Output(const Caller& caller, std::uint64_t limit, Output* carrier = nullptr)
+        : caller_(caller),
+          carrier_(carrier),
+          backlog_(limit, carrier == nullptr ? nullptr : &carrier->backlog_) {}
+    ~Output();
     Output(const Output&) = delete;
     Output& operator=(const Output&) = delete;
 
     // There is something to write, or the connection has more to do.
     std::function<void()> on_ready;
-    void wake() const {
-        if (on_ready) on_ready();
-    }
+    void wake();
 
     const Caller& caller() const { return caller_; }
+    bool is_channel() const { return carrier_ != nullptr; }
     ApiBacklog& backlog() { return backlog_; }
     const ApiBacklog& backlog() const { return backlog_; }
     // With the open batch.
     std::size_t queued() const { return backlog_.size() + batch_.bytes(); }
-    bool is_full() const { return pending_ >= kPendingMax || backlog_.size() >= kUnreadMax; }
+    // For more from the store, of which a connection holds at most `queued_max` bytes.
+    bool has_room(std::size_t queued_max) const;
+    // Of a connection, with its channels.
+    bool is_full() const { return pending_ >= kPendingMax || backlog_.load() >= kUnreadMax; }
     // Work that may finish after the connection has gone checks this.
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 
@@ -52,11 +59,12 @@ public:
     Later defer();
     // Returns the reply that `serve` gives, and does not send it.
     std::string divert(const std::function<void()>& serve);
-    void begin_pending() { ++pending_; }
+    void begin_pending();
     void end_pending();
     bool has_pending() const { return pending_ > 0; }
 
     // A question, an answer or a value. False: whoever reads there is too slow, and has no room.
+    // What cannot be tried again has `more_room`, and does not wait for the window of a channel.
     bool hand(std::string_view line, ByteView payload, std::size_t more_room = 0);
     void add_event(std::string_view line);
 
@@ -75,9 +83,12 @@ public:
     void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
     // Puts what a batch has collected into the backlog.
     void flush_batch();
+    // Of a channel: all that it has to send.
+    std::string take_gathered();
 
 private:
     const Caller& caller_;
+    Output* carrier_;
     ApiBacklog backlog_;
     ApiBatch batch_;
     std::optional<std::string> diverted_;

@@ -1,6 +1,5 @@
 #include "daemon/api/programs/socket_program.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "api/names.h"
@@ -43,10 +42,6 @@ ProgramAccount SocketProgram::account() const {
     return {std::move(key), [caller = output_.caller()](ApiRight right, std::string_view topic) {
                 return caller.may(right, topic);
             }};
-}
-
-bool SocketProgram::has_room() const {
-    return output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
 }
 
 void SocketProgram::offer_message(const gossip::Delivery& delivery) {

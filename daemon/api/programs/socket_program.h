@@ -38,7 +38,7 @@ public:
     ProgramAccount account() const override;
 
     std::size_t queued() const override { return output_.queued(); }
-    bool has_room() const override;
+    bool has_room() const override { return output_.has_room(kQueuedMax); }
     bool is_lagging() const override { return output_.backlog().is_lagging(); }
     void wake() override { output_.wake(); }
 

@@ -73,18 +73,4 @@ void SubscriberConnection::confirm(const ApiRequest& request) {
         reply(error);
 }
 
-void SubscriberConnection::switch_events(const ApiRequest& request) {
-    has_events_ = request.on;
-    output().reply_result(request);
-}
-
-void SubscriberConnection::stop() {
-    subscriber_.stop();
-    has_events_ = false;
-}
-
-void SubscriberConnection::tell(std::string_view line) {
-    if (has_events_) output().add_event(line);
-}
-
 }  // namespace hearsay::host

@@ -2,7 +2,41 @@
 
 #include <utility>
 
+#include "daemon/messaging/durable/subscriber.h"
+
 namespace hearsay::host {
+namespace {
+
+bool is_covered(const std::string& pattern, const std::vector<std::string>& summary) {
+    return std::ranges::any_of(
+        summary, [&](const std::string& wider) { return config::glob_covers(wider, pattern); });
+}
+
+}  // namespace
+
+void Feed::note_patterns(const std::vector<std::string>& patterns) {
+    have_patterns_changed_ |= summary_.empty();
+    for (const std::string& pattern : patterns)
+        have_patterns_changed_ |= !is_covered(pattern, summary_);
+}
+
+std::set<std::string> Feed::collect_patterns() {
+    std::set<std::string> patterns = readers_.patterns(now().wall);
+    summary_.clear();
+    for (const Subscriber* const subscriber : subscribers_)
+        for (std::string& pattern : subscriber->topics().texts()) {
+            if (subscribers_.size() <= kFewSubscribers) {
+                patterns.insert(std::move(pattern));
+            } else if (!is_covered(pattern, summary_)) {
+                summary_.push_back(std::move(pattern));
+                summary_ =
+                    config::covering_patterns({summary_.begin(), summary_.end()},
+                                              config::kLeafTopicsMax, config::kLeafTopicBytesMax);
+            }
+        }
+    patterns.insert(summary_.begin(), summary_.end());
+    return patterns;
+}
 
 std::optional<Instant> Feed::save_due() const {
     if (confirmations().is_saving_urgent()) return saved_at_ + kUrgentSaveInterval;

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <list>
+
 #include "daemon/messaging/durable/readers.h"
+#include "daemon/messaging/durable/tail.h"
 #include "daemon/messaging/port/persistent.h"
 
 namespace hearsay::host {
@@ -13,17 +16,31 @@ public:
     // While somebody is held up by it: room for 100,000 confirmations a second.
     static constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
 
+    // With more subscribers their patterns are summed up, and only one that the summary does not
+    // cover is a change. What nobody reads any more is then noticed by the housekeeping.
+    static constexpr std::size_t kFewSubscribers = 64;
+
     Feed(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
 
     NodePort& node() const { return node_; }
     Now now() const { return now_(); }
     NamedReaders& readers() { return readers_; }
     // Each adds and removes itself.
-    std::vector<Subscriber*>& subscribers() { return subscribers_; }
+    std::list<Subscriber*>& subscribers() { return subscribers_; }
+    std::uint64_t take_number() { return ++numbers_; }
+    // Those that are handed messages as they are delivered.
+    TopicIndex<Subscriber>& live() { return live_; }
+    // By number, those that have a cursor of their own and are looked after in each turn.
+    std::map<std::uint64_t, Subscriber*>& polled() { return polled_; }
+    Tail& tail(bool in_order) { return in_order ? ordered_tail_ : tail_; }
 
     // Somebody may read other topics now.
     void note_patterns_changed() { have_patterns_changed_ = true; }
+    // A subscriber has only these now.
+    void note_patterns(const std::vector<std::string>& patterns);
     bool take_patterns_changed() { return std::exchange(have_patterns_changed_, false); }
+    // Patterns that match all that subscribers and the places of named readers want.
+    std::set<std::string> collect_patterns();
 
     // Connections that read from the store share what one turn may take.
     void add_follower() { ++follower_count_; }
@@ -43,7 +60,13 @@ private:
     NodePort& node_;
     const ApiClock& now_;
     NamedReaders readers_;
-    std::vector<Subscriber*> subscribers_;
+    std::list<Subscriber*> subscribers_;
+    TopicIndex<Subscriber> live_;
+    std::map<std::uint64_t, Subscriber*> polled_;
+    Tail tail_{node_, false};
+    Tail ordered_tail_{node_, true};
+    std::vector<std::string> summary_;  // empty while there are few subscribers
+    std::uint64_t numbers_ = 0;
     Bytes saved_patterns_;
     Instant saved_at_{};
     bool have_patterns_changed_ = true;

@@ -148,7 +148,7 @@ TEST_CASE("values are set, got, watched and unset over a connection", "[question
     REQUIRE(told.size() == 1);
     CHECK(told[0].first["value"] == "db4");
     CHECK(change().empty());
-    fixture.hub.remove(fixture.program.subscriber());
+    fixture.hub.values().remove(fixture.program.output());
     fixture.hub.serve_letters();
     CHECK(fixture.target.own_values.size() == 1);
     told = change();

@@ -1,0 +1,64 @@
+#include "daemon/api/channel.h"
+
+namespace hearsay::host {
+
+ApiChannel::ApiChannel(ApiHub& hub, Caller& caller, const ApiReader& reader, std::uint64_t window,
+                       Output* carrier)
+    : hub_(hub),
+      caller_(caller),
+      reader_(reader),
+      output_(caller, window, carrier),
+      place_(hub.add(subscriber_, [this] { check_rights(); })) {}
+
+Publisher& ApiChannel::publisher() {
+    return publisher_ ? *publisher_
+                      : publisher_.emplace(hub_.publishing(), reader_, caller_, program_);
+}
+
+bool ApiChannel::is_blocked() const {
+    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
+    return (worker != nullptr && worker->is_unsaved) || (publisher_ && publisher_->is_blocked()) ||
+           subscriber_.follower().is_unsaved();
+}
+
+void ApiChannel::stop_listening() {
+    subscriber_.stop();
+    hub_.set_events(subscriber_, false);
+    hub_.questions().stop_listening(program_);
+    hub_.groups().stop_listening(program_);
+    output_.wake();  // to see whether it is finished
+}
+
+ApiChannel::Awaited ApiChannel::awaited() {
+    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
+    const api::Texts jobs = worker == nullptr ? api::Texts() : worker->topics.texts();
+    return {{ApiRight::read, jobs},
+            {ApiRight::answer, jobs.empty() ? jobs : api::Texts{group_key(worker->group())}},
+            {ApiRight::read, subscriber_.patterns()},
+            {ApiRight::answer, hub_.questions().answering().patterns_of(program_)},
+            {ApiRight::get, hub_.values().watched_by(output_)}};
+}
+
+std::size_t ApiChannel::count_patterns() {
+    std::size_t count = 0;
+    for (const auto& [right, subjects] : awaited()) count += subjects.size();
+    return count;
+}
+
+void ApiChannel::check_rights() {
+    if (publisher_) publisher_->check_rights();
+    const bool is_out_of_group = hub_.groups().is_barred(program_);
+    for (const auto& [right, subjects] : awaited())
+        for (const std::string& subject : subjects) {
+            if (caller_.may(right, subject) && !is_out_of_group) continue;
+            AuditEntry entry(output_.is_channel() ? "channel.close" : "connection.close");
+            entry.add("topic", subject).set_result("forbidden");
+            // There can be thousands of channels, and the log has a bound for refusals.
+            output_.is_channel() ? caller_.record_refusal(entry) : caller_.record(entry);
+            is_barred_ = true;
+            hub_.values().stop_watching(output_);
+            return stop_listening();
+        }
+}
+
+}  // namespace hearsay::host

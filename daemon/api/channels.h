@@ -1,0 +1,80 @@
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "daemon/api/channel.h"
+
+namespace hearsay::host {
+
+// The channels that a connection has opened, by the numbers that its client has given them. It puts
+// what each has to send into the connection's backlog, framed as a `data` event.
+//
+// A channel has no queue: what it has sent counts against its window until the client credits it
+// (see ApiBacklog). So a slow reader takes no memory here, and cannot hold up the others. A turn
+// looks only at the channels for which something has happened.
+//
+// Memory: about 2.5 kB for a channel, and up to 1 kB for a pattern.
+class ApiChannels {
+public:
+    static constexpr std::size_t kCountMax = 16'384;
+    static constexpr std::size_t kCountOfUserMax = 4 * kCountMax;  // on all its connections
+    static constexpr std::size_t kPatternsMax = 4 * kCountMax;     // of all channels together
+    // The default holds a few turns' worth of messages, so that credit comes back in time.
+    static constexpr std::uint64_t kWindowDefault = std::uint64_t{1} << 20;
+    static constexpr std::uint64_t kWindowMin = std::uint64_t{1} << 10;
+    static constexpr std::uint64_t kWindowMax = std::uint64_t{1} << 30;
+
+    ApiChannels(ApiHub& hub, Caller& caller, const ApiReader& reader, Output& carrier)
+        : hub_(hub), caller_(caller), reader_(reader), carrier_(carrier) {}
+    ApiChannels(const ApiChannels&) = delete;
+    ApiChannels& operator=(const ApiChannels&) = delete;
+
+    // The operations `channel.open`, `channel.credit` and `channel.close`.
+    void open(const ApiRequest& request);
+    void credit(const ApiRequest& request);
+    void close(const ApiRequest& request);
+
+    // Null: it is not open.
+    ApiChannel* find(std::uint64_t number);
+    static ApiError not_open(std::uint64_t number);
+    // Before a channel takes so many more patterns, and after its patterns may have changed.
+    std::optional<ApiError> refuse_patterns(std::size_t count) const;
+    void recount_patterns(std::uint64_t number);
+
+    // Reads from the store for those that are behind, sends what all have gathered, and closes
+    // those that have lost a right.
+    void flush();
+    // For flush() to be called in the next turn.
+    bool wants_turn() const;
+    template <typename Visit>
+    void for_each(const Visit& visit) {
+        for (auto& [number, open] : open_) visit(open.channel);
+    }
+
+private:
+    struct Open {
+        Open(ApiChannels& all, std::uint64_t window)
+            : channel(all.hub_, all.caller_, all.reader_, window, &all.carrier_) {}
+        ApiChannel channel;
+        std::size_t patterns = 0;
+    };
+
+    bool has_room() const;
+    void catch_up();
+    void send(std::uint64_t number, Output& output);
+    void erase(std::uint64_t number);
+
+    ApiHub& hub_;
+    Caller& caller_;
+    const ApiReader& reader_;
+    Output& carrier_;
+    std::set<std::uint64_t> woken_;  // since the last flush()
+    std::set<std::uint64_t> due_;    // that may have more to send, and are served in turn
+    std::uint64_t last_served_ = 0;
+    std::size_t patterns_ = 0;
+    bool was_full_ = false;  // the connection's backlog, after the last flush()
+    std::map<std::uint64_t, Open> open_;
+};
+
+}  // namespace hearsay::host
