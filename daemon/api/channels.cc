@@ -11,8 +11,8 @@ constexpr std::size_t kReadersPerFlush = 64;
 
 }  // namespace
 
-void ApiChannels::open(const ApiRequest& request) {
-    const std::uint64_t number = *request.channel;
+void ApiChannels::open(const OpenChannelRequest& request) {
+    const std::uint64_t number = request.channel;
     const std::uint64_t window = request.window.value_or(kWindowDefault);
     if (window < kWindowMin || window > kWindowMax)
         return carrier_.reply_error(request, {"bad_request", R"("window" is from 1 KiB to 1 GiB)"});
@@ -30,19 +30,19 @@ void ApiChannels::open(const ApiRequest& request) {
     carrier_.reply_result(request);
 }
 
-void ApiChannels::credit(const ApiRequest& request) {
-    ApiChannel* const channel = find(*request.channel);
-    if (channel == nullptr) return carrier_.reply_error(request, not_open(*request.channel));
-    channel->output().backlog().credit(*request.bytes);
+void ApiChannels::credit(const CreditRequest& request) {
+    ApiChannel* const channel = find(request.channel);
+    if (channel == nullptr) return carrier_.reply_error(request, not_open(request.channel));
+    channel->output().backlog().credit(request.bytes);
     channel->output().wake();
     carrier_.reply_result(request);
 }
 
 // One that is not open is no error, since the daemon may just have closed it.
-void ApiChannels::close(const ApiRequest& request) {
-    if (const auto found = open_.find(*request.channel); found != open_.end()) {
+void ApiChannels::close(const ChannelRequest& request) {
+    if (const auto found = open_.find(request.channel); found != open_.end()) {
         send(found->first, found->second.channel.output());
-        erase(*request.channel);
+        erase(request.channel);
     }
     carrier_.reply_result(request);
 }

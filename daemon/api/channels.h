@@ -7,6 +7,18 @@
 
 namespace hearsay::host {
 
+struct ChannelRequest : TypedRequest {
+    std::uint64_t channel = needed_number("channel");
+};
+struct OpenChannelRequest : TypedRequest {
+    std::uint64_t channel = needed_number("channel");
+    Number window = number("window");
+};
+struct CreditRequest : TypedRequest {
+    std::uint64_t channel = needed_number("channel");
+    std::uint64_t bytes = needed_number("bytes");
+};
+
 // The channels that a connection has opened, by the numbers that its client has given them. It puts
 // what each has to send into the connection's backlog, framed as a `data` event.
 //
@@ -31,9 +43,9 @@ public:
     ApiChannels& operator=(const ApiChannels&) = delete;
 
     // The operations `channel.open`, `channel.credit` and `channel.close`.
-    void open(const ApiRequest& request);
-    void credit(const ApiRequest& request);
-    void close(const ApiRequest& request);
+    void open(const OpenChannelRequest& request);
+    void credit(const CreditRequest& request);
+    void close(const ChannelRequest& request);
 
     // Null: it is not open.
     ApiChannel* find(std::uint64_t number);

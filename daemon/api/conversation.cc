@@ -14,17 +14,22 @@ namespace {
 std::vector<std::string> subjects_of(const ApiRequest& request) {
     using enum ApiRight;
     const ApiRight right = request.op->right;
-    if (right == read || right == answer) return *request.topics;
-    if (right == get) return request.keys.value_or(std::vector<std::string>());
-    if (right == manage) return {*request.group};
-    if (right == report) return {*request.name};
-    return {right == set ? *request.key : ""};
+    const auto text = [&](std::string_view key) { return request.value_or(key, std::string()); };
+    if (right == read || right == answer) return request.value_or("topics", api::Texts());
+    if (right == get) return request.value_or("keys", api::Texts());
+    if (right == manage) return {text("group")};
+    if (right == report) return {text("name")};
+    return {right == set ? text("key") : ""};
+}
+
+// Of `network.keeper`; "" for any other operation.
+std::string keeper_step(const ApiRequest& request) {
+    return request.op->name == "network.keeper" ? request.value_or<std::string>("step", "show")
+                                                : "";
 }
 
 ApiRight right_for(const ApiRequest& request) {
-    const bool only_shows =
-        request.op->name == "network.keeper" && request.step.value_or("show") == "show";
-    return only_shows ? ApiRight::inspect : request.op->right;
+    return keeper_step(request) == "show" ? ApiRight::inspect : request.op->right;
 }
 
 bool is_audited(const ApiRequest& request) {
@@ -36,34 +41,36 @@ bool is_audited(const ApiRequest& request) {
 
 // Whether the request promises anything that outlasts a restart.
 bool promises_to_save(const ApiRequest& request) {
-    if (request.op->name == "tags.set") return request.persist;
-    return !request.while_connected &&
+    if (request.op->name == "tags.set") return request.value_or("persist", false);
+    return !request.value_or("while_connected", false) &&
            (request.op->name == "withdraw" || right_for(request) != ApiRight::inspect);
 }
 
 // Failover depends on values, and a keeper's key is needed most when its disk fails.
 bool only_warns_if_unsaved(const ApiRequest& request) {
-    return request.op->saves == "values" || request.step == "export";
+    return request.op->saves == "values" || keeper_step(request) == "export";
 }
 
 bool may_change_network(const ApiRequest& request) {
     constexpr std::array<std::string_view, 5> kNames{
         "network.replace", "network.create", "network.open", "network.join", "network.leave"};
     if (request.op->name == "network.keeper")
-        return right_for(request) == ApiRight::keep && request.step != "export";
+        return right_for(request) == ApiRight::keep && keeper_step(request) != "export";
     return std::ranges::count(kNames, request.op->name) > 0;
 }
 
 // Whether it can add to what its channel listens to.
 bool has_patterns(const ApiRequest& request) {
     return request.op->right == ApiRight::read || request.op->right == ApiRight::answer ||
-           request.watch;
+           request.value_or("watch", false);
 }
 
-bool is_for_channel(const ApiRequest& request) {
-    return request.channel &&
-           (request.op == nullptr ||
-            !std::holds_alternative<ApiOperation::ByConnection>(request.op->serve));
+// The channel on which it is answered; null: the connection itself.
+const std::uint64_t* channel_of(const ApiRequest& request) {
+    if (request.op != nullptr &&
+        std::holds_alternative<ApiOperation::ByConnection>(request.op->handler.serve))
+        return nullptr;
+    return request.find<std::uint64_t>("channel");
 }
 
 }  // namespace
@@ -171,17 +178,17 @@ void Conversation::handle_problem() {
     scratch_.clear();
     append_error(scratch_, problem.id, {problem.code, problem.message});
     is_closing_ = problem.is_fatal;
-    const ApiRequest& request = reader_.request();
-    ApiChannel* const channel =
-        problem.is_fatal || !is_for_channel(request) ? nullptr : channels_.find(*request.channel);
+    const std::uint64_t* const number = problem.is_fatal ? nullptr : channel_of(reader_.request());
+    ApiChannel* const channel = number == nullptr ? nullptr : channels_.find(*number);
     (channel == nullptr ? output_ : channel->output()).reply(scratch_);
 }
 
 bool Conversation::choose_channel(const ApiRequest& request) {
-    current_ = is_for_channel(request) ? channels_.find(*request.channel) : &own_;
+    const std::uint64_t* const number = channel_of(request);
+    current_ = number == nullptr ? &own_ : channels_.find(*number);
     if (current_ == &own_) return true;
     if (current_ == nullptr) {
-        output_.reply_error(request, ApiChannels::not_open(*request.channel));
+        output_.reply_error(request, ApiChannels::not_open(*number));
         return false;
     }
     std::optional<ApiError> error;
@@ -198,7 +205,7 @@ void Conversation::handle_request() {
     if (!choose_channel(request)) return;
     // One with payloads is refused for each of them, as they come: begin_publish().
     if (request.op->payloads != ApiOperation::Payloads::none)
-        return std::get<ApiOperation::ByChannel>(request.op->serve)(*current_, request);
+        return std::get<ApiOperation::ByChannel>(request.op->handler.serve)(*current_, request);
     is_out_of_turn_ = --turns_left_ <= 0;
     Output& output = current_->output();
     output.set_warning(request.warning);
@@ -208,7 +215,7 @@ void Conversation::handle_request() {
         reply_when_saved(request, output.divert([&] { serve_if_allowed(request); }));
     output.set_warning("");
     if (current_ != &own_ && (has_patterns(request) || request.op->name == "unsubscribe"))
-        channels_.recount_patterns(*request.channel);
+        channels_.recount_patterns(*channel_of(request));
 }
 
 void Conversation::reply_when_saved(const ApiRequest& request, std::string reply) {
@@ -247,9 +254,9 @@ void Conversation::serve_if_allowed(const ApiRequest& request) {
 }
 
 void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
-    if (const auto* method = std::get_if<ApiOperation::ByConnection>(&request.op->serve))
+    if (const auto* method = std::get_if<ApiOperation::ByConnection>(&request.op->handler.serve))
         return (*method)(*this, request);
-    if (const auto* method = std::get_if<ApiOperation::ByChannel>(&request.op->serve))
+    if (const auto* method = std::get_if<ApiOperation::ByChannel>(&request.op->handler.serve))
         return (*method)(*current_, request);
     write_answer(request, audit);
     current_->output().reply(scratch_);
@@ -257,7 +264,7 @@ void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
 
 void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
     scratch_.clear();
-    std::get<ApiOperation::ByNode>(request.op->serve)(
+    std::get<ApiOperation::ByNode>(request.op->handler.serve)(
         {hub_.context(), request, scratch_, caller_, plan_, audit});
 }
 

@@ -10,24 +10,64 @@
 namespace hearsay::host {
 namespace {
 
-template <auto Method>
-void by_publisher(ApiChannel& from, const ApiRequest& request) {
-    (from.publisher().*Method)(request);
+using Handler = ApiOperation::Handler;
+
+// The TypedRequest among the parameters of a function or method.
+template <typename From, typename Request>
+Request request_of(void (*)(From&, const Request&));
+template <typename Part, typename Request, typename... More>
+std::remove_cvref_t<Request> request_of(void (Part::*)(Request, More...));
+
+template <auto Serve>
+auto typed(const ApiRequest& request, std::vector<ApiKey>* listed = nullptr) {
+    return decltype(request_of(Serve)){TypedRequest(request, listed)};
 }
 
-template <auto Method>
-void by_channels(Conversation& from, const ApiRequest& request) {
-    (from.channels().*Method)(request);
+// `call` passes the request on to `Serve`, whose keys become those of the operation.
+template <auto Serve, typename Call>
+Handler handler(Call call) {
+    Handler made{+call};
+    typed<Serve>(ApiRequest{}, &made.keys);
+    return made;
 }
 
-template <auto Method>
-void by_values(ApiChannel& from, const ApiRequest& request) {
-    (from.hub().values().*Method)(request, from.output());
+template <auto Serve>
+Handler by_node() {
+    return handler<Serve>([](const ApiCall& to) { Serve(to, typed<Serve>(to.request)); });
 }
 
-template <auto Method>
-void by_groups(ApiChannel& from, const ApiRequest& request) {
-    (from.hub().group_operations().*Method)(request, from.program());
+template <auto Serve>
+Handler by_channel() {
+    return handler<Serve>(
+        [](ApiChannel& from, const ApiRequest& request) { Serve(from, typed<Serve>(request)); });
+}
+
+template <auto Serve>
+Handler by_publisher() {
+    return handler<Serve>([](ApiChannel& from, const ApiRequest& request) {
+        (from.publisher().*Serve)(typed<Serve>(request));
+    });
+}
+
+template <auto Serve>
+Handler by_values() {
+    return handler<Serve>([](ApiChannel& from, const ApiRequest& request) {
+        (from.hub().values().*Serve)(typed<Serve>(request), from.output());
+    });
+}
+
+template <auto Serve>
+Handler by_groups() {
+    return handler<Serve>([](ApiChannel& from, const ApiRequest& request) {
+        (from.hub().group_operations().*Serve)(typed<Serve>(request), from.program());
+    });
+}
+
+template <auto Serve>
+Handler by_channels() {
+    return handler<Serve>([](Conversation& from, const ApiRequest& request) {
+        (from.channels().*Serve)(typed<Serve>(request));
+    });
 }
 
 bool is_worker(ApiChannel& from) {
@@ -35,7 +75,7 @@ bool is_worker(ApiChannel& from) {
 }
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
-void subscribe(ApiChannel& from, const ApiRequest& request) {
+void subscribe(ApiChannel& from, const SubscribeRequest& request) {
     from.hub().groups().remove_if_drained(from.program());
     if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
@@ -44,21 +84,25 @@ void subscribe(ApiChannel& from, const ApiRequest& request) {
     if (!request.group && (request.limit || request.attempts))
         return from.output().reply_error(
             request, {"bad_request", R"("limit" and "attempts" need a "group")"});
-    request.group ? by_groups<&GroupOperations::subscribe>(from, request)
+    request.group ? from.hub().group_operations().subscribe(request, from.program())
                   : from.subscriber().subscribe(request);
 }
 
-void unsubscribe(ApiChannel& from, const ApiRequest& request) {
-    is_worker(from) ? by_groups<&GroupOperations::unsubscribe>(from, request)
+void unsubscribe(ApiChannel& from, const UnsubscribeRequest& request) {
+    is_worker(from) ? from.hub().group_operations().unsubscribe(request, from.program())
                     : from.subscriber().unsubscribe(request);
 }
 
-void confirm(ApiChannel& from, const ApiRequest& request) {
-    is_worker(from) && !request.name ? by_groups<&GroupOperations::confirm>(from, request)
-                                     : from.subscriber().confirm(request);
+void confirm(ApiChannel& from, const ConfirmRequest& request) {
+    is_worker(from) && !request.name
+        ? from.hub().group_operations().confirm(request, from.program())
+        : from.subscriber().confirm(request);
 }
 
-void switch_events(ApiChannel& from, const ApiRequest& request) {
+struct EventsRequest : TypedRequest {
+    bool on = flag("on", true);
+};
+void switch_events(ApiChannel& from, const EventsRequest& request) {
     from.hub().set_events(from.subscriber(), request.on);
     from.output().reply_result(request);
 }
@@ -73,8 +117,11 @@ void ping(ApiChannel& from, const ApiRequest& request) {
 
 void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
-void cancel_question(ApiChannel& from, const ApiRequest& request) {
-    const auto id = message_id_from(*request.question);
+struct CancelRequest : TypedRequest {
+    std::string question = needed_text("question");
+};
+void cancel_question(ApiChannel& from, const CancelRequest& request) {
+    const auto id = message_id_from(request.question);
     if (!id)
         return from.output().reply_error(
             request, {"bad_request", R"("question" is not the id of a question)"});
@@ -82,16 +129,20 @@ void cancel_question(ApiChannel& from, const ApiRequest& request) {
     from.output().reply_result(request);
 }
 
-void answer_questions(ApiChannel& from, const ApiRequest& request) {
+struct AnswerRequest : TypedRequest {
+    Texts topics = needed_list("topics");
+    Number limit = number("limit");
+};
+void answer_questions(ApiChannel& from, const AnswerRequest& request) {
     // Releases up to 0.3.0 accepted any limit, and ignored it.
     std::optional<std::size_t> limit;
     if (request.limit) limit = std::clamp<std::uint64_t>(*request.limit, 1, Answering::kLimitMax);
     TopicPatterns topics;
-    if (const auto error = add_patterns(topics, *request.topics))
+    if (const auto error = add_patterns(topics, request.topics))
         return from.output().reply_error(request, *error);
-    auto warnings = from.caller().warn_of_missed(ApiRight::answer, *request.topics);
+    auto warnings = from.caller().warn_of_missed(ApiRight::answer, request.topics);
     const bool aims_inside = std::ranges::any_of(
-        *request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
+        request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
     for (const std::string_view topic : {api::kRunTopic, api::kOffersTopic})
         if (aims_inside && topics.match(topic) && !topics.names(topic))
             warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
@@ -101,15 +152,15 @@ void answer_questions(ApiChannel& from, const ApiRequest& request) {
     from.hub().questions().listen(std::move(topics), from.program(), limit);
 }
 
-void record_run(ApiChannel& from, const ApiRequest& request) {
+void record_run(ApiChannel& from, const RecordRunRequest& request) {
     from.hub().runs().record(from.output(), request);
 }
 
-void list_runs(ApiChannel& from, const ApiRequest& request) {
+void list_runs(ApiChannel& from, const RunsRequest& request) {
     from.output().reply(from.hub().runs().list(from.caller(), request));
 }
 
-void ping_member(ApiChannel& from, const ApiRequest& request) {
+void ping_member(ApiChannel& from, const MemberRequest& request) {
     from.hub().pings().ping(request, from.output());
 }
 
@@ -118,99 +169,85 @@ void leave(Conversation& from, const ApiRequest& request) {
     if (from.on_leave) from.on_leave();
 }
 
-// `publish` takes "one" and "retry" only to refuse them, as `set` does "sealed".
-constexpr std::string_view kPublishKeys = "lifetime wait to where except sealed one retry";
-constexpr std::string_view kAskKeys =
-    "timeout wait to where except sealed one retry while_connected";
-constexpr std::string_view kRecordKeys =
-    "command to sealed hosts labels state exit why cause wait_reboot wait_healthy wait_timeout on "
-    "wait";
-
 }  // namespace
 
 ApiOperations api_operations() {
     using enum ApiRight;
     using enum ApiOperation::Payloads;
-    static constexpr ApiOperation kOperations[] = {
-        {"publish", publish, "topic", kPublishKeys, by_publisher<&Publisher::publish_messages>, "",
-         many},
-        {"publish.sealed", publish, "topic to", kPublishKeys,
-         by_publisher<&Publisher::publish_messages>, "", many, true},
-        {"ask", ask, "topic", kAskKeys, by_publisher<&Publisher::ask>, "", one},
-        {"ask.sealed", ask, "topic to", kAskKeys, by_publisher<&Publisher::ask>, "", one, true},
-        {"recipients", inspect, "to", "where except", answer_recipients},
-        {"select", inspect, "", "to where except lifetime", answer_select},
+    static const ApiOperation kOperations[] = {
+        {"publish", publish, by_publisher<&Publisher::publish_messages>(), "", many},
+        {"publish.sealed", publish, by_publisher<&Publisher::publish_messages>(), "", many, true},
+        {"ask", ask, by_publisher<&Publisher::ask>(), "", one},
+        {"ask.sealed", ask, by_publisher<&Publisher::ask>(), "", one, true},
+        {"recipients", inspect, by_node<answer_recipients>(), "", none, true},
+        {"select", inspect, by_node<answer_select>()},
         // Only who was handed the question can reply.
-        {"reply", inspect, "question", "failed sealed wait",
-         by_publisher<&Publisher::reply_to_question>, "", one},
+        {"reply", inspect, by_publisher<&Publisher::reply_to_question>(), "", one},
         // Only who has asked the question can cancel it.
-        {"cancel", inspect, "question", "", cancel_question},
-        {"answer", answer, "topics", "limit", answer_questions},
-        {"subscribe", read, "topics",
-         "batch runs ordered since name keep group limit timeout attempts", subscribe},
-        {"unsubscribe", inspect, "", "topics", unsubscribe},
-        {"confirm", inspect, "", "message messages name alone", confirm},
-        {"extend", inspect, "", "message messages", by_groups<&GroupOperations::extend>},
-        {"release", inspect, "", "message messages delay failed",
-         by_groups<&GroupOperations::release>},
-        {"groups", inspect, "", "", list_groups},
-        {"group.leave", manage, "group", "", by_groups<&GroupOperations::leave_group>},
-        {"events", inspect, "", "on", switch_events},
-        {"channel.open", inspect, "channel", "window", by_channels<&ApiChannels::open>},
-        {"channel.credit", inspect, "channel bytes", "", by_channels<&ApiChannels::credit>},
-        {"channel.close", inspect, "channel", "", by_channels<&ApiChannels::close>},
-        {"set", set, "value key", "lifetime while_connected sealed", by_values<&Values::set>,
-         "values"},
-        {"unset", set, "key", "", by_values<&Values::unset>, "values"},
-        {"get", get, "", "keys watch", by_values<&Values::get>},
+        {"cancel", inspect, by_channel<cancel_question>()},
+        {"answer", answer, by_channel<answer_questions>()},
+        {"subscribe", read, by_channel<subscribe>()},
+        {"unsubscribe", inspect, by_channel<unsubscribe>()},
+        {"confirm", inspect, by_channel<confirm>()},
+        {"extend", inspect, by_groups<&GroupOperations::extend>()},
+        {"release", inspect, by_groups<&GroupOperations::release>()},
+        {"groups", inspect, {list_groups}},
+        {"group.leave", manage, by_groups<&GroupOperations::leave_group>()},
+        {"events", inspect, by_channel<switch_events>()},
+        {"channel.open", inspect, by_channels<&ApiChannels::open>()},
+        {"channel.credit", inspect, by_channels<&ApiChannels::credit>()},
+        {"channel.close", inspect, by_channels<&ApiChannels::close>()},
+        {"set", set, by_values<&Values::set>(), "values"},
+        {"unset", set, by_values<&Values::unset>(), "values"},
+        {"get", get, by_values<&Values::get>()},
         // These two ask for the right to the topic of each message.
-        {"kept", inspect, "", "topics message payloads brief", answer_kept},
-        {"withdraw", inspect, "message", "", answer_withdraw, "kept"},
+        {"kept", inspect, by_node<answer_kept>()},
+        {"withdraw", inspect, by_node<answer_withdraw>(), "kept"},
         // These two ask for the right to run: to write, and to show commands and output.
-        {"run.record", inspect, "run", kRecordKeys, record_run},
-        {"runs", inspect, "", "run brief payloads", list_runs},
+        {"run.record", inspect, by_channel<record_run>()},
+        {"runs", inspect, by_channel<list_runs>()},
 
-        {"ping", inspect, "", "", ping},
-        {"version", inspect, "", "", answer_version},
-        {"status", inspect, "", "", answer_status},
-        {"members", inspect, "", "", answer_members},
-        {"links", inspect, "", "", answer_links},
-        {"key", inspect, "", "", answer_key},
-        {"topics", inspect, "", "", answer_topics},
-        {"config.show", inspect, "", "", answer_config},
-        {"rights", inspect, "", "uid gids topic", answer_rights},
-        {"doctor", inspect, "", "", answer_doctor},
-        {"tags", inspect, "", "", answer_tags},
-        {"tags.set", administer, "tags", "persist", answer_set_tags, "tags"},
-        {"tags.remove", administer, "tags", "persist", answer_remove_tags, "tags"},
-        {"member.ping", inspect, "member", "", ping_member},
-        {"member.forget", administer, "member", "", answer_forget, "hosts"},
-        {"connect", administer, "address", "", answer_connect},
-        {"disconnect", administer, "member", "", answer_disconnect},
-        {"reload", administer, "", "", answer_reload},
-        {"leave", administer, "", "", leave},
+        {"ping", inspect, {ping}},
+        {"version", inspect, {answer_version}},
+        {"status", inspect, {answer_status}},
+        {"members", inspect, {answer_members}},
+        {"links", inspect, {answer_links}},
+        {"key", inspect, {answer_key}},
+        {"topics", inspect, {answer_topics}},
+        {"config.show", inspect, {answer_config}},
+        {"rights", inspect, by_node<answer_rights>()},
+        {"doctor", inspect, {answer_doctor}},
+        {"tags", inspect, {answer_tags}},
+        {"tags.set", administer, by_node<answer_set_tags>(), "tags"},
+        {"tags.remove", administer, by_node<answer_remove_tags>(), "tags"},
+        {"member.ping", inspect, by_channel<ping_member>()},
+        {"member.forget", administer, by_node<answer_forget>(), "hosts"},
+        {"connect", administer, by_node<answer_connect>()},
+        {"disconnect", administer, by_node<answer_disconnect>()},
+        {"reload", administer, {answer_reload}},
+        {"leave", administer, {leave}},
 
-        {"health.report", report, "name", "key problems on failed cause", answer_health_report},
+        {"health.report", report, by_node<answer_health_report>()},
 
-        {"network.show", inspect, "", "", answer_network},
-        {"network.rules", inspect, "", "member", answer_rules},
-        {"network.pin", pin, "", "", answer_pin, "trust"},
-        {"network.trust", trust, "", "", answer_trust, "trust"},
-        {"network.plan", keep, "", "member name topic roles", answer_plan},
-        {"network.create", keep, "name", "", answer_create, "decisions"},
-        {"network.open", keep, "name", "", answer_open, "decisions"},
-        {"network.join", keep, "token", "seeds", answer_join, "decisions"},
-        {"network.replace", trust, "token", "seeds", answer_replace, "decisions"},
-        {"network.token", keep, "", "", answer_token},
-        {"network.leave", keep, "", "", answer_leave, "decisions"},
-        {"network.rotate", keep, "step", "", answer_rotate, "decisions"},
-        {"network.secret", keep, "step", "", answer_secret, "decisions"},
-        {"network.ban", keep, "member", "sure", answer_ban, "decisions"},
-        {"network.accept", keep, "member", "name", answer_accept, "decisions"},
-        {"network.role", keep, "member name", "on", answer_role, "decisions"},
-        {"network.allow", keep, "topic roles", "", answer_allow, "decisions"},
-        {"network.invite", keep, "", "roles lifetime passing", answer_invite, "decisions"},
-        {"network.keeper", keep, "", "step keeper", answer_keeper, "decisions"},
+        {"network.show", inspect, {answer_network}},
+        {"network.rules", inspect, by_node<answer_rules>()},
+        {"network.pin", pin, {answer_pin}, "trust"},
+        {"network.trust", trust, {answer_trust}, "trust"},
+        {"network.plan", keep, by_node<answer_plan>()},
+        {"network.create", keep, by_node<answer_create>(), "decisions"},
+        {"network.open", keep, by_node<answer_open>(), "decisions"},
+        {"network.join", keep, by_node<answer_join>(), "decisions"},
+        {"network.replace", trust, by_node<answer_replace>(), "decisions"},
+        {"network.token", keep, {answer_token}},
+        {"network.leave", keep, {answer_leave}, "decisions"},
+        {"network.rotate", keep, by_node<answer_rotate>(), "decisions"},
+        {"network.secret", keep, by_node<answer_secret>(), "decisions"},
+        {"network.ban", keep, by_node<answer_ban>(), "decisions"},
+        {"network.accept", keep, by_node<answer_accept>(), "decisions"},
+        {"network.role", keep, by_node<answer_role>(), "decisions"},
+        {"network.allow", keep, by_node<answer_allow>(), "decisions"},
+        {"network.invite", keep, by_node<answer_invite>(), "decisions"},
+        {"network.keeper", keep, by_node<answer_keeper>(), "decisions"},
     };
     return kOperations;
 }

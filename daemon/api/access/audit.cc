@@ -56,23 +56,14 @@ AuditEntry entry_of_offer(std::string_view offer, bool is_sealed) {
 
 AuditEntry AuditEntry::of(const ApiRequest& request) {
     AuditEntry entry(request.op->name);
-    const auto add = [&](std::string_view key, const auto& value) {
-        if (value) entry.add(key, *value);
-    };
-    add("step", request.step);
-    add("member", request.member);
-    add("name", request.name);
-    add("group", request.group);
-    add("topic", request.topic);
-    add("topics", request.topics);
-    add("key", request.key);
-    add("keys", request.keys);
-    add("roles", request.roles);
-    add("tags", request.tags);
-    add("address", request.address);
-    add("message", request.message);
-    if (request.persist) entry.add("persist", "true");
-    if (!request.on) entry.add("on", "false");
+    for (const std::string_view key : {"step", "member", "name", "group", "topic", "topics", "key",
+                                       "keys", "roles", "tags", "address", "message"}) {
+        if (const auto* const text = request.find<std::string>(key)) entry.add(key, *text);
+        if (const auto* const list = request.find<std::vector<std::string>>(key))
+            entry.add(key, *list);
+    }
+    if (request.value_or("persist", false)) entry.add("persist", "true");
+    if (!request.value_or("on", true)) entry.add("on", "false");
     return entry;
 }
 

@@ -12,7 +12,7 @@ namespace {
 std::string refused_action(const ApiRequest& request, ApiRight right) {
     using enum ApiRight;
     if (right == publish || right == ask) return "publish";
-    if (right == answer && request.group) return "join a group";
+    if (right == answer && request.find<std::string>("group") != nullptr) return "join a group";
     const std::string name(request.op->name);
     const bool is_verb = right == read || right == answer || right == get || right == set;
     return is_verb ? name : "perform the operation " + name;

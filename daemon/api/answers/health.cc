@@ -6,12 +6,11 @@
 
 namespace hearsay::host {
 
-void answer_health_report(const ApiCall& to) {
-    const ApiRequest& request = to.request;
+void answer_health_report(const ApiCall& to, const HealthRequest& request) {
     Components::Report report{request.key.value_or(""),
                               request.problems.value_or(std::vector<std::string>()), !request.on,
                               request.failed, request.cause.value_or("")};
-    if (!to.context.components.take(*request.name, std::move(report), to.context.now))
+    if (!to.context.components.take(request.name, std::move(report), to.context.now))
         return to.refuse({"bad_request", R"("name" is "handlers", "files" or "services")"});
     to.done(std::nullopt);
 }

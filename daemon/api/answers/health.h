@@ -4,7 +4,15 @@
 
 namespace hearsay::host {
 
-void answer_health_report(const ApiCall& to);
+struct HealthRequest : TypedRequest {
+    std::string name = needed_text("name");
+    Text key = text("key");
+    List problems = list("problems");
+    bool on = flag("on", true);
+    bool failed = flag("failed");
+    Text cause = text("cause");
+};
+void answer_health_report(const ApiCall& to, const HealthRequest& request);
 // Everything that is wrong on this host, the gravest first.
 std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
                                   const std::vector<Components::State>& components);

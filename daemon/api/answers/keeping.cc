@@ -99,34 +99,33 @@ api::Rules rules_of(const KeepingSnapshot& keeping) {
 // A call that names hosts as the keeper knows them.
 class Answer : private ApiCall {
 public:
-    explicit Answer(const ApiCall& call)
-        : ApiCall(call), target_(call.context.target), request_(call.request) {}
+    explicit Answer(const ApiCall& call) : ApiCall(call), target_(call.context.target) {}
 
-    void rules();
-    void ban() {
-        if (const auto host = host_named(KnownHosts::Use::ban))
-            decide(gossip::BanHost{*host, request_.sure});
+    void rules(const RulesRequest& keys);
+    void ban(const BanRequest& keys) {
+        if (const auto host = host_named(keys.member, KnownHosts::Use::ban))
+            decide(gossip::BanHost{*host, keys.sure});
     }
-    void accept() {
-        if (request_.name) return accept_unseen();
-        if (const auto host = host_named(KnownHosts::Use::accept))
+    void accept(const AcceptRequest& keys) {
+        if (keys.name) return accept_unseen(keys);
+        if (const auto host = host_named(keys.member, KnownHosts::Use::accept))
             decide(gossip::AcceptHost{*host});
     }
-    void role() {
-        if (const auto host =
-                host_named(request_.on ? KnownHosts::Use::grant : KnownHosts::Use::revoke))
-            decide(gossip::SetRole{*host, *request_.name, request_.on});
+    void role(const RoleRequest& keys) {
+        const auto use = keys.on ? KnownHosts::Use::grant : KnownHosts::Use::revoke;
+        if (const auto host = host_named(keys.member, use, keys.name))
+            decide(gossip::SetRole{*host, keys.name, keys.on});
     }
-    void allow() { decide(gossip::LimitTopics{*request_.topic, *request_.roles}); }
-    void invite() {
-        token(target_.invite({request_.roles.value_or(std::vector<std::string>()),
-                              request_.lifetime, request_.passing, caller.user()}));
+    void allow(const AllowRequest& keys) { decide(gossip::LimitTopics{keys.topic, keys.roles}); }
+    void invite(const InviteRequest& keys) {
+        token(target_.invite({keys.roles.value_or(std::vector<std::string>()), keys.lifetime,
+                              keys.passing, caller.user()}));
     }
-    void keeper();
-    void secret();
-    void forget() {
+    void keeper(const KeeperRequest& keys);
+    void secret(const StepRequest& keys);
+    void forget(const MemberRequest& keys) {
         const KnownHosts known(target_);
-        auto hosts = known.matching(*request_.member);
+        auto hosts = known.matching(keys.member);
         std::erase_if(hosts, [](const KnownHosts::Host* host) {
             return host->source == KnownHosts::Host::Source::listed && !host->is_secondhand;
         });
@@ -150,25 +149,25 @@ private:
         });
     }
     void decide(const gossip::Order& order) { done(target_.decide(order, caller.user())); }
-    void accept_unseen();
+    void accept_unseen(const AcceptRequest& keys);
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
         ok([&](JsonWriter& json) { json.key("token").text(*token); });
     }
-    std::optional<crypto::NodeId> host_named(KnownHosts::Use use);
-    std::optional<crypto::NodeId> keeper_named() const;
+    std::optional<crypto::NodeId> host_named(const std::string& word, KnownHosts::Use use,
+                                             const std::string& role = "");
+    std::optional<crypto::NodeId> keeper_named(const std::string& text) const;
 
     NodeCommands& target_;
-    const ApiRequest& request_;
     std::optional<crypto::NodeId> subject_;
     std::vector<std::string> warnings_;
 };
 
-void Answer::rules() {
+void Answer::rules(const RulesRequest& keys) {
     KeepingSnapshot keeping = target_.keeping();
-    if (request_.member) {
-        const auto id = crypto::node_id_from_text(*request_.member);
+    if (keys.member) {
+        const auto id = crypto::node_id_from_text(*keys.member);
         if (!id) return refuse({"bad_request", "\"member\" must be a host's full key here"});
         std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
     }
@@ -180,13 +179,13 @@ void Answer::rules() {
     send(reply);
 }
 
-void Answer::accept_unseen() {
-    subject_ = crypto::node_id_from_text(*request_.member);
+void Answer::accept_unseen(const AcceptRequest& keys) {
+    subject_ = crypto::node_id_from_text(keys.member);
     if (!subject_)
         return refuse({"bad_request", R"(with "name", "member" is the whole key of a host)"});
-    if (!request_.name->empty() && !config::is_valid_node_name(*request_.name))
+    if (!keys.name->empty() && !config::is_valid_node_name(*keys.name))
         return refuse({"bad_name", "the name of a host has 1 to 63 letters, digits and . _ -"});
-    decide(gossip::AcceptHost{*subject_, request_.name});
+    decide(gossip::AcceptHost{*subject_, keys.name});
 }
 
 // With the names of the hosts that it speaks of.
@@ -209,14 +208,14 @@ void Answer::refuse(Refusal error) {
     refuse(refusal);
 }
 
-std::optional<crypto::NodeId> Answer::host_named(KnownHosts::Use use) {
+std::optional<crypto::NodeId> Answer::host_named(const std::string& word, KnownHosts::Use use,
+                                                 const std::string& role) {
     if (!target_.status().network) {
         refuse(refusals::kNoNetwork);
         return std::nullopt;
     }
     const KnownHosts known(target_);
-    const auto [host, error] =
-        known.find(*request_.member, use, warnings_, request_.name.value_or(""));
+    const auto [host, error] = known.find(word, use, warnings_, role);
     if (host == nullptr) {
         refuse(error.value_or(no_such_member()));
         return std::nullopt;
@@ -226,8 +225,7 @@ std::optional<crypto::NodeId> Answer::host_named(KnownHosts::Use use) {
 }
 
 // A whole key, or the beginning of one that neighbours claim.
-std::optional<crypto::NodeId> Answer::keeper_named() const {
-    const std::string& text = *request_.keeper;
+std::optional<crypto::NodeId> Answer::keeper_named(const std::string& text) const {
     if (auto whole = crypto::node_id_from_text(text)) return whole;
     if (text.size() < kKeyStartMin) return std::nullopt;
     for (const auto& claim : target_.keeping().claims)
@@ -235,19 +233,19 @@ std::optional<crypto::NodeId> Answer::keeper_named() const {
     return std::nullopt;
 }
 
-void Answer::secret() {
+void Answer::secret(const StepRequest& keys) {
     using Step = gossip::ChangeSecret::Step;
     const std::pair<std::string_view, Step> steps[] = {
         {"offer", Step::offer}, {"use", Step::use}, {"retire", Step::retire}};
     for (const auto& [name, step] : steps)
-        if (name == *request_.step) return decide(gossip::ChangeSecret{step});
+        if (name == keys.step) return decide(gossip::ChangeSecret{step});
     refuse({"bad_request", "\"step\" is \"offer\", \"use\" or \"retire\""});
 }
 
-void Answer::keeper() {
-    const std::string step = request_.step.value_or("show");
+void Answer::keeper(const KeeperRequest& keys) {
+    const std::string step = keys.step.value_or("show");
     const bool needs_key = step == "follow" || step == "import" || step == "recover";
-    if (needs_key && !request_.keeper)
+    if (needs_key && !keys.keeper)
         return refuse({"bad_request", "\"step\": \"" + step + "\" needs \"keeper\""});
     if (step == "export") {
         const auto refused = target_.decide(gossip::NoteKeyPutAway{}, caller.user());
@@ -257,11 +255,11 @@ void Answer::keeper() {
     if (step == "create") {
         error = target_.create_keeper();
     } else if (step == "import") {
-        error = target_.import_keeper(*request_.keeper);
+        error = target_.import_keeper(*keys.keeper);
     } else if (step == "recover") {
-        error = target_.recover_keeper(*request_.keeper, caller.user());
+        error = target_.recover_keeper(*keys.keeper, caller.user());
     } else if (step == "follow") {
-        const auto keeper = keeper_named();
+        const auto keeper = keeper_named(*keys.keeper);
         error = keeper ? target_.follow_keeper(*keeper) : refusals::kOtherKeeper;
     } else if (step != "show") {
         return refuse({"bad_request",
@@ -274,14 +272,14 @@ void Answer::keeper() {
 
 }  // namespace
 
-void answer_rules(const ApiCall& to) { Answer(to).rules(); }
-void answer_ban(const ApiCall& to) { Answer(to).ban(); }
-void answer_accept(const ApiCall& to) { Answer(to).accept(); }
-void answer_role(const ApiCall& to) { Answer(to).role(); }
-void answer_allow(const ApiCall& to) { Answer(to).allow(); }
-void answer_invite(const ApiCall& to) { Answer(to).invite(); }
-void answer_keeper(const ApiCall& to) { Answer(to).keeper(); }
-void answer_secret(const ApiCall& to) { Answer(to).secret(); }
-void answer_forget(const ApiCall& to) { Answer(to).forget(); }
+void answer_rules(const ApiCall& to, const RulesRequest& request) { Answer(to).rules(request); }
+void answer_ban(const ApiCall& to, const BanRequest& request) { Answer(to).ban(request); }
+void answer_accept(const ApiCall& to, const AcceptRequest& request) { Answer(to).accept(request); }
+void answer_role(const ApiCall& to, const RoleRequest& request) { Answer(to).role(request); }
+void answer_allow(const ApiCall& to, const AllowRequest& request) { Answer(to).allow(request); }
+void answer_invite(const ApiCall& to, const InviteRequest& request) { Answer(to).invite(request); }
+void answer_keeper(const ApiCall& to, const KeeperRequest& request) { Answer(to).keeper(request); }
+void answer_secret(const ApiCall& to, const StepRequest& request) { Answer(to).secret(request); }
+void answer_forget(const ApiCall& to, const MemberRequest& request) { Answer(to).forget(request); }
 
 }  // namespace hearsay::host

@@ -248,8 +248,7 @@ std::optional<ApiError> refuse_beyond_share(const NodeMessages& target, const st
         "a user with an allow list has at most 256 durable messages, of 2 MiB together"};
 }
 
-void answer_kept(const ApiCall& to) {
-    const ApiRequest& request = to.request;
+void answer_kept(const ApiCall& to, const KeptRequest& request) {
     TopicPatterns topics;
     if (const auto error =
             add_patterns(topics, request.topics.value_or(std::vector<std::string>())))
@@ -276,10 +275,10 @@ void answer_kept(const ApiCall& to) {
     to.send(reply);
 }
 
-void answer_withdraw(const ApiCall& to) {
+void answer_withdraw(const ApiCall& to, const WithdrawRequest& request) {
     NodeCommands& target = to.context.target;
     std::vector<gossip::ListedKept> found = target.kept();
-    keep_called(found, *to.request.message);
+    keep_called(found, request.message);
     if (found.size() != 1)
         return to.done(found.empty() ? refusals::kNoSuchKept : refusals::kSeveralKept);
     const gossip::KeptMessage& message = *found.front().message;

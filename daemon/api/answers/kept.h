@@ -26,7 +26,16 @@ std::optional<ApiError> address_kept(const NodeMessages& target, const Selection
 std::optional<ApiError> refuse_beyond_share(const NodeMessages& target, const std::string& user,
                                             std::size_t size);
 
-void answer_kept(const ApiCall& to);
-void answer_withdraw(const ApiCall& to);
+struct KeptRequest : TypedRequest {
+    List topics = list("topics");
+    Text message = text("message");
+    bool payloads = flag("payloads");
+    bool brief = flag("brief");
+};
+struct WithdrawRequest : TypedRequest {
+    std::string message = needed_text("message");
+};
+void answer_kept(const ApiCall& to, const KeptRequest& request);
+void answer_withdraw(const ApiCall& to, const WithdrawRequest& request);
 
 }  // namespace hearsay::host

@@ -23,9 +23,10 @@ NodeFacts facts_of(const ApiContext& context) {
 }
 
 // nullopt: the request has been refused.
-std::optional<std::vector<config::HostPort>> seeds_of(const ApiCall& to) {
+std::optional<std::vector<config::HostPort>> seeds_of(const ApiCall& to,
+                                                      const JoinRequest& request) {
     std::vector<config::HostPort> seeds;
-    for (const std::string& text : to.request.seeds.value_or(std::vector<std::string>())) {
+    for (const std::string& text : request.seeds.value_or(std::vector<std::string>())) {
         const auto seed = config::parse_host_port(text);
         if (!seed) {
             to.refuse({"bad_address", "a seed " + std::string(config::to_text(seed.error())) +
@@ -120,17 +121,17 @@ void answer_topics(const ApiCall& to) {
     to.send(reply);
 }
 
-void answer_connect(const ApiCall& to) {
-    const auto at = config::parse_host_port(*to.request.address);
+void answer_connect(const ApiCall& to, const ConnectRequest& request) {
+    const auto at = config::parse_host_port(request.address);
     if (!at)
         return to.refuse({"bad_address", "the address " + std::string(config::to_text(at.error())) +
                                              "; expected HOST or HOST:PORT"});
     to.done(to.context.target.connect(*at));
 }
 
-void answer_disconnect(const ApiCall& to) {
+void answer_disconnect(const ApiCall& to, const MemberRequest& request) {
     crypto::NodeId id;
-    if (const auto error = find_member(to.context.target.snapshot(), *to.request.member, id))
+    if (const auto error = find_member(to.context.target.snapshot(), request.member, id))
         return to.refuse(*error);
     to.done(to.context.target.disconnect(id));
 }
@@ -144,23 +145,23 @@ void answer_tags(const ApiCall& to) {
     });
 }
 
-void answer_set_tags(const ApiCall& to) {
+void answer_set_tags(const ApiCall& to, const TagsRequest& request) {
     const NodeCommands& target = to.context.target;
     Tags tags = target.tags();
     Tags persistent = target.persistent_tags();
-    auto error = set_tags(tags, *to.request.tags);
-    if (!error && to.request.persist)
-        error = persist_tags(persistent, target.config().node.tags, *to.request.tags);
+    auto error = set_tags(tags, request.tags);
+    if (!error && request.persist)
+        error = persist_tags(persistent, target.config().node.tags, request.tags);
     error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
 }
 
 // A persistent tag goes for good: one that came back after a reboot would attract commands.
-void answer_remove_tags(const ApiCall& to) {
+void answer_remove_tags(const ApiCall& to, const TagsRequest& request) {
     const NodeCommands& target = to.context.target;
     Tags tags = target.tags();
     Tags persistent = target.persistent_tags();
-    for (const std::string& key : *to.request.tags) {
-        if (to.request.persist &&
+    for (const std::string& key : request.tags) {
+        if (request.persist &&
             std::ranges::count(target.config().node.tags, key, &config::Tag::key) > 0)
             return to.refuse({"bad_tag", "the tag " + key +
                                              " would return at the next start: remove it from "
@@ -171,7 +172,7 @@ void answer_remove_tags(const ApiCall& to) {
         if (std::ranges::count(tags, key, &config::Tag::key) == 0) tags.push_back(*stored);
         persistent.erase(stored);
     }
-    const auto error = remove_tags(tags, *to.request.tags);
+    const auto error = remove_tags(tags, request.tags);
     error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
 }
 
@@ -180,36 +181,38 @@ void answer_network(const ApiCall& to) {
     to.send(api::NetworkState{network_of(status), status.is_leaving});
 }
 
-void answer_plan(const ApiCall& to) {
-    const auto error = to.plan.add(to.request);
+void answer_plan(const ApiCall& to, const PlanRequest& request) {
+    const auto error = to.plan.add(request);
     error ? to.refuse(*error) : to.done(std::nullopt);
 }
 
-void answer_create(const ApiCall& to) {
+void answer_create(const ApiCall& to, const NewNetworkRequest& request) {
     const auto error =
-        to.context.target.create_network(*to.request.name, to.plan.take(), to.caller.user());
+        to.context.target.create_network(request.name, to.plan.take(), to.caller.user());
     const auto recovery = to.context.target.export_keeper();
     answer_with_token(to, error, recovery ? *recovery : "");
 }
 
-void answer_open(const ApiCall& to) { to.done(to.context.target.open_network(*to.request.name)); }
+void answer_open(const ApiCall& to, const NewNetworkRequest& request) {
+    to.done(to.context.target.open_network(request.name));
+}
 
 void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 
 void answer_leave(const ApiCall& to) { to.done(to.context.target.leave_network()); }
 
-void answer_join(const ApiCall& to) {
-    const auto seeds = seeds_of(to);
+void answer_join(const ApiCall& to, const JoinRequest& request) {
+    const auto seeds = seeds_of(to, request);
     if (!seeds) return;
-    if (const auto error = to.context.target.join_network(*to.request.token, *seeds))
+    if (const auto error = to.context.target.join_network(request.token, *seeds))
         return to.refuse(error_of(*error));
     to.ok([&](JsonWriter& json) { write_network(json, to.context.target.status()); });
 }
 
-void answer_replace(const ApiCall& to) {
-    const auto seeds = seeds_of(to);
+void answer_replace(const ApiCall& to, const JoinRequest& request) {
+    const auto seeds = seeds_of(to, request);
     if (!seeds) return;
-    const auto next = to.context.target.replace_network(*to.request.token, *seeds);
+    const auto next = to.context.target.replace_network(request.token, *seeds);
     if (!next) return to.refuse(error_of(next.error()));
     if (!next->empty()) to.audit.add("network", *next);
     to.ok([&](JsonWriter& json) {
@@ -218,8 +221,8 @@ void answer_replace(const ApiCall& to) {
     });
 }
 
-void answer_rotate(const ApiCall& to) {
-    const std::string& step = *to.request.step;
+void answer_rotate(const ApiCall& to, const StepRequest& request) {
+    const std::string& step = request.step;
     if (step == "add")
         return answer_with_token(to, to.context.target.rotate_network(NodeCommands::Rotation::add));
     if (step == "promote")

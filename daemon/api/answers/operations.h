@@ -6,8 +6,8 @@
 #include "daemon/api/access/caller.h"
 #include "daemon/api/answers/planned_network.h"
 #include "daemon/api/answers/view.h"
-#include "daemon/api/lines/request.h"
 #include "daemon/api/lines/topics.h"
+#include "daemon/api/lines/typed_request.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/health/components.h"
 #include "daemon/node/commands.h"
@@ -63,6 +63,27 @@ struct ApiCall {
     }
 };
 
+struct MemberRequest : TypedRequest {
+    std::string member = needed_text("member");
+};
+struct ConnectRequest : TypedRequest {
+    std::string address = needed_text("address");
+};
+struct TagsRequest : TypedRequest {
+    Texts tags = needed_list("tags");
+    bool persist = flag("persist");
+};
+struct NewNetworkRequest : TypedRequest {
+    std::string name = needed_text("name");
+};
+struct JoinRequest : TypedRequest {
+    std::string token = needed_text("token");
+    List seeds = list("seeds");
+};
+struct StepRequest : TypedRequest {
+    std::string step = needed_text("step");
+};
+
 // The operations that need nothing of the connection.
 void answer_members(const ApiCall& to);
 void answer_links(const ApiCall& to);
@@ -72,20 +93,20 @@ void answer_doctor(const ApiCall& to);
 void answer_version(const ApiCall& to);
 void answer_key(const ApiCall& to);
 void answer_topics(const ApiCall& to);
-void answer_connect(const ApiCall& to);
-void answer_disconnect(const ApiCall& to);
+void answer_connect(const ApiCall& to, const ConnectRequest& request);
+void answer_disconnect(const ApiCall& to, const MemberRequest& request);
 void answer_tags(const ApiCall& to);
-void answer_set_tags(const ApiCall& to);
-void answer_remove_tags(const ApiCall& to);
+void answer_set_tags(const ApiCall& to, const TagsRequest& request);
+void answer_remove_tags(const ApiCall& to, const TagsRequest& request);
 void answer_network(const ApiCall& to);
-void answer_plan(const ApiCall& to);
-void answer_create(const ApiCall& to);
-void answer_open(const ApiCall& to);
+void answer_plan(const ApiCall& to, const PlanRequest& request);
+void answer_create(const ApiCall& to, const NewNetworkRequest& request);
+void answer_open(const ApiCall& to, const NewNetworkRequest& request);
 void answer_token(const ApiCall& to);
 void answer_leave(const ApiCall& to);
-void answer_join(const ApiCall& to);
-void answer_replace(const ApiCall& to);
-void answer_rotate(const ApiCall& to);
+void answer_join(const ApiCall& to, const JoinRequest& request);
+void answer_replace(const ApiCall& to, const JoinRequest& request);
+void answer_rotate(const ApiCall& to, const StepRequest& request);
 void answer_reload(const ApiCall& to);
 void answer_pin(const ApiCall& to);
 void answer_trust(const ApiCall& to);

@@ -43,10 +43,10 @@ std::string ping_reply(const std::string& id, const gossip::Snapshot& snapshot,
 
 }  // namespace
 
-void MemberPings::ping(const ApiRequest& request, Output& output) {
+void MemberPings::ping(const MemberRequest& request, Output& output) {
     const gossip::Snapshot snapshot = node_.snapshot();
     crypto::NodeId id;
-    if (const auto error = find_member(snapshot, *request.member, id))
+    if (const auto error = find_member(snapshot, request.member, id))
         return output.reply_error(request, *error);
     const bool is_linked = std::ranges::any_of(
         snapshot.members, [&](const auto& member) { return member.id == id && member.is_linked; });

@@ -2,6 +2,7 @@
 
 #include <unordered_map>
 
+#include "daemon/api/answers/operations.h"
 #include "daemon/api/output/output.h"
 
 namespace hearsay::host {
@@ -11,7 +12,7 @@ class MemberPings {
 public:
     explicit MemberPings(NodeInspection& node) : node_(node) {}
 
-    void ping(const ApiRequest& request, Output& output);
+    void ping(const MemberRequest& request, Output& output);
     void handle_pinged(const gossip::Event& event);
 
 private:

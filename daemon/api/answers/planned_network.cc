@@ -9,7 +9,7 @@
 
 namespace hearsay::host {
 
-std::optional<ApiError> PlannedNetwork::add(const ApiRequest& request) {
+std::optional<ApiError> PlannedNetwork::add(const PlanRequest& request) {
     if (request.member.has_value() == request.topic.has_value())
         return ApiError{"bad_request", R"(network.plan needs either "member" or "topic")"};
     std::vector<std::string> roles = request.roles.value_or(std::vector<std::string>());

@@ -4,18 +4,25 @@
 #include <set>
 #include <string>
 
-#include "daemon/api/lines/request.h"
+#include "daemon/api/lines/typed_request.h"
 #include "daemon/gossip/told/keeping.h"
 #include "daemon/messaging/port/error.h"
 
 namespace hearsay::host {
+
+struct PlanRequest : TypedRequest {
+    Text member = text("member");
+    Text name = text("name");
+    Text topic = text("topic");
+    List roles = list("roles");
+};
 
 // The hosts and ACLs that one connection has named with `network.plan`, for its next
 // `network.create`. Nothing is decided until then, so a client that is interrupted leaves nothing
 // behind. It holds no more than a network can.
 class PlannedNetwork {
 public:
-    std::optional<ApiError> add(const ApiRequest& request);
+    std::optional<ApiError> add(const PlanRequest& request);
     // nullopt: nothing was planned.
     std::optional<gossip::Populate> take();
 

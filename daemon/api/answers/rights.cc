@@ -29,7 +29,7 @@ constexpr ShownRight kSubjectRights[] = {
 };
 
 // nullopt: a number is out of range.
-std::optional<Peer> peer_named(const ApiRequest& request) {
+std::optional<Peer> peer_named(const RightsRequest& request) {
     constexpr gid_t kNoGroup = UINT32_MAX;
     if (request.uid >= UINT32_MAX) return std::nullopt;
     Peer peer{static_cast<uid_t>(request.uid.value_or(0)), kNoGroup, {}};
@@ -62,8 +62,7 @@ std::set<std::string> subjects_to_show(const ApiCall& to, const Peer& peer,
 
 }  // namespace
 
-void answer_rights(const ApiCall& to) {
-    const ApiRequest& request = to.request;
+void answer_rights(const ApiCall& to, const RightsRequest& request) {
     const auto peer = request.uid ? peer_named(request) : to.caller.peer();
     if (!peer || (request.gids && !request.uid))
         return to.refuse({"bad_request", R"("uid" is a user's number, and "gids" its groups')"});

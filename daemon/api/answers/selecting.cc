@@ -35,7 +35,7 @@ api::ReplacedHost replaced_host(const KnownHosts::Host& host, const KnownHosts& 
 
 }  // namespace
 
-SelectionWords selection_words(const ApiRequest& request) {
+SelectionWords selection_words(const SelectionRequest& request) {
     const std::vector<std::string> none;
     return selection_words(request.to ? *request.to : none,
                            {{}, request.where.value_or(none), request.except.value_or(none)});
@@ -53,11 +53,11 @@ SelectionWords selection_words(const std::vector<std::string>& marked, Selection
     return words;
 }
 
-void answer_select(const ApiCall& to) {
+void answer_select(const ApiCall& to, const SelectRequest& request) {
     const KnownHosts known(to.context.target);
     const auto use =
-        gossip::is_kept(to.request.lifetime) ? KnownHosts::Use::kept : KnownHosts::Use::live;
-    const auto selection = select_hosts(known, use, selection_words(to.request));
+        gossip::is_kept(request.lifetime) ? KnownHosts::Use::kept : KnownHosts::Use::live;
+    const auto selection = select_hosts(known, use, selection_words(request.hosts));
     gossip::Letter letter;
     std::vector<MeantHost> meant;
     const auto error = address_letter(known, use, selection, letter, meant);
@@ -71,13 +71,12 @@ void answer_select(const ApiCall& to) {
     to.send(reply);
 }
 
-void answer_recipients(const ApiCall& to) {
+void answer_recipients(const ApiCall& to, const SelectionRequest& request) {
     if (!to.context.target.status().network) return to.done(refusals::kNoNetwork);
     std::vector<MeantHost> recipients;
     api::Recipients reply;
-    if (const auto error =
-            find_recipients(KnownHosts(to.context.target), selection_words(to.request), recipients,
-                            reply.warnings, &reply.mistake))
+    if (const auto error = find_recipients(KnownHosts(to.context.target), selection_words(request),
+                                           recipients, reply.warnings, &reply.mistake))
         return to.refuse(*error);
     for (const MeantHost& host : recipients)
         reply.hosts.push_back(

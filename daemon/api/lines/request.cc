@@ -120,6 +120,7 @@ bool read_sizes(FlatScanner& scan, ApiRequest& request) {
 bool read_value(FlatScanner& scan, unsigned bit, ApiRequest& request) {
     std::string_view text;
     std::uint64_t number = 0;
+    bool flag = false;
     switch (bit) {
         case kOp:
             return scan.plain_string(text) && text == "publish";
@@ -127,7 +128,7 @@ bool read_value(FlatScanner& scan, unsigned bit, ApiRequest& request) {
             return read_id(scan, request);
         case kTopic:
             if (!scan.plain_string(text)) return false;
-            request.topic = text;
+            request.values.emplace_back("topic", std::string(text));
             return true;
         case kSize:
             if (!scan.whole_number(number)) return false;
@@ -136,10 +137,12 @@ bool read_value(FlatScanner& scan, unsigned bit, ApiRequest& request) {
         case kSizes:
             return read_sizes(scan, request);
         case kWait:
-            return scan.flag(request.wait);
+            if (!scan.flag(flag)) return false;
+            request.values.emplace_back("wait", flag);
+            return true;
         case kLifetime:
             if (!scan.whole_number(number) || number > 1'000'000) return false;
-            request.lifetime = std::chrono::seconds(number);
+            request.values.emplace_back("lifetime", Duration(std::chrono::seconds(number)));
             return true;
         case kApi:
             return scan.whole_number(number) && number == kApiVersion;
@@ -148,68 +151,32 @@ bool read_value(FlatScanner& scan, unsigned bit, ApiRequest& request) {
     }
 }
 
+// The lists keep their memory from line to line.
 void clear(ApiRequest& request) {
-    auto sizes = std::move(request.sizes);  // keeps its memory from line to line
-    sizes.clear();
-    request = ApiRequest{};
-    request.sizes = std::move(sizes);
+    request = {.sizes = std::move(request.sizes), .values = std::move(request.values)};
+    request.sizes.clear();
+    request.values.clear();
 }
 
 bool has_key(const ApiRequest& request, std::string_view name) {
-    const auto is_given = [&](auto field) { return static_cast<bool>(request.*field); };
-    return std::ranges::any_of(kApiKeys, [&](const ApiKey& key) {
-        return key.name == name && std::visit(is_given, key.field);
-    });
-}
-
-// The first of the words, which it removes.
-std::string_view take_word(std::string_view& words) {
-    const std::string_view word = words.substr(0, words.find(' '));
-    words.remove_prefix(std::min(word.size() + 1, words.size()));
-    return word;
-}
-
-bool has_word(std::string_view words, std::string_view word) {
-    while (!words.empty())
-        if (take_word(words) == word) return true;
-    return false;
+    return std::ranges::any_of(request.values, [&](const auto& one) { return one.first == name; });
 }
 
 }  // namespace
 
-bool ApiOperation::needs(std::string_view key) const { return has_word(needed_keys, key); }
-
 bool ApiOperation::takes(std::string_view key) const {
-    if (key == "channel") return true;
     if (key == "headers") return payloads != Payloads::none;
-    return needs(key) || has_word(optional_keys, key);
-}
-
-void take_foreign_keys(ApiRequest& request, const std::vector<std::string>& given) {
-    static const ApiRequest kDefaults;
-    std::string names;
-    for (const std::string& name : given) {
-        if (request.op->takes(name)) continue;
-        bool is_set = name == "headers" && !std::exchange(request.headers, {}).empty();
-        const auto reset = [&](auto field) {
-            is_set |= std::exchange(request.*field, kDefaults.*field) != kDefaults.*field;
-        };
-        for (const ApiKey& key : kApiKeys)
-            if (key.name == name) std::visit(reset, key.field);
-        if (is_set) names.append(names.empty() ? "\"" : ", \"").append(name).append("\"");
-    }
-    if (!names.empty())
-        request.warning =
-            std::string(request.op->name) + " does not take, and has ignored: " + names;
+    return key == "channel" || std::ranges::count(handler.keys, key, &ApiKey::name) > 0;
 }
 
 std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
     const auto bad = [&](std::string message) {
         return ApiProblem{request.id, "bad_request", std::move(message), false};
     };
-    for (std::string_view needed = request.op->needed_keys; !needed.empty();)
-        if (const std::string_view key = take_word(needed); !has_key(request, key))
-            return bad(std::string(request.op->name) + " needs \"" + std::string(key) + "\"");
+    for (const ApiKey& key : request.op->handler.keys)
+        if ((key.is_needed || (request.op->is_sealed && key.name == "to")) &&
+            !has_key(request, key.name))
+            return bad(std::string(request.op->name) + " needs \"" + std::string(key.name) + "\"");
     const bool takes_one = request.op->payloads == ApiOperation::Payloads::one;
     if (takes_one && (request.has_sizes || request.sizes.size() != 1))
         return bad(std::string(request.op->name) + " needs \"size\", the bytes of its payload");

@@ -13,9 +13,11 @@ namespace hearsay::host {
 namespace {
 
 using Json = nlohmann::json;
+using Texts = std::vector<std::string>;
 
 constexpr std::uint64_t kSizeMax = (std::uint64_t{1} << 53) - 1;
 constexpr double kSecondsMax = 1e9;
+constexpr std::string_view kCommonKeys[] = {"op", "id", "api", "size", "sizes", "headers"};
 constexpr const char* kOutOfBounds = " is out of range";
 
 std::string in_quotes(std::string_view text) {
@@ -51,7 +53,7 @@ public:
     }
     bool number_unsigned(number_unsigned_t value) override { return whole(value); }
     bool number_float(number_float_t value, const string_t&) override {
-        auto* const duration = depth_ == 1 ? field<ApiKey::Time>() : nullptr;
+        auto* const duration = depth_ == 1 ? field<Duration>() : nullptr;
         // Some languages write 9 as 9.0.
         const bool is_whole = value >= 0 && value <= kSizeMax && std::trunc(value) == value;
         if (duration == nullptr)
@@ -97,15 +99,19 @@ private:
     }
     bool wrong_type();
     bool wrong_headers(std::string message);
-    // Of the key that is being read; null: it takes no such type.
+    // The first key of that name of any operation, as "op" may come last. Null: there is none.
+    // With a `type` it also has that type.
+    const ApiKey* find_key(std::string_view name, const ApiValue* type = nullptr) const;
+    // Adds a value for the key that is being read. Null: it takes no such type.
     template <typename T>
     T* field() {
-        for (const ApiKey& known : kApiKeys) {
-            const auto* const member = std::get_if<T ApiRequest::*>(&known.field);
-            if (member != nullptr && known.name == key_) return &(request_.**member);
-        }
-        return nullptr;
+        const ApiValue empty = T{};
+        const ApiKey* const known = find_key(key_, &empty);
+        if (known == nullptr) return nullptr;
+        return &std::get<T>(request_.values.emplace_back(known->name, empty).second);
     }
+    std::string suggest_key() const;
+    void drop_foreign_keys();
     void set_op(std::string_view name);
     void choose_sealed_form();
 
@@ -126,19 +132,29 @@ private:
     std::string message_;  // of the first problem
 };
 
+const ApiKey* RequestBuilder::find_key(std::string_view name, const ApiValue* type) const {
+    for (const ApiOperation& op : operations_)
+        for (const ApiKey& known : op.handler.keys)
+            if (known.name == name && (type == nullptr || known.fallback.index() == type->index()))
+                return &known;
+    return nullptr;
+}
+
+std::string RequestBuilder::suggest_key() const {
+    std::vector<std::string_view> names(std::begin(kCommonKeys), std::end(kCommonKeys));
+    for (const ApiOperation& op : operations_)
+        for (const ApiKey& known : op.handler.keys) names.push_back(known.name);
+    return config::did_you_mean(key_, names);
+}
+
 bool RequestBuilder::key(string_t& name) {
     if (is_in_headers_) headers_.emplace_back(name, "");
     if (depth_ != 1) return true;  // or inside a value that is refused anyway
-    static const std::vector<std::string_view> kKeys = [] {
-        std::vector<std::string_view> names{"op", "id", "api", "size", "sizes", "headers"};
-        for (const ApiKey& known : kApiKeys) names.push_back(known.name);
-        return names;
-    }();
     key_ = name;
-    if (std::find(kKeys.begin(), kKeys.end(), key_) == kKeys.end())
+    if (std::ranges::count(kCommonKeys, key_) == 0 && find_key(key_) == nullptr)
         // Only the first problem is told, and a suggestion for each of thousands takes long.
         return wrong(in_quotes(key_) + " is not a key of a request" +
-                     (message_.empty() ? config::did_you_mean(key_, kKeys) : ""));
+                     (message_.empty() ? suggest_key() : ""));
     // Which of two sizes the sender will follow cannot be told.
     if (std::find(seen_.begin(), seen_.end(), key_) != seen_.end()) {
         is_bad_size_ = is_bad_size_ || key_ == "size" || key_ == "sizes";
@@ -190,12 +206,12 @@ bool RequestBuilder::whole(std::uint64_t value) {
         request_.id = std::to_string(value);
         return true;
     }
-    if (auto* const duration = field<ApiKey::Time>()) {
+    if (auto* const duration = field<Duration>()) {
         if (value >= std::uint64_t{1'000'000'000}) return wrong(in_quotes(key_) + kOutOfBounds);
         *duration = std::chrono::seconds(value);
         return true;
     }
-    if (auto* const number = field<ApiKey::Number>()) {
+    if (auto* const number = field<std::uint64_t>()) {
         *number = value;
         return true;
     }
@@ -225,7 +241,7 @@ bool RequestBuilder::string(string_t& value) {
         return true;
     }
     if (is_in_list_ && key_ != "sizes") {
-        (*field<ApiKey::List>())->push_back(std::move(value));
+        std::get<Texts>(request_.values.back().second).push_back(std::move(value));
         return true;
     }
     if (depth_ != 1) return wrong_type();
@@ -235,7 +251,7 @@ bool RequestBuilder::string(string_t& value) {
         if (value.size() > kApiIdSizeMax) return wrong("\"id\" is longer than 64 bytes");
         request_.id.clear();
         append_json_string(request_.id, value);
-    } else if (auto* const text = field<ApiKey::Text>()) {
+    } else if (auto* const text = field<std::string>()) {
         *text = std::move(value);
     } else {
         return wrong_type();
@@ -244,12 +260,9 @@ bool RequestBuilder::string(string_t& value) {
 }
 
 bool RequestBuilder::start_array(std::size_t) {
-    auto* const list = depth_ == 1 ? field<ApiKey::List>() : nullptr;
     if (depth_ == 1 && key_ == "sizes") {
         request_.has_sizes = true;
-    } else if (list != nullptr) {
-        if (!list->has_value()) list->emplace();
-    } else {
+    } else if (depth_ != 1 || field<Texts>() == nullptr) {
         wrong_type();
         return depth_ > 0 && deeper();
     }
@@ -264,6 +277,25 @@ void RequestBuilder::choose_sealed_form() {
     if (form != operations_.end()) request_.op = &*form;
 }
 
+// The keys of other operations are only a warning, because releases up to 0.3.0 accepted them.
+void RequestBuilder::drop_foreign_keys() {
+    std::string names;
+    for (const std::string& name : seen_) {
+        if (request_.op->takes(name)) continue;
+        bool is_set = name == "headers" && !std::exchange(request_.headers, {}).empty();
+        std::erase_if(request_.values, [&](const auto& one) {
+            if (one.first != name) return false;
+            is_set =
+                !std::holds_alternative<bool>(one.second) || one.second != find_key(name)->fallback;
+            return true;
+        });
+        if (is_set) names.append(names.empty() ? "\"" : ", \"").append(name).append("\"");
+    }
+    if (!names.empty())
+        request_.warning =
+            std::string(request_.op->name) + " does not take, and has ignored: " + names;
+}
+
 std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
     if (is_too_deep_) return ApiProblem{"", "too_deep", "the line is nested deeper than 8", false};
     if (!is_whole) return ApiProblem{"", "bad_json", "the line is not a JSON object", false};
@@ -276,8 +308,8 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
             true};
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
-    if (request_.sealed) choose_sealed_form();
-    take_foreign_keys(request_, seen_);
+    if (request_.value_or("sealed", false)) choose_sealed_form();
+    drop_foreign_keys();
     return check_api_request(request_);
 }
 

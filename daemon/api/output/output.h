@@ -7,7 +7,7 @@
 #include "daemon/api/access/caller.h"
 #include "daemon/api/lines/backlog.h"
 #include "daemon/api/lines/message.h"
-#include "daemon/api/lines/request.h"
+#include "daemon/api/lines/typed_request.h"
 #include "daemon/api/output/reply.h"
 
 namespace hearsay::host {

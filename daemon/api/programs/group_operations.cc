@@ -2,17 +2,15 @@
 
 #include <algorithm>
 
-#include "daemon/api/programs/subscriber_connection.h"
-
 namespace hearsay::host {
 namespace {
 
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
-std::optional<ApiError> refuse_options(const ApiRequest& request) {
+std::optional<ApiError> refuse_options(const SubscribeRequest& request) {
     if (!NamedReaders::is_valid_name(*request.group))
         return ApiError{"bad_name", "the name of a group has 1 to 64 letters, digits and . _ - @"};
-    if (request.topics->empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
+    if (request.topics.empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
     if (request.name || request.keep || request.ordered || request.since_id)
         return bad_request(
             R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
@@ -36,12 +34,12 @@ GroupOperations::GroupOperations(const NodePort& node, QueueGroups& groups, cons
     };
 }
 
-void GroupOperations::subscribe(const ApiRequest& request, SocketProgram& client) {
+void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& client) {
     Output& output = client.output();
     if (const auto error = refuse_options(request)) return output.reply_error(request, *error);
     if (auto why = output.caller().refuse(request, ApiRight::answer, group_key(*request.group)))
         return output.reply_error(request, {"forbidden", std::move(*why)});
-    const WorkRequest wanted{*request.group, *request.topics, request.since,
+    const WorkRequest wanted{*request.group, request.topics,  request.since,
                              request.limit,  request.timeout, request.attempts};
     if (const auto error = groups_.subscribe(wanted, client))
         return output.reply_error(request, *error);
@@ -50,16 +48,16 @@ void GroupOperations::subscribe(const ApiRequest& request, SocketProgram& client
     groups_.when_saved(client, reply_when_subscribed(std::move(reply), output));
 }
 
-void GroupOperations::unsubscribe(const ApiRequest& request, SocketProgram& client) {
+void GroupOperations::unsubscribe(const UnsubscribeRequest& request, SocketProgram& client) {
     groups_.unsubscribe(request.topics, client);
     client.output().flush_batch();  // no job may follow the reply
     client.output().reply_result(request);
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
-void GroupOperations::leave_group(const ApiRequest& request, SocketProgram& client) {
+void GroupOperations::leave_group(const LeaveGroupRequest& request, SocketProgram& client) {
     std::string warning;
-    if (const auto error = groups_.leave_group(*request.group, warning))
+    if (const auto error = groups_.leave_group(request.group, warning))
         return client.output().reply_error(request, *error);
     groups_.confirmations().add(
         [id = request.id, send = client.output().defer(), warning](const std::string& problem) {
@@ -73,7 +71,7 @@ void GroupOperations::leave_group(const ApiRequest& request, SocketProgram& clie
 
 // The request takes effect on all its jobs that are valid, even if the reply is an error.
 template <typename Act>
-void GroupOperations::for_each_job(const ApiRequest& request, SocketProgram& client,
+void GroupOperations::for_each_job(const JobsRequest& request, SocketProgram& client,
                                    const Act& act) {
     Output& output = client.output();
     if (groups_.worker_of(client) == nullptr)
@@ -82,7 +80,7 @@ void GroupOperations::for_each_job(const ApiRequest& request, SocketProgram& cli
     if (request.message.has_value() == request.messages.has_value() ||
         (request.messages && request.messages->size() > kIdsMax))
         return output.reply_error(
-            request, bad_request(std::string(request.op->name) +
+            request, bad_request(std::string(request.op().name) +
                                  R"( needs "message", or "messages" with at most 1024 ids)"));
     const std::string* unknown = nullptr;
     for (const std::string& text :
@@ -96,20 +94,20 @@ void GroupOperations::for_each_job(const ApiRequest& request, SocketProgram& cli
                                                "; its time to confirm may be over"});
 }
 
-void GroupOperations::confirm(const ApiRequest& request, SocketProgram& client) {
-    for_each_job(request, client, [&](const JobId& id) { return groups_.confirm(id, client); });
+void GroupOperations::confirm(const ConfirmRequest& request, SocketProgram& client) {
+    for_each_job(request.ids, client, [&](const JobId& id) { return groups_.confirm(id, client); });
 }
 
-void GroupOperations::extend(const ApiRequest& request, SocketProgram& client) {
+void GroupOperations::extend(const JobsRequest& request, SocketProgram& client) {
     for_each_job(request, client, [&](const JobId& id) { return groups_.extend(id, client); });
 }
 
-void GroupOperations::release(const ApiRequest& request, SocketProgram& client) {
+void GroupOperations::release(const ReleaseRequest& request, SocketProgram& client) {
     const Duration delay = request.delay.value_or(Duration{});
     if (delay < Duration::zero() || delay > QueueGroups::kJobTimeMax)
         return client.output().reply_error(request,
                                            bad_request(R"("delay" is from 0 seconds to 30 days)"));
-    for_each_job(request, client, [&](const JobId& id) {
+    for_each_job(request.ids, client, [&](const JobId& id) {
         return groups_.release(id, delay, request.failed, client);
     });
 }

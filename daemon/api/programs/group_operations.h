@@ -1,9 +1,18 @@
 #pragma once
 
-#include "daemon/api/programs/socket_program.h"
+#include "daemon/api/programs/subscriber_connection.h"
 #include "daemon/messaging/groups/groups.h"
 
 namespace hearsay::host {
+
+struct ReleaseRequest : TypedRequest {
+    JobsRequest ids{*this};
+    Time delay = time("delay");
+    bool failed = flag("failed");
+};
+struct LeaveGroupRequest : TypedRequest {
+    std::string group = needed_text("group");
+};
 
 // The operations on queue groups, and what programs and the log are told of lost jobs.
 class GroupOperations {
@@ -20,16 +29,16 @@ public:
     // A job was lost: the line for `events` and for the workers of that group.
     std::function<void(const std::string& group, std::string_view line)> on_report;
 
-    void subscribe(const ApiRequest& request, SocketProgram& client);
-    void unsubscribe(const ApiRequest& request, SocketProgram& client);
-    void confirm(const ApiRequest& request, SocketProgram& client);
-    void extend(const ApiRequest& request, SocketProgram& client);
-    void release(const ApiRequest& request, SocketProgram& client);
-    void leave_group(const ApiRequest& request, SocketProgram& client);
+    void subscribe(const SubscribeRequest& request, SocketProgram& client);
+    void unsubscribe(const UnsubscribeRequest& request, SocketProgram& client);
+    void confirm(const ConfirmRequest& request, SocketProgram& client);
+    void extend(const JobsRequest& request, SocketProgram& client);
+    void release(const ReleaseRequest& request, SocketProgram& client);
+    void leave_group(const LeaveGroupRequest& request, SocketProgram& client);
 
 private:
     template <typename Act>
-    void for_each_job(const ApiRequest& request, SocketProgram& client, const Act& act);
+    void for_each_job(const JobsRequest& request, SocketProgram& client, const Act& act);
     void report(const std::string& group, std::string_view kind,
                 const std::vector<JobTable::Lost>& jobs);
 

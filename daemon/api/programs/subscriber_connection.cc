@@ -6,13 +6,14 @@ namespace hearsay::host {
 
 static_assert(Confirmations::kUrgentCount == Output::kPendingMax / 2);
 
-std::string subscribed_reply(const ApiRequest& request, const NodePort& node, Output& output) {
+std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node,
+                             Output& output) {
     output.set_batching(request.batch, request.runs);
     std::string line;
     ApiReply reply(line, request.id, true);
-    const auto outside = uncovered_patterns(node.config().flood, *request.topics);
+    const auto outside = uncovered_patterns(node.config().flood, request.topics);
     if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
-    write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, *request.topics));
+    write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, request.topics));
     reply.end();
     return line;
 }
@@ -24,14 +25,14 @@ OnSaved reply_when_subscribed(std::string reply, Output& output) {
     };
 }
 
-void SubscriberConnection::subscribe(const ApiRequest& request) {
+void SubscriberConnection::subscribe(const SubscribeRequest& request) {
     const auto after = request.since_id ? message_id_from(*request.since_id) : std::nullopt;
     if (request.since_id && !after)
         return output().reply_error(
             request, {"bad_request",
                       R"("since" is a number of seconds, or the id of a message: "UID/INDEX")"});
     if (const auto error = subscriber_.subscribe(
-            *request.topics, {{after, request.since, request.ordered}, request.name, request.keep}))
+            request.topics, {{after, request.since, request.ordered}, request.name, request.keep}))
         return output().reply_error(request, *error);
     uncovered_by_.reset();
     std::string reply = subscribed_reply(request, node_, output());
@@ -48,17 +49,18 @@ const std::vector<std::string>& SubscriberConnection::uncovered() {
     return uncovered_;
 }
 
-void SubscriberConnection::unsubscribe(const ApiRequest& request) {
+void SubscriberConnection::unsubscribe(const UnsubscribeRequest& request) {
     subscriber_.unsubscribe(request.topics);
     uncovered_by_.reset();
     output().reply_result(request);
 }
 
-void SubscriberConnection::confirm(const ApiRequest& request) {
-    if (!request.message || request.messages)
+void SubscriberConnection::confirm(const ConfirmRequest& request) {
+    if (!request.ids.message || request.ids.messages)
         return output().reply_error(
-            request, {"bad_request", request.messages ? "\"messages\" is for the workers of a group"
-                                                      : "confirm needs \"message\""});
+            request,
+            {"bad_request", request.ids.messages ? "\"messages\" is for the workers of a group"
+                                                 : "confirm needs \"message\""});
     const auto reply = [id = request.id,
                         send = output().defer()](const std::optional<ApiError>& error) {
         std::string line;
@@ -68,7 +70,7 @@ void SubscriberConnection::confirm(const ApiRequest& request) {
     const auto on_saved = [reply](const std::string& problem) {
         problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));
     };
-    if (const auto error = follower().confirm(message_id_from(*request.message), request.name,
+    if (const auto error = follower().confirm(message_id_from(*request.ids.message), request.name,
                                               request.alone, on_saved))
         reply(error);
 }

@@ -5,8 +5,35 @@
 
 namespace hearsay::host {
 
+struct SubscribeRequest : TypedRequest {
+    Texts topics = needed_list("topics");
+    bool batch = flag("batch");
+    bool runs = flag("runs");
+    bool ordered = flag("ordered");
+    Time since = time("since");
+    Text since_id = text("since");
+    Text name = text("name");
+    Time keep = time("keep");
+    Text group = text("group");
+    Number limit = number("limit");
+    Time timeout = time("timeout");
+    Number attempts = number("attempts");
+};
+struct UnsubscribeRequest : TypedRequest {
+    List topics = list("topics");
+};
+struct JobsRequest : TypedRequest {
+    Text message = text("message");
+    List messages = list("messages");
+};
+struct ConfirmRequest : TypedRequest {
+    JobsRequest ids{*this};
+    Text name = text("name");
+    bool alone = flag("alone");
+};
+
 // Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.
-std::string subscribed_reply(const ApiRequest& request, const NodePort& node, Output& output);
+std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output);
 // Sends that reply once the subscription is on disk, with a warning if that has failed.
 OnSaved reply_when_subscribed(std::string reply, Output& output);
 
@@ -18,9 +45,9 @@ public:
           program_(program),
           subscriber_(feed, program, program.output().is_channel()) {}
 
-    void subscribe(const ApiRequest& request);
-    void unsubscribe(const ApiRequest& request);
-    void confirm(const ApiRequest& request);
+    void subscribe(const SubscribeRequest& request);
+    void unsubscribe(const UnsubscribeRequest& request);
+    void confirm(const ConfirmRequest& request);
     // Ends all of its subscriptions.
     void stop() { subscriber_.stop(); }
 

@@ -67,29 +67,51 @@ void Publisher::resume() {
     if (std::exchange(has_payload_due_, false)) take_payload();
 }
 
-void Publisher::begin_publish(const ApiRequest& request, Kind kind) {
+void Publisher::publish_messages(PublishRequest request) {
+    if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
+        return;
+    publish_->lifetime = request.lifetime;
+    finish_head(request, begin_letter(request.send));
+}
+
+void Publisher::ask(AskRequest request) {
+    if (begin_publish(request, Kind::question, std::move(request.send.topic), request.send.wait))
+        finish_head(request, begin_question(request));
+}
+
+void Publisher::reply_to_question(const ReplyRequest& request) {
+    if (begin_publish(request, Kind::answer, "", request.wait))
+        finish_head(request, begin_answer(request));
+}
+
+bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string topic,
+                              bool may_wait) {
     publish_ = std::make_shared<ApiPublish>();
     publish_->id = request.id;
     publish_->began = now_().monotonic;
     publish_->is_many = request.has_sizes;
-    publish_->may_wait = request.wait;
-    publish_->lifetime = request.lifetime;
-    publish_->topic = request.topic.value_or("");
+    publish_->may_wait = may_wait;
+    publish_->topic = std::move(topic);
     publish_->kind = kind;
     publish_->key_warning = request.warning;
     publish_->ids.resize(request.sizes.size());
     publish_->unread = request.sizes.size();
-    const bool is_reading = request.op->name == "ask" && request.topic == api::kLinksTopic &&
+    const bool is_reading = request.op->name == "ask" && publish_->topic == api::kLinksTopic &&
                             std::ranges::all_of(request.sizes, [](auto size) { return size == 0; });
     const ApiRight right = is_reading ? ApiRight::inspect : request.op->right;
     if (auto why = caller_.refuse(request, right, publish_->topic)) {
         publish_->may_wait = false;
         publish_->refusal = {"forbidden", std::move(*why)};
-    } else if (auto error = begin_letter(request)) {
+    }
+    return !publish_->refusal;
+}
+
+void Publisher::finish_head(const ApiRequest& request, std::optional<ApiError> error) {
+    if (error) {
         publish_->refusal = std::move(*error);
     } else if (!request.headers.empty()) {
         const bool is_in_letter =
-            kind != Kind::message || publish_->kept || !publish_->recipients.empty();
+            publish_->kind != Kind::message || publish_->kept || !publish_->recipients.empty();
         (is_in_letter ? publish_->letter->headers : publish_->headers) = request.headers;
     }
 }
@@ -175,18 +197,18 @@ bool Publisher::publish_payload() {
     return true;
 }
 
-std::optional<ApiError> Publisher::begin_for_one(const ApiRequest& request) {
+std::optional<ApiError> Publisher::begin_for_one(const SendRequest& request) {
     const std::string& topic = publish_->topic;
     if (api::is_service_topic(topic) || topic == api::kLinksTopic)
         return ApiError{"bad_request", topic + " belongs to hearsay, and is not for \"one\""};
     if (!wire::is_valid_topic(topic)) return error_of(refusals::kBadTopic);
     publish_->for_one = {.asker = &client_,
                          .topic = topic,
-                         .words = selection_words(request),
-                         .is_sealed = request.op->is_sealed,
+                         .words = selection_words(request.hosts),
+                         .is_sealed = request.op().is_sealed,
                          .may_retry = request.retry,
                          .may_wait = request.wait,
-                         .ends_with_connection = request.while_connected};
+                         .ends_with_connection = publish_->ends_with_connection};
     return std::nullopt;
 }
 
@@ -341,54 +363,58 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
     return line;
 }
 
-std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
-    if (publish_->kind == Kind::answer) {
-        const auto id = message_id_from(*request.question);
-        std::optional<OutgoingAnswer>& answer = publish_->answer;
-        if (id)
-            answer = questions_.answering().take(*id, client_, request.failed, now_().monotonic);
-        if (!answer)
-            return ApiError{"no_such_question",
-                            "it was already answered, has timed out, or was cancelled"};
-        publish_->letter = answer->letter;
-        if ((answer->letter.is_sealed || request.sealed) &&
-            answer->letter.asker != node_.identity().id)
-            publish_->recipients = {answer->letter.asker};
-        return std::nullopt;
-    }
+std::optional<ApiError> Publisher::begin_answer(const ReplyRequest& request) {
+    const auto id = message_id_from(request.question);
+    std::optional<OutgoingAnswer>& answer = publish_->answer;
+    if (id) answer = questions_.answering().take(*id, client_, request.failed, now_().monotonic);
+    if (!answer)
+        return ApiError{"no_such_question",
+                        "it was already answered, has timed out, or was cancelled"};
+    publish_->letter = answer->letter;
+    if ((answer->letter.is_sealed || request.sealed) && answer->letter.asker != node_.identity().id)
+        publish_->recipients = {answer->letter.asker};
+    return std::nullopt;
+}
+
+std::optional<ApiError> Publisher::begin_letter(const SendRequest& request) {
     if ((request.one && publish_->kind != Kind::question) || (request.retry && !request.one))
         return ApiError{"bad_request", R"("one" is for ask, and "retry" needs "one")"};
-    const bool selects = request.to || request.where || request.except;
-    if (publish_->kind == Kind::message && !selects && !gossip::is_kept(request.lifetime))
+    const bool selects = request.hosts.to || request.hosts.where || request.hosts.except;
+    if (publish_->kind == Kind::message && !selects && !gossip::is_kept(publish_->lifetime))
         return std::nullopt;
     gossip::Letter& letter = publish_->letter.emplace();
     letter.kind = publish_->kind;
     // The durable messages of a restricted user are counted, and withdrawn, by this name.
     if (api::is_service_topic(publish_->topic) ||
-        (gossip::is_kept(request.lifetime) && caller_.is_restricted()))
+        (gossip::is_kept(publish_->lifetime) && caller_.is_restricted()))
         letter.user = caller_.user();
-    if (auto error = request.one ? begin_for_one(request) : address(request)) return error;
-    if (publish_->kind == Kind::question) {
-        const Duration timeout = request.timeout.value_or(kTimeoutDefault);
-        if (timeout < kTimeoutMin || timeout > kTimeoutMax)
-            return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
-        if (questions_.count_of(client_) >= Questions::kOpenMax)
-            return ApiError{"busy", "this connection already has 16384 open requests"};
-        publish_->ends_with_connection = request.while_connected;
-        if (!publish_->recipients.empty() || names_each_host(letter))
-            for (const MeantHost& host : publish_->meant) publish_->named.push_back(host.id);
-        letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
-        publish_->timeout = timeout;
-        publish_->lifetime = letter_lifetime(timeout);
-    }
+    return request.one ? begin_for_one(request) : address(request);
+}
+
+std::optional<ApiError> Publisher::begin_question(const AskRequest& request) {
+    publish_->ends_with_connection = request.while_connected;
+    if (auto error = begin_letter(request.send)) return error;
+    gossip::Letter& letter = *publish_->letter;
+    const Duration timeout = request.timeout.value_or(kTimeoutDefault);
+    if (timeout < kTimeoutMin || timeout > kTimeoutMax)
+        return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
+    if (questions_.count_of(client_) >= Questions::kOpenMax)
+        return ApiError{"busy", "this connection already has 16384 open requests"};
+    if (!publish_->recipients.empty() || names_each_host(letter))
+        for (const MeantHost& host : publish_->meant) publish_->named.push_back(host.id);
+    letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
+    publish_->timeout = timeout;
+    publish_->lifetime = letter_lifetime(timeout);
     return std::nullopt;
 }
 
-std::optional<ApiError> Publisher::address(const ApiRequest& request) {
+std::optional<ApiError> Publisher::address(const SendRequest& request) {
     ApiPublish& publish = *publish_;
-    if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
-    const SelectionWords words = selection_words(request);
-    if (request.op->is_sealed || (request.to && shared_.uses().sealed.must_seal(publish.topic))) {
+    if (publish.kind == Kind::message && gossip::is_kept(publish_->lifetime))
+        publish.kept.emplace();
+    const SelectionWords words = selection_words(request.hosts);
+    if (request.op().is_sealed ||
+        (request.hosts.to && shared_.uses().sealed.must_seal(publish.topic))) {
         if (!node_.status().network) return error_of(refusals::kNoNetwork);
         if (auto error = find_recipients(KnownHosts(node_), words, publish.meant, publish.warnings))
             return error;

@@ -13,6 +13,31 @@
 
 namespace hearsay::host {
 
+// What `publish` and `ask` share. `publish` takes "one" and "retry" only to refuse them.
+struct SendRequest : TypedRequest {
+    std::string topic = needed_text("topic");
+    SelectionRequest hosts{*this};
+    bool wait = flag("wait", true);
+    bool sealed = flag("sealed");  // the parser has chosen the operation by it
+    bool one = flag("one");
+    bool retry = flag("retry");
+};
+struct PublishRequest : TypedRequest {
+    SendRequest send{*this};
+    Time lifetime = time("lifetime");
+};
+struct AskRequest : TypedRequest {
+    SendRequest send{*this};
+    Time timeout = time("timeout");
+    bool while_connected = flag("while_connected");
+};
+struct ReplyRequest : TypedRequest {
+    std::string question = needed_text("question");
+    bool failed = flag("failed");
+    bool sealed = flag("sealed");
+    bool wait = flag("wait", true);
+};
+
 // One publish request until it is answered.
 struct ApiPublish {
     std::string id;
@@ -58,9 +83,9 @@ public:
     Publisher(const Publisher&) = delete;
     Publisher& operator=(const Publisher&) = delete;
 
-    void publish_messages(const ApiRequest& request) { begin_publish(request, Kind::message); }
-    void ask(const ApiRequest& request) { begin_publish(request, Kind::question); }
-    void reply_to_question(const ApiRequest& request) { begin_publish(request, Kind::answer); }
+    void publish_messages(PublishRequest request);
+    void ask(AskRequest request);
+    void reply_to_question(const ReplyRequest& request);
     void take_payload();
     void accept(ApiPublish& publish, std::size_t index, const gossip::Event& accepted);
     // After a reload: the rest of the request may be refused.
@@ -77,11 +102,16 @@ public:
 private:
     using Kind = gossip::Letter::Kind;
 
-    void begin_publish(const ApiRequest& request, Kind kind);
+    // False: the caller may not.
+    bool begin_publish(const ApiRequest& request, Kind kind, std::string topic, bool may_wait);
+    // Refuses the request, or makes it ready for its payloads.
+    void finish_head(const ApiRequest& request, std::optional<ApiError> error);
     // What is needed beside the payload of a letter.
-    std::optional<ApiError> begin_letter(const ApiRequest& request);
-    std::optional<ApiError> address(const ApiRequest& request);
-    std::optional<ApiError> begin_for_one(const ApiRequest& request);
+    std::optional<ApiError> begin_letter(const SendRequest& request);
+    std::optional<ApiError> begin_question(const AskRequest& request);
+    std::optional<ApiError> begin_answer(const ReplyRequest& request);
+    std::optional<ApiError> address(const SendRequest& request);
+    std::optional<ApiError> begin_for_one(const SendRequest& request);
     void ask_one();
     void seal_payload();
     // False: no room, to be tried again.

@@ -36,10 +36,10 @@ std::optional<std::uint8_t> as_exit_code(std::optional<std::uint64_t> number) {
     return static_cast<std::uint8_t>(*number);
 }
 
-std::optional<ApiError> check_run_record(const ApiRequest& request,
+std::optional<ApiError> check_run_record(const RecordRunRequest& request,
                                          std::vector<crypto::NodeId>& keys) {
     const auto bad = [](const char* why) { return ApiError{"bad_request", why}; };
-    if (!api::is_run_id(request.run.value_or(""))) return bad(R"("run" is not the id of a run)");
+    if (!api::is_run_id(request.run)) return bad(R"("run" is not the id of a run)");
     if (request.command && request.command->empty()) return bad(R"("command" is empty)");
     if (request.wait_healthy.value_or("").size() > RunHistory::kTextSizeMax ||
         request.wait_timeout > UINT32_MAX)
@@ -99,7 +99,7 @@ api::Run listed_run(const RecordedRun& run, bool shows_command, std::uint64_t no
 
 // ---- from clients
 
-void RunRecorder::record(Output& client, const ApiRequest& request) {
+void RunRecorder::record(Output& client, const RecordRunRequest& request) {
     const auto line_of = [id = request.id](const std::optional<ApiError>& error) {
         std::string line;
         error ? append_error(line, id, *error) : append_ok(line, id);
@@ -116,12 +116,12 @@ void RunRecorder::record(Output& client, const ApiRequest& request) {
     });
 }
 
-std::optional<ApiError> RunRecorder::apply(const Output& client, const ApiRequest& request) {
+std::optional<ApiError> RunRecorder::apply(const Output& client, const RecordRunRequest& request) {
     if (auto why = client.caller().refuse(request, ApiRight::publish, api::kRunTopic))
         return ApiError{"forbidden", std::move(*why)};
     std::vector<crypto::NodeId> keys;
     if (auto error = check_run_record(request, keys)) return error;
-    const std::string id = request.run.value_or("");
+    const std::string& id = request.run;
     const std::uint64_t now_ms = now_().wall.ms;
     if (has_unread_kept_ && history_.find(id) == nullptr) read_kept();
     RecordedRun* run = history_.find(id);
@@ -247,7 +247,7 @@ void RunRecorder::take_report(const gossip::KeptMessage& report, Audience& audie
 
 // ---- to clients
 
-std::string RunRecorder::list(const Caller& caller, const ApiRequest& request) {
+std::string RunRecorder::list(const Caller& caller, const RunsRequest& request) {
     read_kept();
     std::string line;
     std::vector<RecordedRun*> runs = history_.list();

@@ -12,6 +12,29 @@
 
 namespace hearsay::host {
 
+struct RecordRunRequest : TypedRequest {
+    std::string run = needed_text("run");
+    List command = list("command");
+    List to = list("to");
+    bool sealed = flag("sealed");
+    List hosts = list("hosts");
+    List labels = list("labels");
+    Text state = text("state");
+    Number exit_code = number("exit");
+    Text why = text("why");
+    Text cause = text("cause");
+    bool wait_reboot = flag("wait_reboot");
+    Text wait_healthy = text("wait_healthy");
+    Number wait_timeout = number("wait_timeout");
+    bool on = flag("on", true);
+    bool wait = flag("wait", true);
+};
+struct RunsRequest : TypedRequest {
+    Text run = text("run");
+    bool brief = flag("brief");
+    bool payloads = flag("payloads");
+};
+
 // Fills the RunHistory from what clients record and from the kept messages of queued runs, and
 // answers `run.record` and `runs` (docs/API.md). It touches no disk: runs_file.h does.
 class RunRecorder {
@@ -22,8 +45,8 @@ public:
     // Appends them, and tells when they are on disk if `on_saved` is set. Unset: memory only.
     std::function<void(const RunHistory::Records&, OnSaved on_saved)> save;
 
-    void record(Output& client, const ApiRequest& request);
-    std::string list(const Caller& caller, const ApiRequest& request);
+    void record(Output& client, const RecordRunRequest& request);
+    std::string list(const Caller& caller, const RunsRequest& request);
     void remove(const Output& client);
 
     // A queued order has just been published here.
@@ -37,7 +60,7 @@ public:
     RunHistory& history() { return history_; }
 
 private:
-    std::optional<ApiError> apply(const Output& client, const ApiRequest& request);
+    std::optional<ApiError> apply(const Output& client, const RecordRunRequest& request);
     void release(const std::string& id);
     void take_order(const gossip::KeptMessage& order);
     void take_report(const gossip::KeptMessage& report, Audience& audience);

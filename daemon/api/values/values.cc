@@ -41,8 +41,8 @@ const Output* Values::maintainer_of(const std::string& key) const {
 }
 
 // Another run of the same program takes over by holding the key, as does any contender for a duty.
-std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Output& client) const {
-    const std::string& key = *request.key;
+std::optional<ApiError> Values::refuse_key(const std::string& key, bool is_held,
+                                           const Output& client) const {
     if (key == api::kRespondersKey)
         return ApiError{"reserved", key + " is maintained by the daemon; choose another key"};
     const Output* const other = maintainer_of(key);
@@ -51,8 +51,7 @@ std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Outp
     const bool may_take_over = key.starts_with(api::kDutyPrefix) ||
                                holder.uid == client.caller().peer().uid ||
                                client.caller().is_service(key);
-    if (request.while_connected && may_take_over && !key.starts_with(api::kServicePrefix))
-        return std::nullopt;
+    if (is_held && may_take_over && !key.starts_with(api::kServicePrefix)) return std::nullopt;
     return ApiError{"reserved", key + " is maintained by a program of hearsay on this host (pid " +
                                     std::to_string(holder.pid) +
                                     "), which would overwrite it; choose another key"};
@@ -81,37 +80,39 @@ std::optional<ApiError> Values::refuse_beyond_share(const std::string& key, cons
     return std::nullopt;
 }
 
-void Values::set(const ApiRequest& request, Output& client) {
-    if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
+void Values::set(const SetRequest& request, Output& client) {
+    if (const auto error = refuse_key(request.key, request.while_connected, client))
+        return client.reply_error(request, *error);
     if (request.sealed)
         return client.reply_error(
             request, {"bad_request", "a value cannot be sealed: every member can read it"});
-    if (const auto error = refuse_beyond_share(*request.key, client.caller()))
+    if (const auto error = refuse_beyond_share(request.key, client.caller()))
         return client.reply_error(request, *error);
-    gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
+    gossip::ValueOrder order{request.key, request.value, 0, request.while_connected};
     if (request.lifetime) {
         if (*request.lifetime < 1s)
             return client.reply_result(request, refusals::kBadValueLifetime);
         order.until_ms = now_().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
     }
     const auto refusal = node_.set_value(order);
-    if (!refusal) holders_.erase(*request.key);
-    if (!refusal && request.while_connected) holders_[*request.key] = &client;
+    if (!refusal) holders_.erase(request.key);
+    if (!refusal && request.while_connected) holders_[request.key] = &client;
     std::vector<std::string> warnings;
-    if (api::is_service_key(*request.key) && !request.while_connected)
-        warnings.push_back(*request.key + " is a key of hearsay's own services, and is " +
+    if (api::is_service_key(request.key) && !request.while_connected)
+        warnings.push_back(request.key + " is a key of hearsay's own services, and is " +
                            "overwritten when one starts here; choose another key");
     client.reply_result(request, refusal, warnings);
 }
 
-void Values::unset(const ApiRequest& request, Output& client) {
-    if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
-    const auto refusal = node_.unset_value(*request.key);
-    if (!refusal) holders_.erase(*request.key);
+void Values::unset(const UnsetRequest& request, Output& client) {
+    if (const auto error = refuse_key(request.key, false, client))
+        return client.reply_error(request, *error);
+    const auto refusal = node_.unset_value(request.key);
+    if (!refusal) holders_.erase(request.key);
     client.reply_result(request, refusal);
 }
 
-void Values::get(const ApiRequest& request, Output& client) {
+void Values::get(const GetRequest& request, Output& client) {
     TopicPatterns wanted;
     if (const auto error = add_patterns(wanted, request.keys.value_or(api::Texts())))
         return client.reply_error(request, *error);

@@ -8,15 +8,30 @@
 
 namespace hearsay::host {
 
+struct SetRequest : TypedRequest {
+    std::string value = needed_text("value");
+    std::string key = needed_text("key");
+    Time lifetime = time("lifetime");
+    bool while_connected = flag("while_connected");
+    bool sealed = flag("sealed");  // only to be refused
+};
+struct UnsetRequest : TypedRequest {
+    std::string key = needed_text("key");
+};
+struct GetRequest : TypedRequest {
+    List keys = list("keys");
+    bool watch = flag("watch");
+};
+
 // Serves `set`, `unset` and `get`, and knows which connection holds or watches which value.
 class Values {
 public:
     Values(NodeInspection& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now) {}
 
-    void set(const ApiRequest& request, Output& client);
-    void unset(const ApiRequest& request, Output& client);
-    void get(const ApiRequest& request, Output& client);
+    void set(const SetRequest& request, Output& client);
+    void unset(const UnsetRequest& request, Output& client);
+    void get(const GetRequest& request, Output& client);
 
     // The patterns and keys that it needs the right for.
     std::vector<std::string> watched_by(Output& client) const;
@@ -32,7 +47,8 @@ public:
 
 private:
     // Why it would only be overwritten, or take a service's place.
-    std::optional<ApiError> refuse_key(const ApiRequest& request, const Output& client) const;
+    std::optional<ApiError> refuse_key(const std::string& key, bool is_held,
+                                       const Output& client) const;
     // A restricted user gets a quarter of this host's keys. Otherwise it notes the key.
     std::optional<ApiError> refuse_beyond_share(const std::string& key, const Caller& caller);
     // The connection of the program of hearsay that maintains this key; null: none does.

@@ -1,9 +1,8 @@
 #include "daemon/api/lines/request.h"
 
 #include <algorithm>
+#include <map>
 #include <random>
-#include <set>
-#include <sstream>
 
 #include "daemon/api/conversation.h"
 #include "tests/catch.h"
@@ -95,12 +94,14 @@ std::string random_line(std::mt19937& random) {
 // Goal: the quick reader is only quick. Method: whenever it takes a line, the library must agree.
 TEST_CASE("since is a number of seconds or a text, and order a flag") {
     const ApiRequest time = good(R"({"op":"subscribe","topics":["a"],"since":1.5,"ordered":true})");
-    CHECK(time.since == std::chrono::milliseconds(1500));
-    CHECK_FALSE(time.since_id);
-    CHECK(time.ordered);
+    const SubscribeRequest by_time{TypedRequest(time)};
+    CHECK(by_time.since == std::chrono::milliseconds(1500));
+    CHECK_FALSE(by_time.since_id);
+    CHECK(by_time.ordered);
     const ApiRequest id = good(R"({"op":"subscribe","topics":["a"],"since":"ab/0"})");
-    CHECK(id.since_id == "ab/0");
-    CHECK_FALSE(id.since);
+    const SubscribeRequest by_id{TypedRequest(id)};
+    CHECK(by_id.since_id == "ab/0");
+    CHECK_FALSE(by_id.since);
 }
 
 TEST_CASE("the fast path reads what the slow path reads") {
@@ -130,8 +131,9 @@ TEST_CASE("ordinary publish lines take the fast path") {
                              api_operations(), request));
     CHECK(parse_publish_fast(R"({"size":0,"wait":false,"lifetime":5,"topic":"t","op":"publish"})",
                              api_operations(), request));
-    CHECK(request.lifetime == std::chrono::seconds(5));
-    CHECK_FALSE(request.wait);
+    const PublishRequest publish{TypedRequest(request)};
+    CHECK(publish.lifetime == std::chrono::seconds(5));
+    CHECK_FALSE(publish.send.wait);
 }
 
 TEST_CASE("storage reused from line to line keeps nothing of the line before") {
@@ -141,53 +143,71 @@ TEST_CASE("storage reused from line to line keeps nothing of the line before") {
     REQUIRE(
         parse_publish_fast(R"({"op":"publish","topic":"b","size":3})", api_operations(), request));
     CHECK(request.id.empty());
-    CHECK(request.wait);
+    CHECK(request.values.size() == 1);
     CHECK(request.sizes == std::vector<std::uint64_t>{3});
     CHECK_FALSE(request.has_sizes);
 }
 
-TEST_CASE("every operation is read by its name, and needs only keys that exist") {
+TEST_CASE("every operation is read by its name") {
     for (const ApiOperation& op : api_operations()) {
         CAPTURE(op.name);
         ApiRequest request;
         parse_api_request(R"({"op":")" + std::string(op.name) + "\"}", api_operations(), request);
         CHECK(request.op == &op);
-        std::istringstream keys(std::string(op.needed_keys) + " " + std::string(op.optional_keys));
-        for (std::string key; keys >> key;)
-            CHECK(std::ranges::count(kApiKeys, key, &ApiKey::name) > 0);
     }
 }
 
 // With a value of its type that is not the default.
 std::string member_for(const ApiKey& key) {
-    const auto value = []<typename T>(T ApiRequest::*field) -> std::string {
-        if constexpr (std::is_same_v<T, bool>) return ApiRequest{}.*field ? "false" : "true";
-        if constexpr (std::is_same_v<T, ApiKey::Text>) return R"("x")";
-        return std::is_same_v<T, ApiKey::List> ? R"(["x"])" : "7";
+    const auto value = []<typename T>(const T& fallback) -> std::string {
+        if constexpr (std::is_same_v<T, bool>) return fallback ? "false" : "true";
+        if constexpr (std::is_same_v<T, std::string>) return R"("x")";
+        return std::is_same_v<T, std::vector<std::string>> ? R"(["x"])" : "7";
     };
-    return ",\"" + std::string(key.name) + "\":" + std::visit(value, key.field);
+    return ",\"" + std::string(key.name) + "\":" + std::visit(value, key.fallback);
+}
+
+// The parser reads a value before it knows the operation.
+TEST_CASE("a key has one type and one default in all operations") {
+    std::map<std::string_view, ApiValue> fallbacks;
+    for (const ApiOperation& op : api_operations())
+        for (const ApiKey& key : op.handler.keys) {
+            CAPTURE(op.name, key.name);
+            const bool is_same =
+                fallbacks.emplace(key.name, key.fallback).first->second == key.fallback;
+            CHECK((is_same || key.name == "since"));
+        }
 }
 
 TEST_CASE("an operation sees each key that it takes, and any other is only a warning") {
-    std::set<std::string_view> taken;
+    std::map<std::string, ApiKey> all;
+    for (const ApiOperation& op : api_operations())
+        for (const ApiKey& key : op.handler.keys) all.emplace(member_for(key), key);
     for (const ApiOperation& op : api_operations()) {
         std::string line = R"({"op":")" + std::string(op.name) + "\"";
         if (op.payloads != ApiOperation::Payloads::none) line += R"(,"size":0)";
-        for (const ApiKey& key : kApiKeys)
-            if (op.needs(key.name)) line += member_for(key);
+        for (const ApiKey& key : op.handler.keys)
+            if (key.is_needed || (op.is_sealed && key.name == "to")) {
+                CHECK(bad(line + "}").message.ends_with("needs \"" + std::string(key.name) + "\""));
+                line += member_for(key);
+            }
         const ApiRequest bare = good(line + "}");
         CHECK(bare.warning.empty());
-        for (const ApiKey& key : kApiKeys) {
-            if (op.takes(key.name)) taken.insert(key.name);
-            if (op.needs(key.name) || (key.name == "sealed" && op.takes("sealed"))) continue;
+        for (const auto& [member, key] : all) {
+            if (line.find(member) != line.npos || (key.name == "sealed" && op.takes("sealed")))
+                continue;
             CAPTURE(op.name, key.name);
-            ApiRequest more = good(line + member_for(key) + "}");
+            ApiRequest more = good(line + member + "}");
             const std::string warning = std::exchange(more.warning, {});
             CHECK((more != bare) == op.takes(key.name));
             CHECK(warning.ends_with("\"" + std::string(key.name) + "\"") != op.takes(key.name));
         }
     }
-    for (const ApiKey& key : kApiKeys) CHECK(taken.contains(key.name));
+}
+
+TEST_CASE("a foreign flag that has its default gives no warning") {
+    CHECK(good(R"({"op":"ping","wait":true,"batch":false,"limit":null})").warning.empty());
+    CHECK_FALSE(good(R"({"op":"ping","limit":0})").warning.empty());
 }
 
 TEST_CASE("ids come back as they were sent") {
@@ -204,8 +224,8 @@ TEST_CASE("an id that is no integer or short string is refused") {
 }
 
 TEST_CASE("escaped topics are read as the text they stand for") {
-    CHECK(good(R"({"op":"publish","topic":"\u00e9\ud83d\ude00","size":1})").topic ==
-          "\xc3\xa9\xf0\x9f\x98\x80");
+    CHECK(good(R"({"op":"publish","topic":"\u00e9\ud83d\ude00","size":1})")
+              .value_or("topic", std::string()) == "\xc3\xa9\xf0\x9f\x98\x80");
 }
 
 TEST_CASE("what is no JSON object is bad_json and not fatal") {
@@ -313,8 +333,8 @@ TEST_CASE("a whole number may be written with a fraction of zero") {
 }
 
 TEST_CASE("fractions of a second are lifetimes") {
-    CHECK(good(R"({"op":"publish","topic":"t","size":0,"lifetime":1.25})").lifetime ==
-          std::chrono::milliseconds(1250));
+    CHECK(good(R"({"op":"publish","topic":"t","size":0,"lifetime":1.25})")
+              .value_or("lifetime", Duration()) == std::chrono::milliseconds(1250));
 }
 
 }  // namespace hearsay::host
