@@ -1,6 +1,5 @@
 #include "cli/program_check.h"
 
-#include <grp.h>
 #include <pwd.h>
 #include <sys/stat.h>
 
@@ -8,6 +7,7 @@
 
 #include "base/installation.h"
 #include "cli/shared/text.h"
+#include "cli/shared/user_groups.h"
 #include "config/file_writers.h"
 #include "config/text/hint.h"
 #include "os/process/program.h"
@@ -24,11 +24,7 @@ struct ConfiguredCommand {
 };
 
 bool is_in_group(const passwd& user, gid_t group) {
-    int count = 0;
-    getgrouplist(user.pw_name, user.pw_gid, nullptr, &count);
-    std::vector<gid_t> groups(static_cast<std::size_t>(count));
-    getgrouplist(user.pw_name, user.pw_gid, groups.data(), &count);
-    return std::find(groups.begin(), groups.end(), group) != groups.end();
+    return std::ranges::count(gids_of_user(user.pw_name, user.pw_gid), group) > 0;
 }
 
 // As the kernel asks, but for access control lists.

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/user_groups.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/allow_lists.h"
@@ -37,15 +38,9 @@ Json account_of(const RightsOptions& options) {
     const uid_t uid = user == nullptr ? number.value_or(0) : user->pw_uid;
     if (user == nullptr) user = getpwuid(uid);
     std::vector<std::string> gids;
-    if (user != nullptr && options.groups.empty()) {
-        const std::string name = user->pw_name;
-        const gid_t primary = user->pw_gid;
-        int count = 0;
-        getgrouplist(name.c_str(), primary, nullptr, &count);
-        std::vector<gid_t> ids(static_cast<std::size_t>(count), primary);
-        getgrouplist(name.c_str(), primary, ids.data(), &count);
-        for (const gid_t id : ids) gids.push_back(std::to_string(id));
-    }
+    if (user != nullptr && options.groups.empty())
+        for (const gid_t id : gids_of_user(user->pw_name, user->pw_gid))
+            gids.push_back(std::to_string(id));
     for (const std::string& word : options.groups) gids.push_back(gid_of_word(word));
     return {{"uid", uid}, {"gids", gids}};
 }

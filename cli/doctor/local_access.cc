@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cli/shared/user_groups.h"
 #include "config/allow_lists.h"
 #include "config/text/hint.h"
 
@@ -30,12 +31,8 @@ std::set<std::string> members_of_group(const std::string& name) {
 }
 
 std::vector<std::string> groups_of_user(const std::string& name, gid_t primary) {
-    int count = 0;
-    getgrouplist(name.c_str(), primary, nullptr, &count);
-    std::vector<gid_t> ids(static_cast<std::size_t>(count), primary);
-    getgrouplist(name.c_str(), primary, ids.data(), &count);
     std::vector<std::string> groups;
-    for (const gid_t id : ids) {
+    for (const gid_t id : gids_of_user(name, primary)) {
         groups.push_back("@" + std::to_string(id));
         if (const group* const found = getgrgid(id))
             groups.push_back(std::string("@") + found->gr_name);
