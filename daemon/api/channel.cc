@@ -30,10 +30,14 @@ void ApiChannel::stop_listening() {
 }
 
 ApiChannel::Awaited ApiChannel::awaited() {
-    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
-    const api::Texts jobs = worker == nullptr ? api::Texts() : worker->topics.texts();
+    api::Texts jobs;
+    api::Texts groups;
+    if (const WorkerConnection* const worker = hub_.groups().worker_of(program_)) {
+        jobs = worker->topics.texts();
+        if (!jobs.empty()) groups = {group_key(worker->group())};
+    }
     return {{ApiRight::read, jobs},
-            {ApiRight::answer, jobs.empty() ? jobs : api::Texts{group_key(worker->group())}},
+            {ApiRight::answer, groups},
             {ApiRight::read, subscriber_.patterns()},
             {ApiRight::answer, hub_.questions().answering().patterns_of(program_)},
             {ApiRight::get, hub_.values().watched_by(output_)}};

@@ -244,8 +244,7 @@ TEST_CASE("all channels together queue no more than a connection does", "[channe
         f.deliver("t", std::string(40'000, 'x'));
         f.hub.messaging().end_turn();
         f.conversation.flush();
-        CHECK(f.conversation.output().backlog().load() <
-              f.hub.config().subscriber_queue + 100 * 1000);
+        CHECK(f.conversation.output().backlog().load() < f.hub.config().subscriber_queue + 100'000);
     }
     CHECK_FALSE(f.conversation.wants_turn());
     if (!reads_store) f.streams.clear();
