@@ -360,7 +360,7 @@ void Control::Parts::leave_soon() {
     is_leave_wanted = false;
     loop.post([this, alive = std::weak_ptr(is_alive)] {
         if (alive.expired()) return;
-        hub.groups().leave();
+        hub.messaging().leave();
         node.stop();
     });
 }
@@ -398,7 +398,7 @@ std::size_t Control::client_count() const { return parts_ ? parts_->connections.
 
 void Control::take_no_more() {
     if (!parts_) return;
-    parts_->hub.groups().leave();
+    parts_->hub.messaging().leave();
     parts_->file_timer.stop();
     parts_->listening.reset();
     parts_->socket.reset();

@@ -28,6 +28,12 @@ public:
     // The program has gone. Its Subscriber removes itself.
     void remove(const Program& program);
 
+    // The daemon stops. Precondition: the node has not been told yet.
+    void leave() {
+        questions_.leave();
+        groups_.leave();
+    }
+
     bool has_work() const { return questions_.has_work() || groups_.has_work(); }
     void serve();
     std::optional<Instant> next_deadline() const;

@@ -184,6 +184,17 @@ class AllowLists(Case):
         self.assertRaisesRegex(Refused, "^busy", ask, ORDERS, 16)
         ask(FREE, 16)
 
+    def test_requests_that_wait_for_its_responders_take_a_quarter_of_their_room(self):
+        self.configure(LISTS + '[[api.account]]\nusers = [20000]\nanswer = ["p?"]\n')
+        for uid, topic in (20000, "p0"), (20000, "p1"), (FREE, "free"):
+            self.connect(uid).call("answer", topics=[topic], limit=1)
+        asker = self.connect(FREE)
+        for topic in ["p0", "p1"] * 14 + ["free"] * 4:
+            asker.call("ask", bytes((1 << 20) - 1024), topic=topic, timeout=60)
+        asker.call("ping")
+        refused = [event for event, _ in asker.events if event["event"] == "answer" and event["retryable"]]
+        self.assertEqual(len(refused), 4)
+
     def test_abandoned_groups_lock_nobody_out(self):
         def joined(uid, count):
             return self.accepted(uid, "subscribe", count, lambda n: {"topics": ["j"], "group": f"g{uid}-{n}"})

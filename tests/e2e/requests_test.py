@@ -27,7 +27,7 @@ class Requests(Case):
         api = self.connection(daemon)
         api.call("answer", topics=[topic], **keys)
         eventually(lambda: any(value["name"] == daemon.name and topic in value["value"].split()
-                               for value in seen_by.call("get", keys=["hearsay/answers"])["values"]), "the announcement")
+                               for value in seen_by.call("get", keys=["hearsay/answers"])["values"]), "its topics")
         return api
 
     def round_trip(self, asker, responder, payload=b"", topic="price", op="ask", **keys):
@@ -86,6 +86,19 @@ class Requests(Case):
                     with self.assertRaisesRegex(Refused, "no_such_question"):
                         responder.call("reply", b"", question=question)
 
+    def test_thousands_of_cancellations_share_a_few_letters(self):
+        a, b = self.network_of("a", "b")
+        asker, responder = self.connection(a), self.responder(b, a, limit=2000)
+        for _ in range(2000):
+            send(asker, op="ask", topic="price", timeout=600, while_connected=True)
+        asked = {responder.next_event("question")[0]["question"] for _ in range(2000)}
+        for _ in asked:
+            asker.next_event("answer")  # of this host, which has no responder
+        before = counter(a, "batches_published")
+        asker.close()
+        self.assertEqual({responder.next_event("cancelled")[0]["question"] for _ in asked}, asked)
+        self.assertLess(counter(a, "batches_published") - before, 200)
+
     def test_what_waits_for_a_draining_responder_goes_to_another(self):
         a, b, c = self.network_of("a", "b", "c")
         asker, leaving = self.connection(a), self.responder(b, a, limit=1)
@@ -104,12 +117,13 @@ class Requests(Case):
         asker, responder = self.connection(a), self.responder(b, a, limit=1)
         asker.call("ask", b"", topic="price", one=True, timeout=60)
         responder.next_event("question")
-        for keys in ({"one": True}, {"to": ["b"]}):
-            def outcome(keys=keys):
-                asker.call("ask", b"", topic="price", timeout=1, **keys)
-                answer, text = asker.next_event("answer")
-                return (answer["status"], answer.get("retryable"), text[:4]) == ("error", True, b"busy")
-            eventually(outcome, "a refusal that comes in time")
+
+        def outcome(**keys):
+            asker.call("ask", b"", topic="price", timeout=1, **keys)
+            answer, text = asker.next_event("answer")
+            return answer["status"], answer.get("retryable"), text[:4]
+        eventually(lambda: outcome(one=True) == ("error", True, b"busy"), "a refusal that comes in time")
+        self.assertEqual(outcome(to=["b"]), ("silent", None, b""))
         self.assertTrue(responder.is_silent(0.05))
 
     def test_a_crash_of_the_responders_daemon_runs_nothing_twice(self):
@@ -123,6 +137,11 @@ class Requests(Case):
         time.sleep(0.01)  # the requests are older than the start by the clock too
         responder = self.connection(b.start())
         responder.call("answer", topics=["price"])
+        own = self.connection(b)
+        own.call("ask", b"", topic="nothing", timeout=1)  # a new one is not taken for a repeat
+        while (answer := own.next_event("answer")[0])["name"] != "b":
+            pass
+        self.assertEqual(answer["status"], "nobody")
         while asked:
             event, _ = asker.read_event()
             if event["event"] == "asked":

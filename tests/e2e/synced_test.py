@@ -36,6 +36,7 @@ OPERATIONS = [
     ("health.report", {"name": "files"}, ""),
     ("publish", {"topic": "t", "payload": b"x"}, ""),
     ("publish.sealed", {"topic": "t", "payload": b"x", "to": ["<beta>"]}, ""),
+    ("cancel", {"question": "0" * 32 + "/0"}, ""),
     ("answer", {"topics": ["q"]}, ""),
     ("ask.sealed", {"topic": "q", "payload": b"x", "to": ["<beta>"]}, ""),
     ("ask", {"topic": "q", "payload": b"x", "to": ["alpha"]}, ""),

@@ -13,15 +13,15 @@ Letter DirectLetter::letter_at(Instant now) const {
 
 void BatchSender::push(DirectLetter letter) {
     bytes_ += letter.size();
-    lanes_[letter.payload.size() <= kShortMax ? 0 : 1].letters.push_back(std::move(letter));
+    lanes_[letter.payload.size() <= kShortMax ? kShort : kLong].letters.push_back(
+        std::move(letter));
 }
 
-void BatchSender::greet(const Established& link) { begin_batch(lanes_[0], link, {}); }
+void BatchSender::greet(const Established& link) { begin_batch(lanes_[kShort], link, {}); }
 
-bool BatchSender::has_segments() const {
-    return !lost_.empty() || std::ranges::any_of(lanes_, [&](const Lane& lane) {
-        return !lane.segments.empty() || (!lane.letters.empty() && open_.size() < kOpenMax);
-    });
+bool BatchSender::has_segments(Length length) const {
+    const Lane& lane = lanes_[length];
+    return !lane.segments.empty() || (!lane.letters.empty() && open_.size() < kOpenMax);
 }
 
 void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) {
@@ -44,31 +44,33 @@ void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) 
     std::ranges::copy(signature.view(), batch.bytes.begin());
     batch.unacked = wire::segment_count(batch.bytes.size());
     for (std::size_t i = 0; i < batch.unacked; ++i)
-        lane.segments.push_back(
-            {.slot = last_batch_, .index = static_cast<std::uint16_t>(i), .is_own = true});
+        lane.segments.push_back({.slot = last_batch_,
+                                 .index = static_cast<std::uint16_t>(i),
+                                 .is_bulk = &lane == &lanes_[kLong],
+                                 .is_own = true});
 }
 
-std::deque<ChunkRef>* BatchSender::next_segments(const Established& link, Instant now) {
-    if (!lost_.empty()) return &lost_;
-    for (std::size_t i = 0; i < lanes_.size(); ++i) {
-        Lane& lane = lanes_[(turn_ + i) % lanes_.size()];
+BatchSender::Lane* BatchSender::next_lane(Length longest, const Established& link, Instant now) {
+    const std::size_t count = longest + 1U;
+    for (std::size_t i = 0; i < count; ++i) {
+        Lane& lane = lanes_[(turn_ + i) % count];
         for (; !lane.letters.empty() && lane.letters.front().until <= now; lane.letters.pop_front())
             bytes_ -= lane.letters.front().size();
         if (lane.segments.empty() && !lane.letters.empty() && open_.size() < kOpenMax)
             begin_batch(lane, link, now);
-        if (!lane.segments.empty()) return &lane.segments;
+        if (!lane.segments.empty()) return &lane;
     }
     return nullptr;
 }
 
-void BatchSender::fill(wire::PlaintextWriter& writer, const Established& link, Instant now,
-                       std::vector<ChunkRef>& written) {
-    while (std::deque<ChunkRef>* const segments = next_segments(link, now)) {
-        const ChunkRef next = segments->front();
+void BatchSender::fill(wire::PlaintextWriter& writer, Length longest, const Established& link,
+                       Instant now, std::vector<ChunkRef>& written) {
+    while (Lane* const lane = next_lane(longest, link, now)) {
+        const ChunkRef next = lane->segments.front();
         wire::encode_segment(next.slot, open_.at(next.slot).bytes, next.index, frame_);
         if (!writer.add_extra(wire::Extra::segment, frame_)) return;
         written.push_back(next);
-        segments->pop_front();
+        lane->segments.pop_front();
         ++turn_;
     }
 }
@@ -84,7 +86,8 @@ void BatchSender::handle_acked(std::span<const ChunkRef> segments) {
 }
 
 void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
-    lost_.insert(lost_.end(), segments.begin(), segments.end());
+    for (auto lost = segments.rbegin(); lost != segments.rend(); ++lost)
+        lanes_[lost->is_bulk ? kLong : kShort].segments.push_front(*lost);
 }
 
 std::vector<DirectLetter> BatchSender::take_all(const Established& link) {
@@ -98,7 +101,6 @@ std::vector<DirectLetter> BatchSender::take_all(const Established& link) {
         for (DirectLetter& letter : batch.letters) take(letter, number);
     for (Lane& lane : lanes_)
         for (DirectLetter& letter : std::exchange(lane, {}).letters) take(letter, 0);
-    lost_.clear();
     bytes_ = 0;
     return all;
 }

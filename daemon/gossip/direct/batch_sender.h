@@ -31,11 +31,13 @@ struct DirectLetter {
 // turns, segment by segment, so that a short one never waits for a long one.
 class BatchSender {
 public:
-    static constexpr std::size_t kShortMax = std::size_t{8} << 10;
+    static constexpr std::size_t kShortMax = 2048;  // of a payload
     // A batch takes no further letter once it has this size.
     static constexpr std::size_t kBatchSize = std::size_t{16} << 10;
     // Of batches that have begun to leave, and are not yet acknowledged in full.
     static constexpr std::size_t kOpenMax = 256;
+
+    enum Length : std::uint8_t { kShort, kLong };
 
     explicit BatchSender(Core& core) : core_(core) {}
 
@@ -44,10 +46,11 @@ public:
     void greet(const Established& link);
     // Of all letters that have not been acknowledged.
     std::size_t bytes() const { return bytes_; }
-    bool has_segments() const;
+    bool has_segments(Length length) const;
 
-    // Adds as many segments as fit, and names them in `written` for LossRecovery.
-    void fill(wire::PlaintextWriter& writer, const Established& link, Instant now,
+    // Adds as many segments as fit, of letters up to that length, and names them in `written` for
+    // LossRecovery.
+    void fill(wire::PlaintextWriter& writer, Length longest, const Established& link, Instant now,
               std::vector<ChunkRef>& written);
     void handle_acked(std::span<const ChunkRef> segments);
     void handle_lost(std::span<const ChunkRef> segments);
@@ -62,17 +65,16 @@ private:
     };
     struct Lane {
         std::deque<DirectLetter> letters;
-        std::deque<ChunkRef> segments;
+        std::deque<ChunkRef> segments;  // lost ones first
     };
 
     // Null: there is nothing to send.
-    std::deque<ChunkRef>* next_segments(const Established& link, Instant now);
+    Lane* next_lane(Length longest, const Established& link, Instant now);
     void begin_batch(Lane& lane, const Established& link, Instant now);
 
     Core& core_;
-    std::array<Lane, 2> lanes_;  // short, long
+    std::array<Lane, 2> lanes_;  // by Length
     std::size_t turn_ = 0;
-    std::deque<ChunkRef> lost_;
     std::map<std::uint32_t, Batch> open_;
     std::uint32_t last_batch_ = 0;
     std::size_t bytes_ = 0;

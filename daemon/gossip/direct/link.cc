@@ -2,8 +2,12 @@
 
 namespace hearsay::gossip {
 
-DirectLink::DirectLink(Core& core, Established established, Instant now)
-    : core_(core), channel_(std::move(established), now), sender_(core), heard_at_(now) {
+DirectLink::DirectLink(Core& core, Uplink& uplink, Established established, Instant now)
+    : core_(core),
+      uplink_(uplink),
+      channel_(std::move(established), now),
+      sender_(core),
+      heard_at_(now) {
     if (facts().round_trip) round_trip_.add_sample(*facts().round_trip, Duration::zero());
     if (!facts().is_initiator) sender_.greet(facts());
 }
@@ -14,7 +18,9 @@ Instant DirectLink::end_at() const {
     const Duration patience = std::max(kBrokenAfter, 4 * round_trip_.probe_timeout());
     if (!is_confirmed()) return channel_.opened_at() + patience;
     if (recovery.in_flight() == 0) return end;
-    return std::min(end, std::max(recovery.progress_at(), forgiven_at_) + patience);
+    const Instant since = std::max({recovery.progress_at(), heard_at_, forgiven_at_});
+    const bool is_congested = uplink_.congested_at() + kCongestionPatience > since;
+    return std::min(end, since + patience + (is_congested ? kCongestionPatience : Duration{}));
 }
 
 // ---- receiving ----------------------------------------------------------------------------------
@@ -90,6 +96,15 @@ void DirectLink::handle_ack(const wire::Ack& ack, Instant now) {
     segments_.clear();
     channel_.recovery().keep_queues_short(core_.has_quiet_publishers);
     channel_.recovery().handle_ack(ack, round_trip_, now, segments_);
+    const std::size_t before = on_way_.size();
+    const std::uint64_t newest = ack.ranges.empty() ? 0 : ack.ranges.front().last;
+    std::optional<Instant> sent_at;
+    for (; !on_way_.empty() && on_way_.front().first <= newest; on_way_.pop_front())
+        sent_at = on_way_.front().second;
+    if (sent_at && channel_.recovery().own_acked().empty())
+        round_trip_.add_sample(now - *sent_at, std::chrono::microseconds(ack.delay_us));
+    if (sent_at)
+        uplink_.note_arrived(before - on_way_.size(), !segments_.empty(), round_trip_, now);
     sender_.handle_acked(channel_.recovery().own_acked());
     sender_.handle_lost(segments_);
     if (!segments_.empty()) core_.count(Counter::packets_lost);
@@ -97,8 +112,14 @@ void DirectLink::handle_ack(const wire::Ack& ack, Instant now) {
 
 // ---- sending ------------------------------------------------------------------------------------
 
-bool DirectLink::has_window() const {
-    return channel_.recovery().has_room() && !channel_.recovery().is_way_full();
+std::optional<Instant> DirectLink::send_at() const {
+    const LossRecovery& recovery = channel_.recovery();
+    const bool has_short = sender_.has_segments(BatchSender::kShort);
+    if ((!has_short && !sender_.has_segments(BatchSender::kLong)) || !recovery.has_room() ||
+        recovery.is_way_full() || !(may_probe_ || uplink_.has_room(on_way_.size())))
+        return std::nullopt;
+    return std::max(pacer_.paused_until(),
+                    has_short ? uplink_.short_resume_at() : uplink_.long_resume_at());
 }
 
 void DirectLink::add_ack(wire::PlaintextWriter& writer, Instant now) {
@@ -112,42 +133,48 @@ std::uint64_t DirectLink::send(ByteView plaintext) {
     return number;
 }
 
-void DirectLink::handle_timeout(Instant now, Instant resume_at) {
+void DirectLink::handle_timeout(Instant now) {
     LossRecovery& recovery = channel_.recovery();
     segments_.clear();
     recovery.handle_timeout(round_trip_, now, segments_);
+    may_probe_ |= !segments_.empty();
     sender_.handle_lost(segments_);
     if (!segments_.empty()) core_.count(Counter::packets_lost);
     if (const auto auth = channel_.auth_deadline(); auth && *auth <= now)
         channel_.resend_auth(core_.outbox, now);
     while (core_.outbox.has_room()) {
-        const bool may_send =
-            resume_at <= now && sender_.has_segments() && has_window() && pacer_.has_room(now);
+        const bool may_send = send_at().value_or(Instant::max()) <= now;
         if (!may_send && channel_.ack_deadline().value_or(Instant::max()) > now) return;
         alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;
         wire::PlaintextWriter writer(plain);
         add_ack(writer, now);
         segments_.clear();
-        if (may_send) sender_.fill(writer, facts(), now, segments_);
+        const auto longest =
+            uplink_.long_resume_at() <= now ? BatchSender::kLong : BatchSender::kShort;
+        if (may_send) sender_.fill(writer, longest, facts(), now, segments_);
         if (writer.is_empty()) return;
         const std::uint64_t number = send(writer.written());
         if (segments_.empty()) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
         core_.own_bytes_sent += size + kCableOverhead;
+        uplink_.note_sent(size + kCableOverhead, now);
         recovery.note_sent({number, now, size, segments_});
+        on_way_.emplace_back(number, now);
+        uplink_.note_in_flight(on_way_.size() - 1, on_way_.size(), now);
+        may_probe_ = false;
         pacer_.note_sent(weight_of(size), recovery.window(), round_trip_, now);
     }
 }
 
-Instant DirectLink::next_deadline(Instant resume_at) const {
+Instant DirectLink::next_deadline() const {
     Instant next = earliest(end_at(), channel_.ack_deadline());
     next = earliest(next, channel_.auth_deadline());
     next = earliest(next, channel_.recovery().next_deadline(round_trip_));
-    if (!sender_.has_segments() || !has_window()) return next;
-    return std::min(next, std::max(resume_at, pacer_.paused_until()));
+    return earliest(next, send_at());
 }
 
 void DirectLink::close(wire::CloseReason reason, Instant now) {
+    uplink_.note_in_flight(std::exchange(on_way_, {}).size(), 0, now);
     if (std::exchange(is_closed_, true) || now - heard_at_ >= kStaleAfter) return;
     if (!core_.outbox.has_room()) return;
     alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;

@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "daemon/gossip/direct/batch_sender.h"
+#include "daemon/gossip/direct/uplink.h"
 #include "daemon/gossip/neighbour/pacer.h"
 #include "daemon/gossip/store/range_set.h"
 
@@ -13,9 +14,11 @@ namespace hearsay::gossip {
 // it is idle, and it accuses nobody when it breaks.
 class DirectLink {
 public:
-    // Nothing has been acknowledged for so long. Less would mistake a busy host for a broken way,
-    // and flood its requests just when it can least afford that.
+    // Packets are in flight, and nothing has come for so long. Less would mistake a busy host for a
+    // broken way, and flood its requests just when it can least afford that.
     static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
+    // So much longer if there was congestion within as long: a full queue can drop several probes.
+    static constexpr Duration kCongestionPatience = std::chrono::seconds(4);
     // It takes no new letters once the other end has been silent for so long. NATs forget an idle
     // flow after 30 s (nf_conntrack_udp_timeout).
     static constexpr Duration kStaleAfter = std::chrono::seconds(25);
@@ -31,7 +34,7 @@ public:
     // Is given a whole batch. False: not now, and then its last segment is not acknowledged.
     using TakeBatch = std::function<bool(std::uint32_t number, Bytes& batch)>;
 
-    DirectLink(Core& core, Established established, Instant now);
+    DirectLink(Core& core, Uplink& uplink, Established established, Instant now);
 
     const Established& facts() const { return channel_.facts(); }
     Duration age(Instant now) const { return now - channel_.opened_at(); }
@@ -50,9 +53,9 @@ public:
     // `room`: for so many more bytes of incomplete batches.
     void handle_packet(const wire::Sealed& packet, std::size_t room, const TakeBatch& take,
                        wire::FrameArena& arena, Instant now);
-    // Sends what is due and fits the outbox, but no segments before `resume_at`.
-    void handle_timeout(Instant now, Instant resume_at);
-    Instant next_deadline(Instant resume_at) const;
+    // Sends what is due and fits the outbox.
+    void handle_timeout(Instant now);
+    Instant next_deadline() const;
     // This host itself was late, so the silence proves nothing.
     void forgive(Instant now) { forgiven_at_ = now; }
     // Tells the other end once, with the last ack.
@@ -68,11 +71,13 @@ private:
     // False: it is not to be acknowledged.
     bool handle_segment(ByteView frame, std::size_t room, const TakeBatch& take);
     void handle_ack(const wire::Ack& ack, Instant now);
-    bool has_window() const;
+    // When segments may leave; nullopt: there are none, or an ack has to come first.
+    std::optional<Instant> send_at() const;
     void add_ack(wire::PlaintextWriter& writer, Instant now);
     std::uint64_t send(ByteView plaintext);
 
     Core& core_;
+    Uplink& uplink_;
     Channel channel_;
     RoundTrip round_trip_;
     Pacer pacer_;
@@ -82,6 +87,11 @@ private:
     RangeSet received_;
     Instant heard_at_;
     Instant forgiven_at_{};
+    // The numbers and times of packets above the newest that was acknowledged. LossRecovery gives a
+    // packet up when it probes, but behind a queue that one is still on its way, and its ack is the
+    // only sign of how long the queue is.
+    std::deque<std::pair<std::uint64_t, Instant>> on_way_;
+    bool may_probe_ = false;  // one packet, whatever the uplink says
     bool is_closed_ = false;
     std::vector<ChunkRef> segments_;  // scratch
 };

@@ -31,7 +31,7 @@ bool DirectLinks::reach(const crypto::NodeId& id, std::uint64_t epoch, const Add
 void DirectLinks::dial(const crypto::NodeId& id, Host& host, const Addresses& addresses,
                        Instant now) {
     const Duration since = host.dialled_at ? now - *host.dialled_at : Duration::max();
-    if (since < host.pause) return;
+    if (since < host.pause || (host.is_unanswered && since < Handshakes::kDialWait)) return;
     host.pause = since > 4 * host.pause ? kDialPauseMin : std::min(2 * host.pause, kDialPauseMax);
     host.dialled_at = now;
     host.was_unanswered = std::exchange(host.is_unanswered, true);
@@ -53,7 +53,7 @@ void DirectLinks::establish(Established established, Instant now) {
     if (links_.size() >= kCountMax) return core_.count(Counter::refused_links_full);
     const double rate = core_.config.limits.publisher_rate;
     const auto [added, is_new] = links_.emplace(
-        session, Entry{DirectLink(core_, std::move(established), now), {rate, rate}});
+        session, Entry{DirectLink(core_, uplink_, std::move(established), now), {rate, rate}});
     if (!is_new) return;
     core_.count(Counter::direct_links_opened);
     if (added->second.link.is_confirmed()) note_confirmed(added->second.link);
@@ -71,9 +71,11 @@ void DirectLinks::note_confirmed(const DirectLink& link) {
 
 // ---- letters ------------------------------------------------------------------------------------
 
-bool DirectLinks::has_room(const crypto::NodeId& host, std::size_t size) {
-    return sending_bytes_ + size <= kSendingBytesMax &&
-           links_.at(hosts_.at(host).session).sending_bytes + size <= kLinkBytesMax;
+bool DirectLinks::has_room(const crypto::NodeId& id, std::size_t size) const {
+    const auto host = hosts_.find(id);
+    const auto link = host == hosts_.end() ? links_.end() : links_.find(host->second.session);
+    return link == links_.end() || (sending_bytes_ + size <= kSendingBytesMax &&
+                                    link->second.sending_bytes + size <= kLinkBytesMax);
 }
 
 void DirectLinks::send(const crypto::NodeId& host, DirectLetter letter) {
@@ -144,7 +146,7 @@ void DirectLinks::update(Entry& entry) {
     receiving_bytes_ -= std::exchange(entry.receiving_bytes, entry.link.partial_bytes());
     receiving_bytes_ += entry.receiving_bytes;
     const wire::SessionId session = entry.link.facts().our_session;
-    const Instant due = entry.link.next_deadline(resume_at_);
+    const Instant due = entry.link.next_deadline();
     deadlines_.erase({std::exchange(entry.due, due), session});
     deadlines_.emplace(due, session);
 }
@@ -172,8 +174,8 @@ void DirectLinks::close_if(const std::function<bool(const Established&)>& fits,
         if (fits(links_.at(session).link.facts())) end(session, reason, now);
 }
 
-void DirectLinks::handle_timeout(Instant now, Instant resume_at) {
-    resume_at_ = resume_at;
+void DirectLinks::handle_timeout(Instant now, Instant paid_up_at) {
+    uplink_.set_debt(paid_up_at, core_.config.flood.rate);
     for (const auto& [at, id] : std::exchange(dials_, {})) handshakes_.dial_direct(at, id, now);
     std::vector<wire::SessionId> due;
     for (auto next = deadlines_.begin(); next != deadlines_.end() && next->first <= now; ++next)
@@ -188,7 +190,7 @@ void DirectLinks::handle_timeout(Instant now, Instant resume_at) {
             end(session, wire::CloseReason::silent, now);
             continue;
         }
-        entry.link.handle_timeout(now, resume_at);
+        entry.link.handle_timeout(now);
         update(entry);
     }
 }

@@ -20,8 +20,8 @@ public:
     // Links that have ended are remembered for resent questions: see judge().
     static constexpr std::size_t kEndedMax = 4096;
     // Of letters that have not been acknowledged: on one link, and on all.
-    static constexpr std::size_t kLinkBytesMax = std::size_t{8} << 20;
-    static constexpr std::size_t kSendingBytesMax = std::size_t{64} << 20;
+    static constexpr std::size_t kLinkBytesMax = std::size_t{32} << 20;
+    static constexpr std::size_t kSendingBytesMax = std::size_t{96} << 20;
     // Of batches that are incomplete, or whose signature is being checked.
     static constexpr std::size_t kReceivingBytesMax = std::size_t{64} << 20;
     // Between two dials of one host. It doubles while they follow each other closely.
@@ -47,8 +47,8 @@ public:
                Instant now);
     // When the dial began that may yet lead to a link; nullopt if the one before it has failed.
     std::optional<Instant> hopeful_since(const crypto::NodeId& host) const;
-    // Precondition of these two: reach() has just returned true.
-    bool has_room(const crypto::NodeId& host, std::size_t size);
+    bool has_room(const crypto::NodeId& host, std::size_t size) const;
+    // Precondition: reach() has just returned true.
     void send(const crypto::NodeId& host, DirectLetter letter);
     bool is_sending() const { return sending_bytes_ > 0; }
 
@@ -67,8 +67,8 @@ public:
     // link.
     Copy judge(const crypto::NodeId& sender, const Letter::Resent& resent, Instant now);
 
-    // No segments leave before `resume_at`.
-    void handle_timeout(Instant now, Instant resume_at);
+    // `paid_up_at`: see Uplink.
+    void handle_timeout(Instant now, Instant paid_up_at);
     std::optional<Instant> next_deadline() const;
     void forgive(Instant now);
 
@@ -105,6 +105,7 @@ private:
     Core& core_;
     Handshakes& handshakes_;
     VerifyDesk& desk_;
+    Uplink uplink_;
     std::unordered_map<wire::SessionId, Entry> links_;  // by numbers of our own choosing
     std::set<std::pair<Instant, wire::SessionId>> deadlines_;
     std::map<crypto::NodeId, Host> hosts_;
@@ -117,7 +118,6 @@ private:
     std::vector<DirectLetter> undelivered_;
     std::size_t sending_bytes_ = 0;
     std::size_t receiving_bytes_ = 0;
-    Instant resume_at_{};
     bool has_news_ = false;
     wire::FrameArena arena_;
 };

@@ -216,7 +216,10 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
     if (lifetime < wire::kLifetimeMsMin ||
         lifetime > (may_be_kept ? KeptMessage::kLifetimeMsMax : wire::kLifetimeMsMax))
         return refusals::kBadLifetime;
-    if (parts.departure.is_asked()) return refusals::kLeaving;
+    // A host that stops still tells askers to go elsewhere.
+    const bool is_answer = options.letter && options.letter->kind == Letter::Kind::answer;
+    if (is_answer ? parts.departure.has_said_goodbye() : parts.departure.is_asked())
+        return refusals::kLeaving;
     if (!parts.skew_found) parts.skew_found = is_clock_skewed();
     if (*parts.skew_found) {
         parts.core.count(Counter::clock_refused_publish);

@@ -267,8 +267,10 @@ void Engine::Parts::run_commands(Now now) {
 // Carries from part to part what the last input caused, until nothing is left.
 void Engine::Parts::settle(Now now) {
     for (Established& established : handshakes.take_established())
-        established.is_direct ? open_direct_link(std::move(established), now.monotonic)
-                              : open_link(std::move(established), now);
+        if (established.is_direct)
+            open_direct_link(std::move(established), now.monotonic);
+        else
+            open_link(std::move(established), now);
     for (const FailedDial& failed : handshakes.take_failed()) {
         if (failed.why == FailedDial::Why::self)
             membership.own().note_clone(failed.at, failed.epoch);

@@ -62,8 +62,8 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
 }
 
 // A question that may repeat is refused, so the mark is as narrow as it can be. An asker that names
-// this run of the host has asked after its start. Of other askers only the clock tells, and that
-// what is fetched just after a start was published before the first link.
+// this run of the host has asked after its start. Any other's clock may be wrong either way, so it
+// counts together with how the question has come: as news, or fetched from a neighbour's store.
 bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
     const Letter& letter = *question.letter;
     if (letter.resent) {
@@ -73,10 +73,15 @@ bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Ins
         return copy != DirectLinks::Copy::repeat;
     }
     const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
-    question.may_repeat &= letter.epoch != 0
-                               ? letter.epoch != core_.epoch
-                               : batch.header.created_ms + skew <= repeats_until_ms_ ||
-                                     (!batch.is_age_known && deliveries_.has_just_restarted(now));
+    const bool is_older = batch.header.created_ms + skew <= repeats_until_ms_;
+    if (question.publisher == core_.self_id && wire::run_of(question.epoch) == core_.epoch)
+        question.may_repeat = false;
+    else if (letter.epoch != 0)
+        question.may_repeat &= letter.epoch != core_.epoch;
+    else if (deliveries_.has_just_restarted(now))
+        question.may_repeat &= is_older || batch.came_with_link;
+    else
+        question.may_repeat &= is_older && (!batch.is_age_known || batch.is_history);
     return true;
 }
 

@@ -18,6 +18,9 @@ bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t
                          const PublishOptions& options, PublishTicket ticket, Now now) {
     const std::uint32_t patience_ms = options.letter->patience_ms;
     const std::chrono::milliseconds time(patience_ms > 0 ? patience_ms : lifetime_ms);
+    const std::size_t size = sizeof(DirectLetter) + options.letter->headers.size() + payload.size();
+    // A caller that finds no room tries again and again, so this comes before any copy.
+    if (!has_room(options.recipients, size)) return false;
     Waiting one{{std::string(topic), *options.letter, Bytes(payload.begin(), payload.end()),
                  core_.random.next(), now, now.monotonic + time, options.program},
                 {options.recipients.begin(), options.recipients.end()},
@@ -25,9 +28,13 @@ bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t
     const Way way = way_of(one, now.monotonic);
     if (way == Way::flood) return flood(one, now);
     if (way == Way::direct) return send(one);
-    if (waiting_bytes_ + one.letter.size() > kWaitingBytesMax) return false;
+    if (waiting_bytes_ + size > kWaitingBytesMax) return false;
     keep(std::move(one), now.monotonic + kRoomPause);
     return true;
+}
+
+bool DirectLetters::has_room(std::span<const crypto::NodeId> hosts, std::size_t size) const {
+    return std::ranges::all_of(hosts, [&](const auto& one) { return links_.has_room(one, size); });
 }
 
 DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const DirectLetter& letter,
@@ -41,7 +48,13 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const Direc
             host, member->epoch, [&] { return addresses_of(*member, now); }, now))
         return Way::direct;
     const auto since = links_.hopeful_since(host);
-    return since && now < *since + dial_patience_of(letter) ? Way::not_yet : Way::flood;
+    if (!since) return Way::flood;
+    const Duration patience = dial_patience_of(letter);
+    const Duration longer =
+        std::min(kLongerPatience * patience, (letter.until - letter.created.monotonic) / 2);
+    const bool waits =
+        now < *since + patience || (now < *since + longer && !early_floods_.take(1, now));
+    return waits ? Way::not_yet : Way::flood;
 }
 
 // Every recipient is dialled, also if one of them makes it the flood this time.
@@ -55,8 +68,7 @@ DirectLetters::Way DirectLetters::way_of(const Waiting& waiting, Instant now) {
 }
 
 bool DirectLetters::send(Waiting& waiting) {
-    for (const crypto::NodeId& host : waiting.recipients)
-        if (host != core_.self_id && !links_.has_room(host, waiting.letter.size())) return false;
+    if (!has_room(waiting.recipients, waiting.letter.size())) return false;
     Event accepted;
     accepted.kind = EventKind::accepted;
     accepted.member = core_.self_id;
@@ -66,8 +78,10 @@ bool DirectLetters::send(Waiting& waiting) {
     core_.outbox.tell(std::move(accepted));
     core_.count(Counter::messages_published);
     const auto send_to = [&](const crypto::NodeId& host, DirectLetter letter) {
-        host == core_.self_id ? own_.push_back(std::move(letter))
-                              : links_.send(host, std::move(letter));
+        if (host == core_.self_id)
+            own_.push_back(std::move(letter));
+        else
+            links_.send(host, std::move(letter));
     };
     for (const crypto::NodeId& host : std::span(waiting.recipients).subspan(1))
         send_to(host, waiting.letter);

@@ -16,6 +16,11 @@ public:
     // So long a question or a long answer waits for a link that is being dialled, but no more than
     // a tenth of its time. On a LAN that takes a few milliseconds.
     static constexpr Duration kDialPatience = std::chrono::milliseconds(100);
+    // After that only so many a second are flooded, and the others wait up to kLongerPatience times
+    // as long, but no more than half of their time. A dial is slow mostly because hosts are busy,
+    // and a gateway's burst on the flood would keep all of them so.
+    static constexpr double kEarlyFloodRate = 5;
+    static constexpr int kLongerPatience = 25;
     static constexpr std::size_t kWaitingBytesMax = std::size_t{32} << 20;
     // Before it is seen again whether there is room for what waits.
     static constexpr Duration kRoomPause = std::chrono::milliseconds(10);
@@ -55,6 +60,7 @@ private:
 
     Way way_to(const crypto::NodeId& host, const DirectLetter& letter, Instant now);
     Way way_of(const Waiting& waiting, Instant now);
+    bool has_room(std::span<const crypto::NodeId> hosts, std::size_t size) const;
     // False: there is no room.
     bool send(Waiting& waiting);
     bool flood(const Waiting& waiting, Now now);
@@ -71,6 +77,7 @@ private:
     std::vector<Waiting> waiting_;
     std::size_t waiting_bytes_ = 0;
     std::optional<Instant> look_at_;
+    TokenBucket early_floods_{kEarlyFloodRate, kEarlyFloodRate};
     std::vector<DirectLetter> own_;           // for this host itself
     std::vector<wire::DirectEntry> entries_;  // scratch
 };

@@ -317,7 +317,10 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
 void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now) {
     const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
     const auto age_ms = static_cast<std::int64_t>(now.wall.ms - batch.header.created_ms);
-    if (known == nullptr || batch.header.seq > known->head) stream.news_age_ms = age_ms;
+    const bool is_news = known == nullptr || batch.header.seq > known->head;
+    if (is_news) stream.news_age_ms = age_ms;
+    batch.came_with_link =
+        !is_news && from != nullptr && now.monotonic - from->opened_at < 2 * kHistoryAge;
     const Duration age = std::chrono::milliseconds(
         std::max<std::int64_t>(age_ms - stream.news_age_ms.value_or(0), 0));
     batch.is_age_known = stream.news_age_ms.has_value();

@@ -20,7 +20,7 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
 
 void Handshakes::dial_direct(const Endpoint& at, const crypto::NodeId& host, Instant now) {
     if (dials_.size() - dial_of_.size() >= kDirectDialsMax) return;
-    Dial& dial = begin_dial(at, 2, now);
+    Dial& dial = begin_dial(at, 4, now);
     dial.makes_link = false;
     dial.direct_to = host;
 }

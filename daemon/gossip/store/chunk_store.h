@@ -139,6 +139,7 @@ struct StoredBatch {
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
     bool is_history = false;         // it was old when it came: see Intake::note_age()
+    bool came_with_link = false;     // a new neighbour has offered it from its store
     bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
     Instant published_at;            // by this node's clock, as near as is known

@@ -39,6 +39,7 @@ struct IncomingQuestion {
     bool is_again = false;  // its asker wants a second program to get it
     bool is_named = false;  // its asker has chosen this host, so the answer may take a direct link
     bool is_direct = false;
+    bool may_have_run = false;  // here, also before a restart of the daemon
 };
 
 // What has become of a request at one host, as the program that asked is told.

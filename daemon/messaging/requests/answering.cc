@@ -12,9 +12,11 @@ using Outcome = gossip::Letter::Outcome;
 
 // So many replies make a program's service time known. It is also the span of the moving mean.
 constexpr std::size_t kServiceSamples = 8;
-// A question that still waits is turned down this long before its deadline, or a tenth of its time,
-// so that the asker learns that it has not started.
+// A question for one reply that still waits is turned down this long before its deadline, or a
+// tenth of its time, so that the asker can try elsewhere. To any other this host stays silent.
 constexpr Duration kRefusalLead = std::chrono::milliseconds(100);
+// A program hangs if all its places have been taken by late questions for so long.
+constexpr Duration kHungAfter = std::chrono::milliseconds(500);
 constexpr Duration kFillPause = std::chrono::milliseconds(10);
 
 // Each attempt has an id of its own, so a copy is known by its content.
@@ -75,10 +77,17 @@ void Answering::remove(const Program& program, Instant now) {
     dispatch_waiting(now);
 }
 
+void Answering::leave(Instant now) {
+    is_leaving_ = true;
+    dispatch_waiting(now);
+}
+
 // ---- from a question to a program ---------------------------------------------------------------
 
 void Answering::ask(Question question, Instant now) {
-    if (question.until <= now || held_.contains(question.id)) return;
+    if (question.until <= now || held_.contains(question.id) ||
+        cancelled_.contains({question.id, question.asker}))
+        return;
     const gossip::MessageId id = question.id;
     const std::size_t digest = question.is_for_one ? digest_of(question) : 0;
     const std::size_t bytes = question.payload.size() + question.headers.size() + kQuestionOverhead;
@@ -119,12 +128,13 @@ void Answering::leave_out_holders_of_copies(Takers& takers, const Held& held) co
 void Answering::dispatch(Held& held, Instant now) {
     const Question& question = held.question;
     Takers takers = listeners_for(question);
-    if (takers.empty() && !held.may_have_run) {
+    if (takers.empty() && !held.question.may_have_run) {
         answers_.emplace_back(question, Outcome::nobody,
                               why_nobody ? why_nobody(question.topic) : "");
         return erase(held);
     }
     if (takers.empty()) return turn_down(held, OutgoingAnswer::kEnded);
+    if (is_leaving_ && question.is_for_one) return turn_down(held, "its daemon is stopping");
     std::erase_if(takers, [&](Number number) {
         return question.is_sealed &&
                !responders_.at(number).program->may(ApiRight::read_sealed, question.topic);
@@ -136,7 +146,7 @@ void Answering::dispatch(Held& held, Instant now) {
     if (question.is_again) leave_out_holders_of_copies(takers, held);
     if (takers.empty()) return turn_down(held, "");
     // Only a question for one reply lets go of its payload when it is handed over.
-    const bool has_room = bytes_ <= kBytesMax;
+    const bool has_room = charge(held, takers);
     if ((has_room || question.is_for_one) && !queues_.contains(takers) &&
         hand_to_idlest(held, takers, now))
         return;
@@ -145,7 +155,8 @@ void Answering::dispatch(Held& held, Instant now) {
     queue.questions.emplace(held.number, question.id);
     queue.bytes += held.bytes;
     held.takers = std::move(takers);
-    set_due(held, question.until - std::min(kRefusalLead, (question.until - held.came) / 10));
+    const Duration lead = std::min(kRefusalLead, (question.until - held.came) / 10);
+    set_due(held, question.until - (question.is_for_one ? lead : Duration{}));
 }
 
 bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
@@ -166,17 +177,19 @@ bool Answering::hand(Held& held, Number responder, Instant now) {
     ++responders_.at(responder).open;
     held.responder = responder;
     held.handed_at = now;
-    held.may_have_run = true;
+    held.question.may_have_run = true;
     set_due(held, held.question.until);
-    if (held.question.is_for_one) {
-        held.question.payload = Bytes();
-        bytes_ -= std::exchange(held.bytes, 0);
-    }
+    if (held.question.is_for_one) drop_payload(held);
     return true;
 }
 
 // Admission control: by Little's law a program finishes places / service time questions a second.
 bool Answering::may_wait(const Held& held, const Takers& takers, Instant now) const {
+    const auto hangs = [&](Number number) {
+        const Responder& one = responders_.at(number);
+        return one.late >= one.places() && now - one.late_at >= kHungAfter;
+    };
+    if (held.question.is_for_one && std::ranges::all_of(takers, hangs)) return false;
     const auto queue = queues_.find(takers);
     if (queue == queues_.end()) return true;
     if (queue->second.bytes + held.bytes > kQueueBytesMax) return false;
@@ -208,7 +221,9 @@ void Answering::fill(Number responder, Instant now) {
         const Question& question = held.question;
         const bool is_late = taker.samples >= kServiceSamples && oldest->questions.size() > 1 &&
                              question.until - now < taker.service_time * 3 / 2;
-        if (is_late || question.until <= now) {
+        if (question.until <= now) {
+            erase(held);
+        } else if (is_late) {
             turn_down(held, OutgoingAnswer::kBusy);
         } else if (!taker.program->may(ApiRight::answer, question.topic) ||
                    (question.is_sealed &&
@@ -266,6 +281,12 @@ void Answering::refuse(OutgoingAnswer answer, std::string_view why, Instant now)
 
 void Answering::cancel(const gossip::MessageId& id, const crypto::NodeId& asker) {
     const auto found = held_.find(id);
+    if (found == held_.end() && cancelled_.emplace(id, asker).second) {
+        cancelled_order_.emplace_back(id, asker);
+        if (cancelled_order_.size() <= kCancelledMax) return;
+        cancelled_.erase(cancelled_order_.front());
+        cancelled_order_.pop_front();
+    }
     if (found == held_.end() || found->second.question.asker != asker) return;
     Held& held = found->second;
     if (held.responder == 0) return erase(held);
@@ -276,11 +297,28 @@ void Answering::cancel(const gossip::MessageId& id, const crypto::NodeId& asker)
 
 // To an asker of one reply, `nobody` means that it may try another host.
 void Answering::turn_down(Held& held, std::string_view why) {
-    const bool is_nobody = held.question.is_for_one && !held.may_have_run;
+    const bool is_nobody = held.question.is_for_one && !held.question.may_have_run;
     OutgoingAnswer& answer =
         answers_.emplace_back(held.question, is_nobody ? Outcome::nobody : Outcome::failed, why);
-    answer.letter.is_unstarted = !is_nobody && !held.may_have_run;
+    answer.letter.is_unstarted = !is_nobody && !held.question.may_have_run;
     erase(held);
+}
+
+bool Answering::charge(Held& held, const Takers& takers) {
+    const auto is_restricted = [&](Number number) {
+        return !responders_.at(number).program->may(ApiRight::crowd, "");
+    };
+    if (!held.user && std::ranges::all_of(takers, is_restricted)) {
+        held.user = responders_.at(takers.front()).program->user();
+        bytes_of_user_[*held.user] += held.bytes;
+    }
+    return bytes_ <= kBytesMax && (!held.user || bytes_of_user_[*held.user] <= kRestrictedBytesMax);
+}
+
+void Answering::drop_payload(Held& held) {
+    if (held.user) bytes_of_user_[*held.user] -= held.bytes;
+    held.question.payload = Bytes();
+    bytes_ -= std::exchange(held.bytes, 0);
 }
 
 void Answering::set_due(Held& held, Instant due) {
@@ -290,7 +328,11 @@ void Answering::set_due(Held& held, Instant due) {
 }
 
 void Answering::release(Held& held) {
-    if (held.responder != 0) --responders_.at(std::exchange(held.responder, 0)).open;
+    if (held.responder != 0) {
+        Responder& responder = responders_.at(std::exchange(held.responder, 0));
+        --responder.open;
+        if (std::exchange(held.is_late, false)) --responder.late;
+    }
     if (held.takers.empty()) return;
     const auto queue = queues_.find(std::exchange(held.takers, {}));
     queue->second.questions.erase(held.number);
@@ -303,7 +345,7 @@ void Answering::erase(Held& held) {
     const gossip::MessageId id = held.question.id;
     deadlines_.erase({held.due, id});
     digests_.erase({held.digest, id});
-    bytes_ -= held.bytes;
+    drop_payload(held);
     held_.erase(id);
 }
 
@@ -313,14 +355,21 @@ void Answering::handle_timeout(Instant now) {
     while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
         Held& held = held_.at(deadlines_.extract(deadlines_.begin()).value().second);
         if (held.responder == 0) {
-            turn_down(held, OutgoingAnswer::kBusy);
+            held.question.is_for_one ? turn_down(held, OutgoingAnswer::kBusy) : erase(held);
             continue;
         }
         if (!std::exchange(held.is_over, true))
             balancer_.note_silence(held.responder, held.question.topic, now);
-        if (responders_.at(held.responder).limit) continue;
-        erase(held);
-        may_fill = true;
+        Responder& responder = responders_.at(held.responder);
+        if (responder.limit) {
+            drop_payload(held);
+            held.is_late = true;
+            ++responder.late;
+            responder.late_at = now;
+        } else {
+            erase(held);
+            may_fill = true;
+        }
     }
     if (!may_fill || queues_.empty()) return;
     for (const auto& [number, responder] : responders_) fill(number, now);

@@ -27,7 +27,11 @@ public:
     // held. A question counts with kQuestionOverhead.
     static constexpr std::size_t kQueueBytesMax = std::size_t{32} << 20;
     static constexpr std::size_t kBytesMax = std::size_t{96} << 20;
+    static constexpr std::size_t kRestrictedBytesMax =
+        kBytesMax / 4;  // for a user with an allow list
     static constexpr std::size_t kQuestionOverhead = 1024;
+    // A cancellation may overtake its question. So many of unknown questions are remembered.
+    static constexpr std::size_t kCancelledMax = 4096;
 
     using Question = IncomingQuestion;
 
@@ -42,6 +46,9 @@ public:
     std::set<std::string> patterns() const;
     // Its questions go to others, but for those for one reply that it may have started.
     void remove(const Program& program, Instant now);
+
+    // The daemon stops: questions for one reply that have not started go to other hosts.
+    void leave(Instant now);
 
     void ask(Question question, Instant now);
     void cancel(const gossip::MessageId& id, const crypto::NodeId& asker);
@@ -68,6 +75,8 @@ private:
         TopicPatterns topics = {};
         std::optional<std::size_t> limit = {};
         std::size_t open = 0;
+        std::size_t late = 0;     // of those, past their deadline
+        Instant late_at{};        // when the last became so
         Duration service_time{};  // the moving mean from question to reply
         std::size_t samples = 0;
 
@@ -83,12 +92,13 @@ private:
         Instant came;
         std::size_t digest = 0;  // of its content
         std::size_t bytes = 0;
+        std::optional<uid_t> user = {};  // with an allow list, if only that one's programs take it
         Instant due{};
         Takers takers = {};    // while it waits: the key of its queue
         Number responder = 0;  // once it has been handed over
         Instant handed_at{};
-        bool may_have_run = false;
         bool is_over = false;  // cancelled or late: it only keeps its place
+        bool is_late = false;
     };
 
     std::map<Number, Responder>::const_iterator find(const Program& program) const;
@@ -101,6 +111,9 @@ private:
     void fill(Number responder, Instant now);
     void dispatch_waiting(Instant now);
     void turn_down(Held& held, std::string_view why);
+    // Returns whether there is room for it.
+    bool charge(Held& held, const Takers& takers);
+    void drop_payload(Held& held);
     void set_due(Held& held, Instant due);
     // Takes it out of its queue, or out of its program's place.
     void release(Held& held);
@@ -112,7 +125,11 @@ private:
     std::set<std::pair<Instant, gossip::MessageId>> deadlines_;
     std::set<std::pair<std::size_t, gossip::MessageId>> digests_;
     std::optional<Instant> fill_at_;  // a program with a free place had too much to read
+    std::set<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_;
+    std::deque<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_order_;
+    bool is_leaving_ = false;
     std::size_t bytes_ = 0;
+    std::map<uid_t, std::size_t> bytes_of_user_;
     Number last_number_ = 0;
     Balancer<Number> balancer_;
     std::vector<OutgoingAnswer> answers_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "base/byte_io.h"
 
 namespace hearsay::host {
 namespace {
@@ -136,16 +137,36 @@ void AskedQuestions::cancel_all(const Program& asker, bool is_gone, Instant now)
 
 void AskedQuestions::add_notice(const gossip::MessageId& id, const Question& question,
                                 bool is_cancel) {
-    Notice& notice = notices_.emplace_back();
+    Notice notice;
     notice.letter.kind = gossip::Letter::Kind::reminder;
     notice.letter.question = id;
     notice.letter.is_cancel = is_cancel;
-    if (is_cancel && question.awaited.size() > gossip::Letter::kSilentMax) return;
+    const bool is_for_all = is_cancel && question.awaited.size() > gossip::Letter::kSilentMax;
     for (const auto& [host, facts] : question.awaited) {
-        if (notice.letter.silent.size() == gossip::Letter::kSilentMax) return;
+        if (is_for_all || notice.letter.silent.size() == gossip::Letter::kSilentMax) break;
         notice.letter.silent.push_back(gossip::first_bytes_of(host));
         if (question.terms.is_named) notice.recipients.push_back(host);
     }
+    add_notice(std::move(notice));
+}
+
+// Cancellations for the same hosts share a letter, as a connection may end with thousands open.
+void AskedQuestions::add_notice(Notice notice) {
+    const auto same = std::ranges::find_if(notices_, [&](const Notice& other) {
+        return notice.letter.is_cancel && other.letter.is_cancel &&
+               other.letter.silent == notice.letter.silent && other.payload.size() < kNoticeSizeMax;
+    });
+    if (same == notices_.end()) return notices_.push_back(std::move(notice));
+    ByteWriter writer(same->payload);
+    writer.bytes(notice.letter.question.uid.view());
+    writer.u32(notice.letter.question.index);
+}
+
+void AskedQuestions::tell_cancelled(const gossip::MessageId& id, const crypto::NodeId& host) {
+    Question question;
+    question.terms.is_named = true;
+    question.awaited[host] = {};
+    add_notice(id, question, true);
 }
 
 void AskedQuestions::handle_timeout(Instant now) {

@@ -38,7 +38,10 @@ public:
     struct Notice {
         gossip::Letter letter;
         std::vector<crypto::NodeId> recipients;
+        Bytes payload = {};  // of a cancellation: the ids of further questions
     };
+    // So that a notice is flooded whole.
+    static constexpr std::size_t kNoticeSizeMax = std::size_t{32} << 10;
 
     // Attempts do not count, here and in is_asked_by() and cancel_all().
     std::size_t count_of(const Program& asker) const;
@@ -51,6 +54,8 @@ public:
     // The asker hears no more of it, and with `tells_hosts` those that have not answered learn
     // that.
     void cancel(const gossip::MessageId& id, bool tells_hosts, Instant now);
+    // For a question that has never begun here.
+    void tell_cancelled(const gossip::MessageId& id, const crypto::NodeId& host);
     // Its connection ends. Unless `is_gone`, it still reads the answers to the others.
     void cancel_all(const Program& asker, bool is_gone, Instant now);
     // Tells the asker of a question to one host all about it.
@@ -86,6 +91,7 @@ private:
     void finish(Questions::iterator question, Instant now);
     Question extract(Questions::iterator question);
     void add_notice(const gossip::MessageId& id, const Question& question, bool is_cancel);
+    void add_notice(Notice notice);
 
     Questions questions_;
     std::map<const Program*, std::size_t> counts_;

@@ -20,7 +20,7 @@ void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<K
 }  // namespace
 
 void OneReplyQuestions::ask(Request request) {
-    if (bytes_ + request.size > kBytesMax)
+    if (bytes_ + request.size > kBytesMax + (request.size <= kShortMax ? kShortBytesMore : 0))
         return request.on_refused({"busy", "64 MiB of questions wait for an answer already"});
     if (bytes_ + request.size > kBytesMax / 4 && !request.asker->may(ApiRight::crowd, "")) {
         std::size_t own = request.size;
@@ -70,6 +70,7 @@ void OneReplyQuestions::try_next(Question& question) {
         return ApiError{"no_responders", "no program answers " + request.topic + " now"};
     };
     try_again_at(question, std::nullopt);
+    if (now >= question.until && !question.open.empty()) return time_out(question);
     if (question.attempts >= kAttemptsMax || question.busy_hosts >= kBusyHostsMax ||
         (question.id && now >= question.until))
         return give_up(question, nobody());
@@ -77,7 +78,8 @@ void OneReplyQuestions::try_next(Question& question) {
     if (found.error) return give_up(question, *found.error);
     const auto pause_until = [&](Instant last, const ApiError& error) {
         if (now + kAttemptPause >= std::min(last, question.until)) return give_up(question, error);
-        try_again_at(question, now + kAttemptPause);
+        const Duration pause = std::max(kAttemptPause, (now - question.asked) / 8);
+        try_again_at(question, std::min({now + pause, last, question.until - Duration(1)}));
     };
     if (found.hosts.empty()) {
         // A host that is busy has answered the doubt whether anybody serves the topic.
@@ -93,7 +95,10 @@ void OneReplyQuestions::try_next(Question& question) {
     const Number attempt = ++last_number_;
     const auto refusal =
         request.send(to.host, question.until - now, is_open_there,
-                     [this, number = question.number, attempt](const gossip::Event& accepted) {
+                     [this, number = question.number, attempt,
+                      host = to.host.id](const gossip::Event& accepted) {
+                         if (cancelled_unsent_.erase(attempt) > 0)
+                             asked_.tell_cancelled(accepted.id, host);
                          if (const auto open = questions_.find(number); open != questions_.end())
                              handle_sent(open->second, attempt, accepted);
                      });
@@ -105,6 +110,7 @@ void OneReplyQuestions::try_next(Question& question) {
     ++open_at_[to.host.id];
     question.tried.hosts.insert(to.host.id);
     question.open.push_back({attempt, to});
+    try_again_at(question, question.until);  // the flood may hold it back for longer
 }
 
 void OneReplyQuestions::handle_sent(Question& question, Number attempt,
@@ -166,7 +172,11 @@ void OneReplyQuestions::handle_outcome(Question& question, Number attempt,
         question.tried.exhausted.erase(from.host.id);
     else
         question.tried.exhausted.insert(from.host.id);
-    if (is_unstarted && text == OutgoingAnswer::kBusy) ++question.busy_hosts;
+    if (is_unstarted && text == OutgoingAnswer::kBusy) {
+        ++question.busy_hosts;
+        if (question.until - now < now - question.asked)  // as good as no answer
+            balancer_.note_silence(from.host.id, question.request.topic, now);
+    }
     // "nobody" with a reason is a responder that could not take it. Neither may hide that an
     // earlier one has perhaps started.
     if (!question.failure || is_lost || question.failure->status == "nobody")
@@ -176,9 +186,21 @@ void OneReplyQuestions::handle_outcome(Question& question, Number attempt,
     try_again_at(question, now);
 }
 
+// An attempt that was never sent has no id, and the asker needs one for the outcome.
+void OneReplyQuestions::time_out(Question& question) {
+    const Request& request = question.request;
+    const MeantHost& host = question.open.front().to.host;
+    const gossip::MessageId id =
+        question.id.value_or(gossip::MessageId{{}, static_cast<std::uint32_t>(question.number)});
+    if (!question.id) request.on_sent(id, host, question.warnings);
+    AskedQuestions::conclude(id, *request.asker, host, {"silent"},
+                             now_().monotonic - question.asked);
+    end(question, true);
+}
+
 // An attempt that is still open will end the question.
 void OneReplyQuestions::give_up(Question& question, const ApiError& error) {
-    if (!question.open.empty()) return;
+    if (!question.open.empty()) return try_again_at(question, question.until);
     if (const std::optional<Failure>& failure = question.failure)
         AskedQuestions::conclude(
             *question.id, *question.request.asker, failure->host,
@@ -196,6 +218,7 @@ void OneReplyQuestions::end(Question& question, bool tells_hosts) {
         count_down(open_at_, attempt.to.host.id);
         balancer_.note_silence(attempt.to.host.id, question.request.topic, now);
         if (attempt.id) asked_.cancel(*attempt.id, tells_hosts, now);
+        if (!attempt.id && tells_hosts) cancelled_unsent_.insert(attempt.number);
     }
     try_again_at(question, std::nullopt);
     if (question.id) by_id_.erase(*question.id);

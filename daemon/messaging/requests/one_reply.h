@@ -17,6 +17,9 @@ public:
     static constexpr std::size_t kBusyHostsMax = 3;
     // Of the payloads of all open questions, which are kept for further attempts.
     static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
+    // Short ones get so much more, so that large ones which hang hold up no other.
+    static constexpr std::size_t kShortMax = std::size_t{4} << 10;
+    static constexpr std::size_t kShortBytesMore = std::size_t{16} << 20;
 
     using OnSent = std::function<void(const gossip::Event& accepted)>;
     struct Request {
@@ -89,6 +92,7 @@ private:
     void handle_outcome(Question& question, Number attempt, const AskedQuestions::Outcome& outcome);
     void note_outcome(const std::string& topic, const Responders::Candidate& from,
                       std::string_view status);
+    void time_out(Question& question);
     void give_up(Question& question, const ApiError& error);
     // With `tells_hosts`, those that still work on it learn that nobody waits.
     void end(Question& question, bool tells_hosts);
@@ -99,6 +103,7 @@ private:
     std::map<Number, Question> questions_;
     std::map<gossip::MessageId, Number> by_id_;
     std::set<std::pair<Instant, Number>> tries_;
+    std::set<Number> cancelled_unsent_;  // attempts whose host is told once they have an id
     std::map<const Program*, std::size_t> counts_;
     std::map<crypto::NodeId, std::size_t> open_at_;
     std::size_t bytes_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "base/byte_io.h"
+#include "base/deadline.h"
 
 namespace hearsay::host {
 namespace {
@@ -22,7 +24,7 @@ bool Questions::take(const gossip::Delivery& delivery) {
     else if (kind != Kind::reminder)
         return false;
     else if (delivery.letter->is_cancel)
-        answering_.cancel(delivery.letter->question, delivery.publisher);
+        handle_cancellation(delivery);
     else if (const OutgoingAnswer* const said =
                  recent_.find(delivery.letter->question, delivery.publisher))
         answering_.add(*said);
@@ -30,6 +32,12 @@ bool Questions::take(const gossip::Delivery& delivery) {
 }
 
 void Questions::handle_event(const gossip::Event& event) { responders_.handle_event(event); }
+
+void Questions::handle_cancellation(const gossip::Delivery& delivery) {
+    gossip::MessageId id = delivery.letter->question;
+    for (ByteReader more(delivery.payload); more.ok(); id = {more.fixed<crypto::Uid>(), more.u32()})
+        answering_.cancel(id, delivery.publisher);
+}
 
 void Questions::handle_question(const gossip::Delivery& delivery) {
     IncomingQuestion question;
@@ -47,8 +55,8 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.is_direct = delivery.is_direct;
     question.is_named =
         delivery.is_direct || delivery.letter->epoch != 0 || delivery.letter->resent;
-    // A program may have started on it before the daemon's restart. hearsay's own services keep a
-    // journal, and know.
+    question.may_have_run = delivery.may_repeat;
+    // hearsay's own services keep a journal, and know whether it has.
     if (delivery.may_repeat && !api::is_service_topic(question.topic) &&
         question.topic != api::kLinksTopic)
         answering_.add({question, gossip::Letter::Outcome::failed, OutgoingAnswer::kEnded});
@@ -111,6 +119,11 @@ void Questions::remove(const Program& program) {
     stop_listening(program);
 }
 
+void Questions::leave() {
+    answering_.leave(now_().monotonic);
+    send_answers();
+}
+
 bool Questions::has_work() const {
     const bool may_answer = !answer_again_at_ || *answer_again_at_ <= now_().monotonic;
     return !postponed_.empty() || asked_.has_notices() || (answering_.has_answers() && may_answer);
@@ -152,7 +165,7 @@ void Questions::send_answers() {
 void Questions::send_notices() {
     for (AskedQuestions::Notice& notice : asked_.take_notices()) {
         gossip::PublishTicket ticket = 0;
-        node_.publish("", {},
+        node_.publish("", notice.payload,
                       {letter_lifetime({}), std::move(notice.letter), 0, {}, notice.recipients},
                       ticket);
     }
@@ -162,7 +175,7 @@ std::optional<Instant> Questions::next_deadline() const {
     std::optional<Instant> next;
     for (const auto& due : {asked_.next_deadline(), answering_.next_deadline(), answer_again_at_,
                             for_one_.next_deadline(), responders_.next_deadline()})
-        if (due) next = next ? std::min(*next, *due) : *due;
+        next = earliest(next, due);
     return next;
 }
 

@@ -39,6 +39,8 @@ public:
     // It will say no more, and may still read.
     void stop_listening(const Program& program);
     void remove(const Program& program);
+    // The daemon stops.
+    void leave();
 
     bool has_work() const;
     void serve();
@@ -46,6 +48,7 @@ public:
 
 private:
     void handle_question(const gossip::Delivery& delivery);
+    void handle_cancellation(const gossip::Delivery& delivery);
     void answer(IncomingQuestion question);
     std::string own_links() const;
     void send_answers();

@@ -101,7 +101,7 @@ void Daemon::handle_outputs(const gossip::Outputs& outputs) {
 
 void Daemon::handle_stop() {
     is_stopping_ = true;
-    messaging_.groups().leave();
+    messaging_.leave();
     for (host::Subscriber* const one : messaging_.feed().subscribers()) one->follower().end_named();
 }
 

@@ -223,6 +223,27 @@ TEST_CASE("hosts that have no part in a request see nothing of it", "[sim][progr
     CHECK(bystander()[Counter::direct_links_opened] == before[Counter::direct_links_opened]);
 }
 
+TEST_CASE("after a crash new requests are answered, whatever the asker's clock says",
+          "[sim][programs][requests]") {
+    Service service({{{}, 1ms, 400ms}});
+    const std::int64_t offset_ms = GENERATE(-60'000, 0, 60'000);
+    CAPTURE(offset_ms);
+    service.network.set_clock_offset(0, offset_ms);
+    service.ask(1, 0s, {0, false});
+    service.network.kill(1);
+    service.network.run_for(100ms);
+    service.network.restart(1);
+    service.network.run_for(1s);
+    service.ask(1, 0s, {0, true});
+    service.ask(1, 0s, {1, false});
+    if (offset_ms >= 0) service.ask(1, 0s, {0, false});  // else it looks older than the start
+    for (std::size_t i = 0; i < service.requests.size(); ++i) {
+        CAPTURE(i);
+        CHECK(service.requests.at(i).answers == 1);
+    }
+    CHECK(service.requests.at(0).runs.at(1) == 1);
+}
+
 TEST_CASE("a responder that fails at once gets less than its share", "[sim][programs][requests]") {
     const Responder::Habits healthy{{}, 100ms, 200ms};
     Service service({healthy, healthy, {{}, 0ms, 1ms, true}});
@@ -240,6 +261,67 @@ TEST_CASE("an overloaded responder works at its capacity, and the rest is refuse
     });
     CHECK(service.answered() + refused >= 495);
     CHECK(service.network.counter_total(Counter::batches_published) == 0);
+}
+
+TEST_CASE("a responder that hangs with all its places taken loses few requests",
+          "[sim][programs][requests]") {
+    Service service({{1, 1h, 1h}, {1, 150ms, 150ms}});
+    service.ask(300, 400ms, {0, true, false, 1s});
+    CHECK(service.answered() >= 298);
+}
+
+TEST_CASE("a burst on a slow uplink costs no link to a neighbour, and little repetition",
+          "[sim][programs][requests]") {
+    Service service(std::vector<Responder::Habits>(6, {{}, 1ms, 1ms}));
+    service.ask(24, 1ms, {0, true});
+    const std::uint64_t rate = GENERATE(1U, 4U, 20U) * kMbit;
+    CAPTURE(rate);
+    service.network.bottlenecks().set_access(0, {rate});
+    const auto sent = [&] { return service.network.snapshot(0).counters[Counter::bytes_sent]; };
+    const std::uint64_t before = sent();
+    const std::uint64_t lost = service.network.counter_total(Counter::links_lost);
+    service.ask(24, 0s, {0, true, false, 40s, {}, 64 << 10});
+    CHECK(service.answered() == 48);
+    CHECK(service.network.counter_total(Counter::links_lost) == lost);
+    CHECK(sent() - before < 2 * 24 * (64 << 10));
+}
+
+TEST_CASE("a burst waits for links that are slow to come", "[sim][programs][requests]") {
+    Service service(std::vector<Responder::Habits>(4, {{}, 1ms, 1ms}));
+    service.network.faults().delay_min = service.network.faults().delay_mean = 100ms;
+    service.ask(300, 0s, {0, true, false, 10s});
+    CHECK(service.answered() == 300);
+    CHECK(service.network.counter_total(Counter::batches_published) < 30);
+}
+
+TEST_CASE("short requests pass while flood.rate is in debt, and long ones keep to it",
+          "[sim][programs][requests]") {
+    Options options = ethernet(3, base_seed());
+    options.config.flood.rate = 100 << 10;
+    Service service({{{}, 1ms, 1ms}}, options);
+    service.hosts.publish({GENERATE(0U, 1U), "logs", 1min, 1, {}, 1 << 20});
+    service.network.run_for(1s);
+    service.ask(5, 100ms, {0, true, false, 100ms});
+    CHECK(service.answered() == 5);
+    service.network.run_for(30s);
+    service.ask(1, 0s, {0, true, false, 30s, {}, 500 << 10});
+    CHECK(service.answered() == 6);
+    CHECK(*service.requests.back().ended - service.requests.back().asked > 6s);
+}
+
+TEST_CASE("what waits at a daemon that stops goes to another host", "[sim][programs][requests]") {
+    Service service({{1, 200ms, 200ms}, {8, 200ms, 200ms}});
+    for (int i = 0; i < 20; ++i) service.hosts.add<Asker>(RequestHistory{0, true, false, 10s});
+    service.network.run_for(50ms);
+    service.network.stop_and_wait(1);
+    service.network.run_for(10s);
+    CHECK(service.answered() == 19);
+}
+
+TEST_CASE("a cancellation that overtakes its request is not lost", "[sim][programs][requests]") {
+    Service service({{8, 5s, 5s}});
+    service.ask(1, 0s, {.is_for_one = true, .timeout = 10s, .size = 1 << 20, .patience = 0s});
+    CHECK(service.requests.at(0).runs.empty());
 }
 
 TEST_CASE("a responder hears at once that its asker has given up", "[sim][programs][requests]") {

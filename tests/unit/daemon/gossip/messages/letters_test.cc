@@ -31,7 +31,7 @@ TEST_CASE("letters are read as they were written, and damaged ones are not", "[l
         CHECK(decode_letter(bytes) == letter);
         for (std::size_t size = 0; size < bytes.size(); ++size)
             CHECK_FALSE(decode_letter(ByteView(bytes).first(size)));
-        bytes.push_back(1);  // of a later version
+        bytes.push_back(2);  // of a later version
         CHECK(decode_letter(bytes) == letter);
         bytes[0] = 99;
         CHECK_FALSE(decode_letter(bytes));
