@@ -1,6 +1,7 @@
 """What scenarios_test.py does not cover of requests in Python: threads, signals, forks and older daemons."""
 import asyncio
 import concurrent.futures
+import dataclasses
 import json
 import os
 import pickle
@@ -152,6 +153,16 @@ class Requests(unittest.IsolatedAsyncioTestCase):
                 else:
                     print("done", file=process.stdin, flush=True)
                     self.assertEqual((call.result(), process.wait(PATIENCE)), ("done", 0))
+
+    def test_a_question_is_plain_data_to_dataclasses(self):
+        questions = self.questions()
+        call = self.threads.submit(self.ask, "data")
+        question = questions.receive(PATIENCE)
+        fields = dataclasses.asdict(question)
+        self.assertEqual([name for name in fields if name.startswith("_")], [])
+        self.assertEqual(hearsay.Question(**fields), question)
+        questions.reply(dataclasses.replace(question, topic="other"), fields["payload"])
+        self.assertEqual(call.result(), "data")
 
     def test_system_exit_in_a_thread_ends_the_run(self):
         questions = self.questions(limit=2)

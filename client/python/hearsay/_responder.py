@@ -12,7 +12,7 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, ClassVar
 
 from . import (_ANSWER_MAX, ANSWER_TIMEOUT, Closed, Error, _bytes_of, _Connection, _deadline, _has_passed, _headers,
                _line_of, _Listener, _log, _time_of, _words)
@@ -38,7 +38,7 @@ class Question:
     user: str = ""        # who asks, if its host says so: for logs, not for permissions
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
     reply_headers: dict[str, str] = dataclasses.field(default_factory=dict, compare=False)  # to fill; go with the reply
-    _wait: _Wait | None = dataclasses.field(default=None, compare=False, repr=False)
+    _wait: ClassVar[_Wait | None] = None  # set for each question, but no field: asdict() would copy the connection
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -223,9 +223,11 @@ class Questions(_Listener[Question]):
         wait = _Wait(time.monotonic() + line["timeout"], self, self._connection)
         if self._limit is not None:
             self._waits[line["question"]] = wait
-        return [Question(line["question"], line["topic"], b"".join(payloads), line["publisher"], line["name"],
-                         line["label"], _time_of(line["created"]), line["timeout"], line.get("sealed", False),
-                         line.get("user", ""), line.get("headers", {}), _wait=wait)]
+        question = Question(line["question"], line["topic"], b"".join(payloads), line["publisher"], line["name"],
+                            line["label"], _time_of(line["created"]), line["timeout"], line.get("sealed", False),
+                            line.get("user", ""), line.get("headers", {}))
+        object.__setattr__(question, "_wait", wait)
+        return [question]
 
     def _look_ahead(self, connection: _Connection | None) -> bool:
         """Notes the cancellations that have come. False: that connection has ended."""
