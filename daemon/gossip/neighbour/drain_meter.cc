@@ -1,6 +1,7 @@
 #include "daemon/gossip/neighbour/drain_meter.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::gossip {
 
@@ -10,8 +11,21 @@ void DrainMeter::begin_sample(Instant now) {
     sent_ = sent_bytes_ = lost_ = 0;
 }
 
-void DrainMeter::note_progress(std::size_t queued, Instant now) {
-    if (queued == 0) return since_.reset();
+void DrainMeter::raise_to_carried(std::size_t in_flight, Instant now) {
+    if (now - raised_at_ < kSlices * kSlice) return;
+    const auto on_way = static_cast<double>(in_flight);
+    const std::chrono::duration<double> span = now - std::exchange(raised_at_, now);
+    const double chunks = (std::exchange(unsettled_, on_way) - on_way) / span.count();
+    if (chunks <= chunk_rate_) return;
+    byte_rate_ *= chunks / chunk_rate_;
+    chunk_rate_ = chunks;
+}
+
+void DrainMeter::note_progress(std::size_t queued, std::size_t in_flight, Instant now) {
+    if (queued == 0) {
+        since_.reset();
+        return raise_to_carried(in_flight, now);
+    }
     if (!since_) return begin_sample(now);
     if (now - slice_at_ < kSlice) return;
     slice_at_ = now;

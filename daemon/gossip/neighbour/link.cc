@@ -147,7 +147,8 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     channel.recovery().set_narrow(drain_.is_narrow(now));
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
     handle_fates(channel.recovery(), now);
-    if (channel.recovery().progress_at() == now) drain_.note_progress(chunks_.size(), now);
+    if (channel.recovery().progress_at() == now)
+        drain_.note_progress(chunks_.size(), channel.recovery().in_flight(), now);
     if (is_slow_ && channel.recovery().progress_at() == now) {
         is_slow_ = false;
         served_since_ = now;

@@ -81,16 +81,33 @@ TEST_CASE("a slow link is narrow, a fast one that pauses is not", "[link]") {
     DrainMeter paused;
     for (Duration time{}; time < 1s; time += 10ms) {
         slow.note_sent(700);
-        slow.note_progress(200, kStart + time);
+        slow.note_progress(200, 1, kStart + time);
         if (time > 0s && time < 900ms) continue;
         for (int i = 0; i < 50; ++i) paused.note_sent(700);
-        paused.note_progress(1000, kStart + time);
+        paused.note_progress(1000, 1, kStart + time);
     }
     CHECK(slow.is_narrow(kStart + 1s));
     CHECK(slow.time_for(200) == 2s);
     CHECK(slow.bytes_per_second() == 70'000);
     CHECK_FALSE(slow.is_narrow(kStart + 1s + DrainMeter::kRemembered));
     CHECK_FALSE(paused.is_narrow(kStart + 1s));
+}
+
+TEST_CASE("a narrow link without a queue is as fast as what it has carried", "[link]") {
+    DrainMeter meter;
+    Duration time{};
+    const auto send_for_a_second = [&](int chunks_a_turn, std::size_t queued) {
+        for (const Duration end = time + 1s; time < end; time += 10ms) {
+            for (int i = 0; i < chunks_a_turn; ++i) meter.note_sent(700);
+            meter.note_progress(queued, 1, kStart + time);
+        }
+    };
+    send_for_a_second(1, 200);
+    send_for_a_second(0, 0);
+    CHECK(meter.time_for(200) == 2s);
+    send_for_a_second(4, 0);
+    CHECK(meter.time_for(200) == 500ms);
+    CHECK(meter.bytes_per_second() == 280'000);
 }
 
 }  // namespace
