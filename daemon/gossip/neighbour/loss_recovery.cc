@@ -43,8 +43,9 @@ void CongestionWindow::handle_acked(std::size_t packets, bool was_full) {
         return;
     }
     acked_ += packets;
-    if (acked_ < size_) return;
-    acked_ -= size_;
+    const std::size_t step = is_sharing_ ? std::min<std::size_t>(size_, 8) : size_;
+    if (acked_ < step) return;
+    acked_ -= step;
     ++size_;
 }
 
@@ -55,7 +56,8 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
     const Duration standing = std::min(quickest_, quickest_before_);
     const bool is_delayed = standing > kDelayedFactor * round_trip.least();
     const bool is_queued = is_narrow_ && standing > round_trip.least() + kQueuedDelay;
-    size_ = std::max(size_ / 2, is_queued ? kFloorNarrow : is_delayed ? kFloorDelayed : kFloor);
+    const std::size_t cut = is_sharing_ ? size_ * 3 / 4 : size_ / 2;
+    size_ = std::max(cut, is_queued ? kFloorNarrow : is_delayed ? kFloorDelayed : kFloor);
     threshold_ = size_;
     acked_ = 0;
 }
@@ -63,6 +65,10 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
 void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_flight,
                                const RoundTrip& round_trip, Instant now) {
     least_ = std::min(least_, took);
+    if (others_.is_disturbed(sent_at)) {
+        round_since_ = now;
+        return others_.handle_acked(sent_at, took, now);
+    }
     round_least_ = std::min(round_least_, took);
     round_most_ = std::max(round_most_, in_flight);
     if (sent_at < round_since_) return;
@@ -74,7 +80,12 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
     Duration queue_time = is_strict_ ? kQueueTimeStrict + uneven : kQueueTime + 4 * uneven;
     if (floor_ < kFloor && (size_ <= kFloor || queue_time > kQueueTimeNarrow))
         queue_time = kQueueTimeNarrow;
-    const Duration allowed = 2 * least_ + queue_time;
+    const Duration alone = 2 * least_ + queue_time;
+    others_.note_round(quickest);
+    const Duration of_others = others_.round_trip(now);
+    const Duration shared = of_others + (of_others - least_) / 2;
+    is_sharing_ = shared > alone;
+    const Duration allowed = std::max(alone, shared);
     if (quickest > allowed) {
         const auto percent = static_cast<std::size_t>(100 * allowed / quickest);
         // Half of the way there: the next round still meets this queue.
@@ -83,6 +94,11 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
     } else if (most >= size_) {
         size_ = std::min(size_ + size_ / 4, CongestionWindow::kMax);
     }
+    const bool is_late = quickest > std::max(alone, least_ + kContestedQueueMin);
+    // No flood keeps so long a queue alone. Those that share it must all pause, large or small.
+    const bool is_long = quickest > 2 * (least_ + kQueueTime);
+    if (is_long || (is_late && (size_ <= kContestedMax || is_sharing_)))
+        others_.note_contested(now);
 }
 
 void LossRecovery::note_sent(const SentPacket& packet) {
@@ -124,10 +140,12 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
                                    ? std::clamp(held - RoundTrip::kAckDelayMax, Duration::zero(),
                                                 RoundTrip::kAckDelayExtra)
                                    : Duration::zero();
-        round_trip.add_sample(took - extra, held);
+        if (!cross_traffic().is_disturbed(newest->sent_at))
+            round_trip.add_sample(took - extra, held);
         const Duration travelled = held < took ? took - held : took;
         window_.note_round_trip(travelled, now);
         delay_window_.handle_acked(newest->sent_at, travelled, weight_, round_trip, now);
+        window_.set_sharing(delay_window_.is_sharing());
     }
     largest_acked_ = std::max(largest_acked_, newest->number);
     probe_count_ = 0;

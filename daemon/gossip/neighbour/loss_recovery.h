@@ -6,6 +6,7 @@
 #include <span>
 
 #include "base/time.h"
+#include "daemon/gossip/neighbour/cross_traffic.h"
 #include "daemon/gossip/neighbour/loss_meter.h"
 #include "daemon/gossip/store/chunk_ref.h"
 #include "wire/frame.h"
@@ -51,6 +52,10 @@ private:
 // not do, since a receiver that is short of processor time answers most packets late and some at
 // once. On a narrow link (DrainMeter) with a queue the floor is kFloorNarrow: many links may share
 // that bottleneck, and eight packets of each would overflow it.
+//
+// Beside other traffic (DelayWindow::is_sharing) it grows by an eighth a round trip and a loss cuts
+// a quarter, as in Scalable TCP (Kelly 2003). In a long queue NewReno gains a few packets a second
+// and loses to CUBIC. DelayWindow keeps it from taking more than its share.
 class CongestionWindow {
 public:
     static constexpr std::size_t kInitial = 32;
@@ -66,6 +71,7 @@ public:
 
     std::size_t size() const { return size_; }
     void set_narrow(bool is_narrow) { is_narrow_ = is_narrow; }
+    void set_sharing(bool is_sharing) { is_sharing_ = is_sharing; }
     // `took`: without the time that the ack was held back.
     void note_round_trip(Duration took, Instant now);
     // `was_full`: the sender would have sent more; only then has the window proved anything.
@@ -81,6 +87,7 @@ private:
     Duration quickest_before_{};
     Instant quickest_since_{};
     bool is_narrow_ = false;
+    bool is_sharing_ = false;
 };
 
 // How many packets the way holds without a queue. The CongestionWindow grows until something is
@@ -91,6 +98,9 @@ private:
 //
 // Short queues cost hosts that lack processors a third of their rate, as each turn has less to
 // do. So they are kept that short only where somebody gains by it.
+//
+// A queue that others keep (CrossTraffic) may be made half as long again. A queue is served in the
+// order of arrival, so that is a third of the link, less the pauses.
 class DelayWindow {
 public:
     static constexpr Duration kQueueTime = std::chrono::milliseconds(20);
@@ -101,8 +111,15 @@ public:
     // only for a long delay: a busy host answers tens of milliseconds late, whatever is sent.
     static constexpr Duration kQueueTimeNarrow = std::chrono::milliseconds(150);
     static constexpr std::size_t kFloorNarrow = 4;
+    // The pauses of CrossTraffic are spared a larger window, which has not been pushed aside, and a
+    // shorter queue, in which a pause would be the longest wait. Both are guesses.
+    static constexpr std::size_t kContestedMax = 4 * kFloor;
+    static constexpr Duration kContestedQueueMin = kQueueTime / 2;
 
-    std::size_t size() const { return size_; }
+    std::size_t size() const { return others_.is_paused() ? CrossTraffic::kPausedWindow : size_; }
+    // Other traffic keeps a queue, and that decides the size.
+    bool is_sharing() const { return is_sharing_; }
+    CrossTraffic& others() { return others_; }
     void set_strict(bool is_strict) { is_strict_ = is_strict; }
     void set_narrow(bool is_narrow) {
         floor_ = is_narrow ? kFloorNarrow : kFloor;
@@ -120,6 +137,8 @@ private:
     Duration round_least_ = Duration::max();
     std::size_t round_most_ = 0;  // in flight
     Instant round_since_{};
+    CrossTraffic others_;
+    bool is_sharing_ = false;
 };
 
 // What a packet counts against the window and towards the next ack.
@@ -155,6 +174,7 @@ public:
     };
 
     bool has_room() const { return weight_ < window_.size(); }
+    CrossTraffic& cross_traffic() { return delay_window_.others(); }
     void keep_queues_short(bool is_on) { delay_window_.set_strict(is_on); }
     void set_narrow(bool is_narrow) {
         window_.set_narrow(is_narrow);
@@ -164,7 +184,11 @@ public:
     bool has_just_sent(const ChunkRef& chunk) const {
         return std::ranges::find(chunks_, chunk) != chunks_.end();
     }
-    bool is_way_full() const { return weight_ >= delay_window_.size(); }
+    // Beside TCP losses limit a flood before delay does, and short lanes must still find room.
+    bool is_way_full() const {
+        return weight_ >= delay_window_.size() ||
+               (delay_window_.is_sharing() && weight_ >= window() - window() / 4);
+    }
     std::size_t window() const { return window_.size(); }
     // When an ack last settled something, or the first packet in flight was sent.
     Instant progress_at() const { return progress_at_; }
