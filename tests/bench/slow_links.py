@@ -1,11 +1,11 @@
 """slow_links: delivery over slow links, to leaves, between sites and to hosts that return.
 
-The scenarios are those of tests/support/delivery.py and bystanders.py.
+The scenarios are those of tests/support/delivery.py, bystanders.py and beside_tcp.py.
 A requirement is reached when it holds in every run.
 The variables that choose cases and runs are described in cases.py."""
 from cases import ONCE, Case, Requirement, Table, at_most
 from nats_pair import nats_pair_beside_slow_host
-from support import bystanders, delivery
+from support import beside_tcp, bystanders, delivery
 
 DELAY_MS = 20  # in each direction
 OFFERED_KB_PER_S = 1000
@@ -22,6 +22,7 @@ SLOWED = Requirement("the publisher is slowed and told why",
 NAMED = Requirement("a finding names the slow host and flood.leaf", lambda found: found["named"])
 ALARMS = [ONCE, at_most("alarms_refused", 0), at_most("max_ms", 1000)]
 LEAF_ALARMS = [*ALARMS, at_most("p99_ms", 50)]
+QUARTER = Requirement("a quarter of the link", lambda found: found["share"] >= 0.25)
 FULL, LEAF, DELAYED = {"is_leaf": False}, {"is_leaf": True}, {"delay_ms": DELAY_MS}
 
 
@@ -59,6 +60,10 @@ CASES = {
     "9-readers": Case(bystanders.changing_readers, {}, [ONCE]),
     "10-uniform": Case(bystanders.flood_on_uniform_lan, {}, [ONCE, at_most("switches", 0)], "alone"),
     "10-uniform-100": Case(bystanders.flood_on_uniform_lan, {"mbit": 100}, [ONCE, at_most("switches", 0)], "alone"),
+    "11-alone": Case(beside_tcp.flood_beside_tcp, {"algorithm": None}, [ONCE], "latency"),
+    "11-bbr": Case(beside_tcp.flood_beside_tcp, {"algorithm": "bbr"}, [ONCE, QUARTER], "latency"),
+    "11-cubic": Case(beside_tcp.flood_beside_tcp, {"algorithm": "cubic", "queue_ms": 50}, [ONCE, QUARTER], "latency"),
+    "11-cubic-deep": Case(beside_tcp.flood_beside_tcp, {"algorithm": "cubic"}, [ONCE, QUARTER], "latency"),
 }
 
 TABLE = Table("slow_links", CASES, JOBS)

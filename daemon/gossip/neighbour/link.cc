@@ -649,6 +649,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         const std::size_t size = channel->seal(writer.written(), core_.outbox.datagram(), number);
         core_.outbox.send(channel->facts().at, size);
     }
+    preferred().recovery().cross_traffic().pause_if_due(now, clock_offset_ms_);
     if (path_.probe_due() > 0 && core_.outbox.has_room()) send_size_probe(now);
     while (is_flush_due(now.monotonic)) {
         if (!core_.outbox.has_room()) return true;
