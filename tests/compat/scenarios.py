@@ -16,7 +16,7 @@ from file_store import file_store
 from floods import floods_in_both_codecs
 from headers import headers
 from kept_messages import kept_messages
-from lasting import lasting_network
+from lasting import lasting_network, upgraded_two_lans
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
 from many_topics import many_topics
@@ -142,4 +142,5 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
-             headers, queue_groups, one_reply, confirmed_names, needed_files, planned_network, lasting_network]
+             headers, queue_groups, one_reply, confirmed_names, needed_files, planned_network, lasting_network,
+             upgraded_two_lans]

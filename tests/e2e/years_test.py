@@ -1,48 +1,11 @@
 """Networks that have run for long. tests/sim/years has the same at full length."""
-import select
 import signal
-import socket
-import threading
 import time
 import unittest
 
 from support.harness import Case, alive
 from support.waiting import PATIENCE, eventually
-from support.years import Calendar, Events, add_seen_hosts, let_hosts_pass
-
-
-class Balancer:
-    """A UDP load balancer on loopback. Its first flow goes to the first port, and those a second later to the other."""
-
-    def __init__(self, first, later):
-        self.ports = first, later
-        self.front = self.new_socket()
-        self.address = "127.0.0.1:%d" % self.front.getsockname()[1]
-        self.is_over = False
-        self.thread = threading.Thread(target=self.forward)
-        self.thread.start()
-
-    @staticmethod
-    def new_socket():
-        sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        sock.bind(("127.0.0.1", 0))
-        return sock
-
-    def forward(self):
-        began = caller = None
-        with self.front, self.new_socket() as back:
-            while not self.is_over:
-                for sock in select.select([self.front, back], [], [], 0.05)[0]:
-                    data, source = sock.recvfrom(65536)
-                    if sock is back:
-                        self.front.sendto(data, caller)
-                        continue
-                    began, caller = began or time.monotonic(), source
-                    back.sendto(data, ("127.0.0.1", self.ports[time.monotonic() - began > 1]))
-
-    def close(self):
-        self.is_over = True
-        self.thread.join()
+from support.years import Balancer, Calendar, Events, add_seen_hosts, let_hosts_pass
 
 
 class Years(Case):

@@ -1,14 +1,18 @@
-"""Days that pass at once, and hosts that pass by the hundred. The daemons may be of any release."""
+"""Days that pass at once, hosts that pass by the hundred, and a load balancer. The daemons may be of any release."""
 import atexit
 import functools
 import hashlib
 import os
 import pathlib
+import select
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import tempfile
+import threading
+import time
 
 from support.harness import alive
 from support.waiting import eventually
@@ -79,6 +83,40 @@ class Events:
             self.api.call("ping")
             return [(event["event"], event["name"]) for event, _ in self.api.events
                     if event["event"] in ("member_joined", "member_failed")]
+
+
+class Balancer:
+    """A UDP load balancer on loopback. Its first flow goes to the first port, and those a second later to the other."""
+
+    def __init__(self, first, later):
+        self.ports = first, later
+        self.front = self.new_socket()
+        self.address = "127.0.0.1:%d" % self.front.getsockname()[1]
+        self.is_over = False
+        self.thread = threading.Thread(target=self.forward)
+        self.thread.start()
+
+    @staticmethod
+    def new_socket():
+        sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        sock.bind(("127.0.0.1", 0))
+        return sock
+
+    def forward(self):
+        began = caller = None
+        with self.front, self.new_socket() as back:
+            while not self.is_over:
+                for sock in select.select([self.front, back], [], [], 0.05)[0]:
+                    data, source = sock.recvfrom(65536)
+                    if sock is back:
+                        self.front.sendto(data, caller)
+                        continue
+                    began, caller = began or time.monotonic(), source
+                    back.sendto(data, ("127.0.0.1", self.ports[time.monotonic() - began > 1]))
+
+    def close(self):
+        self.is_over = True
+        self.thread.join()
 
 
 def let_hosts_pass(new_daemon, seed, count, together=10):
