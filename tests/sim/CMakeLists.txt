@@ -32,7 +32,7 @@ endforeach()
 # Networks that last: a program of its own, for the same reason.
 file(GLOB YEARS_SOURCES CONFIGURE_DEPENDS years/*.cc)
 add_executable(sim_years ${YEARS_SOURCES})
-target_link_libraries(sim_years PRIVATE sim_world hearsay_catch)
+target_link_libraries(sim_years PRIVATE sim_stories hearsay_catch)
 hearsay_test_sources(sim_years)
 set_target_properties(sim_years PROPERTIES UNITY_BUILD ON)
 add_test(NAME sim_years COMMAND sim_years)

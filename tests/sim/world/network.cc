@@ -169,9 +169,10 @@ std::optional<gossip::Refusal> Network::decide(std::size_t index, const gossip::
     return refused;
 }
 
-std::optional<gossip::Refusal> Network::invite(std::size_t index, bool is_passing) {
+std::optional<gossip::Refusal> Network::invite(std::size_t index, bool is_passing,
+                                               std::uint64_t until_ms) {
     invitation_ = std::make_unique<CheapSigner>(crypto_secret_, random_.next());
-    return decide(index, gossip::Invite{invitation_->id(), {}, 0, is_passing});
+    return decide(index, gossip::Invite{invitation_->id(), {}, until_ms, is_passing});
 }
 
 std::optional<gossip::Refusal> Network::set_value(std::size_t index,

@@ -88,7 +88,8 @@ public:
     // Precondition: the node has the keeper key.
     std::optional<gossip::Refusal> decide(std::size_t node, const gossip::Order& order);
     // The same for an invitation, with which all hosts come that are added from now on.
-    std::optional<gossip::Refusal> invite(std::size_t node, bool is_passing);
+    std::optional<gossip::Refusal> invite(std::size_t node, bool is_passing,
+                                          std::uint64_t until_ms = 0);
     std::optional<gossip::Refusal> set_value(std::size_t node, const gossip::ValueOrder& order);
 
     // ---- faults

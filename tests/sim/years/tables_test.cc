@@ -1,5 +1,6 @@
 #include "tests/catch.h"
 #include "tests/sim/years/witness.h"
+#include "tests/sim/years/workers.h"
 
 // Tables that time alone fills: the living go on working when they are full.
 namespace hearsay::sim {
@@ -39,6 +40,45 @@ TEST_CASE("members and streams that the dead have filled make room for the livin
     CHECK(evicted > 0);
     network.run_for(1min);
     CHECK(network.counter_sum(gossip::Counter::members_evicted) == evicted);
+}
+
+TEST_CASE("kept messages of the dead are not lost to newer ones, and make room as they end",
+          "[sim][years][tables]") {
+    INFO(replay_hint(base_seed()));
+    constexpr Duration kMonth = 24h * 30;
+    Options options{.nodes = 3, .seed = base_seed()};
+    options.config.limits.store = 1 << 20;  // the room for kept messages too
+    Workers hosts(options);
+    Network& network = hosts.network();
+    Witness witness(network);
+    const auto is_taken = [&](std::size_t node, Duration lifetime) {
+        const Workers::Message& message = hosts.publish(node, "news", lifetime, 60'000);
+        if (message.refusal)
+            CHECK(*message.refusal == gossip::refusals::kKeptFull);
+        else
+            CHECK(network.run_until([&] { return hosts.is_heard_by_all(message); }, 15s));
+        return !message.refusal;
+    };
+    std::size_t count = 0;
+    for (bool has_room = true; has_room; count += has_room ? 1 : 0) {
+        REQUIRE(count < 20);
+        network.skip(24h);
+        network.run_for(10s);
+        const std::size_t pod = network.add_node({0});
+        REQUIRE(witness.settle());
+        network.run_for(5s);
+        has_room = is_taken(pod, kMonth);
+        witness.crash(pod);
+        REQUIRE(witness.settle());
+    }
+    for (const std::size_t node : network.running()) {
+        CHECK(network.engine(node).kept(network.now_of(network.node(node))).size() == count);
+        CHECK(is_taken(node, 60s));
+    }
+    CHECK_FALSE(is_taken(0, kMonth));
+    network.skip(kMonth - 24h * static_cast<int>(count) + 1h);  // the first has ended
+    network.run_for(2min);
+    CHECK(is_taken(0, kMonth));
 }
 
 TEST_CASE("after thousands of forgotten hosts and invitations the next of each works",

@@ -347,6 +347,51 @@ TEST_CASE("a member that has left expires only when its link is gone too", "[mem
     CHECK(scene.membership.find(node_of(2)) == nullptr);
 }
 
+Record record_of(const Batch& batch) {
+    return {batch.header, batch.uid, batch.signature, batch.built.root, batch.built.body};
+}
+
+TEST_CASE("more expired records than are remembered bring nobody back and keep nobody out",
+          "[membership]") {
+    Scene scene;
+    constexpr unsigned kLast = 2 + Membership::kExpiredMax;
+    const auto offer = [&](unsigned number) {  // as a release does that tells no age
+        const Record record = record_of(Author(number).presence(kEpoch, 1));
+        const auto age = scene.membership.age_if_past(record, false, after(48h));
+        return age && scene.membership.accept_past(record, *age, after(48h));
+    };
+    for (unsigned number = 2; number <= kLast; ++number) REQUIRE(offer(number));
+    CHECK(scene.membership.has_expired({node_of(kLast), kEpoch, 1}));
+    CHECK_FALSE(scene.membership.has_expired({node_of(2), kEpoch, 1}));
+    CHECK(offer(2));
+    CHECK(scene.membership.all().empty());
+    CHECK(scene.accept(Author(kLast).presence(kEpoch + 1, 1), 48h));
+    CHECK(scene.membership.alive_count() == 2);
+    scene.timeout(48h + Membership::kReapAfter);
+    CHECK_FALSE(scene.membership.remembers_expired());
+}
+
+TEST_CASE("more ages than are kept leave the newest records their age", "[membership]") {
+    Scene scene;
+    const auto expect = [&](unsigned number) {
+        const Batch batch = Author(number).presence(kEpoch, 1);
+        PastRecord past{1h, {}};
+        past.chunk.header = batch.header;
+        past.chunk.signature = batch.signature;
+        return scene.membership.expect(past, kStart);
+    };
+    const auto age_of = [&](unsigned number) {
+        const Record record = record_of(Author(number).presence(kEpoch, 1));
+        return scene.membership.age_if_past(record, false, after(1s));
+    };
+    constexpr unsigned kLast = 2 + Membership::kAgesMax;
+    for (unsigned number = 2; number <= kLast; ++number) REQUIRE(expect(number));
+    CHECK((age_of(3) == 1h && age_of(kLast) == 1h));
+    CHECK_FALSE(age_of(2));  // it is judged by its date
+    scene.join(kLast + 1);
+    CHECK(scene.membership.alive_count() == 2);
+}
+
 TEST_CASE("a full table lets the gone go first, then strangers, and keeps neighbours",
           "[membership]") {
     config::Gossip config;
