@@ -11,6 +11,10 @@ constexpr std::size_t kReadersPerFlush = 64;
 
 }  // namespace
 
+ApiChannels::~ApiChannels() {
+    for (const auto& [number, open] : open_) patterns_of_user() -= open.patterns;
+}
+
 void ApiChannels::open(const OpenChannelRequest& request) {
     const std::uint64_t number = request.channel;
     const std::uint64_t window = request.window.value_or(kWindowDefault);
@@ -58,15 +62,15 @@ ApiError ApiChannels::not_open(std::uint64_t number) {
 }
 
 std::optional<ApiError> ApiChannels::refuse_patterns(std::size_t count) const {
-    if (patterns_ + count <= kPatternsMax) return std::nullopt;
+    if (count == 0 || patterns_of_user() + count <= kPatternsMax) return std::nullopt;
     return ApiError{"too_many_topics",
-                    "the channels of a connection have at most 65,536 patterns together"};
+                    "the channels of a user have at most 65,536 patterns together"};
 }
 
 void ApiChannels::recount_patterns(std::uint64_t number) {
     Open& open = open_.at(number);
-    patterns_ -= std::exchange(open.patterns, open.channel.count_patterns());
-    patterns_ += open.patterns;
+    patterns_of_user() -= std::exchange(open.patterns, open.channel.count_patterns());
+    patterns_of_user() += open.patterns;
 }
 
 // Little waits in the backlog for readers of the store, so that replies do not stand behind much.
@@ -121,7 +125,7 @@ void ApiChannels::send(std::uint64_t number, Output& output) {
 }
 
 void ApiChannels::erase(std::uint64_t number) {
-    patterns_ -= open_.at(number).patterns;
+    patterns_of_user() -= open_.at(number).patterns;
     open_.erase(number);
     woken_.erase(number);
     due_.erase(number);

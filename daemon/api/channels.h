@@ -31,7 +31,7 @@ class ApiChannels {
 public:
     static constexpr std::size_t kCountMax = 16'384;
     static constexpr std::size_t kCountOfUserMax = 4 * kCountMax;  // on all its connections
-    static constexpr std::size_t kPatternsMax = 4 * kCountMax;     // of all channels together
+    static constexpr std::size_t kPatternsMax = 4 * kCountMax;     // of all channels of a user
     // The default holds a few turns' worth of messages, so that credit comes back in time.
     static constexpr std::uint64_t kWindowDefault = std::uint64_t{1} << 20;
     static constexpr std::uint64_t kWindowMin = std::uint64_t{1} << 10;
@@ -39,6 +39,7 @@ public:
 
     ApiChannels(ApiHub& hub, Caller& caller, const ApiReader& reader, Output& carrier)
         : hub_(hub), caller_(caller), reader_(reader), carrier_(carrier) {}
+    ~ApiChannels();
     ApiChannels(const ApiChannels&) = delete;
     ApiChannels& operator=(const ApiChannels&) = delete;
 
@@ -47,6 +48,7 @@ public:
     void credit(const CreditRequest& request);
     void close(const ChannelRequest& request);
 
+    bool empty() const { return open_.empty(); }
     // Null: it is not open.
     ApiChannel* find(std::uint64_t number);
     static ApiError not_open(std::uint64_t number);
@@ -72,6 +74,7 @@ private:
         std::size_t patterns = 0;
     };
 
+    std::size_t& patterns_of_user() const { return hub_.patterns_of(caller_.peer().uid); }
     bool has_room() const;
     void catch_up();
     void send(std::uint64_t number, Output& output);
@@ -84,7 +87,6 @@ private:
     std::set<std::uint64_t> woken_;  // since the last flush()
     std::set<std::uint64_t> due_;    // that may have more to send, and are served in turn
     std::uint64_t last_served_ = 0;
-    std::size_t patterns_ = 0;
     bool was_full_ = false;  // the connection's backlog, after the last flush()
     std::map<std::uint64_t, Open> open_;
 };

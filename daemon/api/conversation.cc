@@ -122,13 +122,19 @@ bool Conversation::is_busy() const {
     return current_publisher() != nullptr && current_publisher()->is_busy();
 }
 
+// Credits have to be read while messages fill the queue, or a client that writes them from its read
+// loop would wait for the daemon, and the daemon for it.
+bool Conversation::is_full() const {
+    return output_.is_full(channels_.empty() ? 0 : output_.backlog().limit());
+}
+
 bool Conversation::is_blocked() const {
-    return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ ||
-           output_.is_full() || (parked_ && saving_count_ > 0);
+    return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ || is_full() ||
+           (parked_ && saving_count_ > 0);
 }
 
 bool Conversation::has_requests_to_serve() const {
-    return has_stopped_ && !is_closing() && !output_.is_full() && !is_waiting_for_room();
+    return has_stopped_ && !is_closing() && !is_full() && !is_waiting_for_room();
 }
 
 bool Conversation::is_finished() const {

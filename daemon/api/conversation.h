@@ -57,6 +57,7 @@ public:
 
 private:
     bool is_closing() const { return is_closing_ || own_.is_barred(); }
+    bool is_full() const;
     bool is_blocked() const;
     // A payload is in hand.
     bool is_busy() const;

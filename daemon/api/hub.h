@@ -56,6 +56,8 @@ public:
     // Whether it gets the events of the operation `events`.
     void set_events(SubscriberConnection& subscriber, bool is_on);
     std::size_t channels_of(uid_t user) const;
+    // Of all its channels, which keep the count.
+    std::size_t& patterns_of(uid_t user) { return patterns_[user]; }
 
     NodeCommands& target() { return target_; }
     const config::Api& config() const { return target_.config().api; }
@@ -97,6 +99,7 @@ private:
     std::list<Client> clients_;  // connections, and their channels
     std::set<SubscriberConnection*> with_events_;
     std::map<uid_t, std::size_t> channels_;  // by user
+    std::map<uid_t, std::size_t> patterns_;  // likewise
     RecentTopics topics_;
     ApiRates rates_;
     std::uint64_t lagged_before_ = 0;  // of connections that have gone

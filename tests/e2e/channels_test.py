@@ -51,6 +51,26 @@ class OneConnection(Case):
         self.gateway.call("channel.close", channel=0)
         fifth.call("channel.open", channel=0)
 
+    def test_a_client_may_write_its_credits_from_its_read_loop(self):
+        count, gateway = 2000, self.gateway
+        for n in range(count):
+            gateway.open(n, "subscribe", window=4096, topics=["all"], since=0)
+        self.publisher.publish("all", b"x" * 2048)
+        for n in range(count):
+            self.assertEqual(len(gateway.next_on(n)[1]), 2048)
+            gateway.send("channel.credit", channel=n, bytes=gateway.owed.pop(n))
+
+    def test_a_watch_without_credit_holds_up_no_other(self):
+        gateway = self.gateway
+        gateway.open(1, "get", window=1024, keys=["k"], watch=True)
+        gateway.open(2, "get", keys=["k"], watch=True)
+        for n in range(30):
+            self.publisher.call("set", key="k", value=str(n))
+            self.assertEqual(gateway.next_on(2)[0]["value"], str(n))
+        self.assertLess(len(gateway.lines[1]), 30)
+        while gateway.next_on(1)[0]["value"] != "29":
+            gateway.credit(1)
+
     def test_a_slow_channel_holds_up_no_other_and_loses_nothing(self):
         gateway, payloads = self.gateway, [b"%04d" % n * 2500 for n in range(300)]
         gateway.open(1, "subscribe", window=65536, topics=["t"], since=0)

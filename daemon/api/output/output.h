@@ -45,8 +45,10 @@ public:
     std::size_t queued() const { return backlog_.size() + batch_.bytes(); }
     // For more from the store, of which a connection holds at most `queued_max` bytes.
     bool has_room(std::size_t queued_max) const;
-    // Of a connection, with its channels.
-    bool is_full() const { return pending_ >= kPendingMax || backlog_.load() >= kUnreadMax; }
+    // Of a connection, with its channels, if it may hold `more_room` bytes beyond kUnreadMax.
+    bool is_full(std::size_t more_room) const {
+        return pending_ >= kPendingMax || backlog_.load() >= kUnreadMax + more_room;
+    }
     // Work that may finish after the connection has gone checks this.
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 

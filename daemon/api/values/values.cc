@@ -137,6 +137,11 @@ std::vector<std::string> Values::watched_by(Output& client) const {
     return found == watchers_.end() ? api::Texts() : found->second.subjects();
 }
 
+void Values::stop_watching(Output& client) {
+    watchers_.erase(&client);
+    behind_.erase(&client);
+}
+
 void Values::remove(Output& client) {
     stop_watching(client);
     for (const auto& [key, holder] : holders_)
@@ -145,17 +150,24 @@ void Values::remove(Output& client) {
 }
 
 bool Values::has_work() const {
-    const bool may_tell = !tell_again_at_ || *tell_again_at_ <= now_().monotonic;
-    return !released_.empty() || (!are_values_told_ && may_tell);
+    return !released_.empty() || has_changed_ ||
+           (tell_again_at_ && *tell_again_at_ <= now_().monotonic);
 }
 
 void Values::serve() {
     for (const std::string& key : std::exchange(released_, {})) node_.unset_value(key);
-    tell_again_at_.reset();
-    if (std::exchange(are_values_told_, true)) return;
-    for (auto& [client, watched] : watchers_)
-        are_values_told_ &= watched.tell(node_, names_, *client);
-    if (!are_values_told_) tell_again_at_ = now_().monotonic + kReaderPause;
+    const Instant now = now_().monotonic;
+    if (tell_again_at_ && *tell_again_at_ <= now) {
+        std::erase_if(behind_, [&](Output* client) {
+            return watchers_.at(client).tell(node_, names_, *client);
+        });
+        tell_again_at_.reset();
+    }
+    if (std::exchange(has_changed_, false))
+        for (auto& [client, watched] : watchers_)
+            if (!behind_.contains(client) && !watched.tell(node_, names_, *client))
+                behind_.insert(client);
+    if (!behind_.empty() && !tell_again_at_) tell_again_at_ = now + kReaderPause;
 }
 
 }  // namespace hearsay::host

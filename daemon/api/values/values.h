@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,11 +36,11 @@ public:
 
     // The patterns and keys that it needs the right for.
     std::vector<std::string> watched_by(Output& client) const;
-    void stop_watching(Output& client) { watchers_.erase(&client); }
+    void stop_watching(Output& client);
     // What it held is unset by the next serve().
     void remove(Output& client);
 
-    void note_change() { are_values_told_ = false; }
+    void note_change() { has_changed_ = true; }
     bool has_work() const;
     // Not while the node delivers.
     void serve();
@@ -62,8 +63,9 @@ private:
     // By restricted user: when each key that it has set was last seen to stand.
     std::map<uid_t, std::map<std::string, Instant>> written_;
     std::map<Output*, WatchedValues> watchers_;
-    bool are_values_told_ = true;
-    std::optional<Instant> tell_again_at_;  // values that a reader had no room for
+    bool has_changed_ = false;
+    std::set<Output*> behind_;  // watchers that had no room
+    std::optional<Instant> tell_again_at_;
 };
 
 }  // namespace hearsay::host

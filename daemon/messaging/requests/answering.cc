@@ -28,16 +28,11 @@ std::size_t digest_of(const IncomingQuestion& question) {
 
 }  // namespace
 
-std::map<Answering::Number, Answering::Responder>::const_iterator Answering::find(
-    const Program& program) const {
-    return std::ranges::find(responders_, &program,
-                             [](const auto& entry) { return entry.second.program; });
-}
-
 void Answering::listen(Program& program, TopicPatterns topics, std::optional<std::size_t> limit,
                        Instant now) {
-    const auto known = find(program);
-    Responder& responder = responders_[known == responders_.end() ? ++last_number_ : known->first];
+    Number& number = numbers_[&program];
+    if (number == 0) number = ++last_number_;
+    Responder& responder = responders_[number];
     responder.program = &program;
     if (limit || !topics.empty()) responder.limit = limit;
     responder.topics = std::move(topics);
@@ -45,8 +40,9 @@ void Answering::listen(Program& program, TopicPatterns topics, std::optional<std
 }
 
 std::vector<std::string> Answering::patterns_of(const Program& program) const {
-    const auto found = find(program);
-    return found == responders_.end() ? std::vector<std::string>() : found->second.topics.texts();
+    const auto found = numbers_.find(&program);
+    if (found == numbers_.end()) return {};
+    return responders_.at(found->second).topics.texts();
 }
 
 std::set<std::string> Answering::patterns() const {
@@ -57,14 +53,13 @@ std::set<std::string> Answering::patterns() const {
 }
 
 void Answering::remove(const Program& program, Instant now) {
-    const auto found = find(program);
-    if (found == responders_.end()) return;
-    const Number number = found->first;
+    if (!numbers_.contains(&program)) return;
+    const Number number = numbers_.extract(&program).mapped();
     std::vector<Held*> left;
     for (auto& [id, held] : held_)
         if (held.responder == number) left.push_back(&held);
     for (Held* const held : left) release(*held);
-    responders_.erase(found);
+    responders_.erase(number);
     balancer_.remove(number);
     for (Held* const held : left) {
         if (held->is_over)
@@ -164,8 +159,12 @@ bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
     for (const Number number : takers)
         if (const Responder& one = responders_.at(number); one.open < one.places())
             choices.push_back({number, one.open});
-    if (choices.empty()) return false;
-    return hand(held, choices[balancer_.pick(choices, 0, held.question.topic, now)].responder, now);
+    while (!choices.empty()) {
+        const std::size_t best = balancer_.pick(choices, 0, held.question.topic, now);
+        if (hand(held, choices[best].responder, now)) return true;
+        choices.erase(choices.begin() + static_cast<std::ptrdiff_t>(best));
+    }
+    return false;
 }
 
 bool Answering::hand(Held& held, Number responder, Instant now) {

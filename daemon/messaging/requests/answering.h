@@ -44,6 +44,7 @@ public:
                 Instant now);
     std::vector<std::string> patterns_of(const Program& program) const;
     std::set<std::string> patterns() const;
+    std::size_t count() const { return responders_.size(); }
     // Its questions go to others, but for those for one reply that it may have started.
     void remove(const Program& program, Instant now);
 
@@ -101,7 +102,6 @@ private:
         bool is_late = false;
     };
 
-    std::map<Number, Responder>::const_iterator find(const Program& program) const;
     Takers listeners_for(const Question& question) const;
     void leave_out_holders_of_copies(Takers& takers, const Held& held) const;
     void dispatch(Held& held, Instant now);
@@ -120,6 +120,7 @@ private:
     void erase(Held& held);
 
     std::map<Number, Responder> responders_;
+    std::map<const Program*, Number> numbers_;  // of the responders
     std::map<gossip::MessageId, Held> held_;
     std::map<Takers, Queue> queues_;
     std::set<std::pair<Instant, gossip::MessageId>> deadlines_;

@@ -11,6 +11,9 @@ namespace {
 
 // Before an answer is tried again for which there was no room.
 constexpr Duration kRoomPause = std::chrono::milliseconds(20);
+// An announcement takes time in the number of all patterns. With more responders than this, the
+// changes of one turn share it.
+constexpr std::size_t kFewResponders = 64;
 
 }  // namespace
 
@@ -101,8 +104,17 @@ void Questions::cancel(const gossip::MessageId& id, const Program& asker) {
 
 void Questions::listen(TopicPatterns topics, Program& program, std::optional<std::size_t> limit) {
     answering_.listen(program, std::move(topics), limit, now_().monotonic);
-    responders_.announce(answering_.patterns());
+    note_new_patterns();
     responders_.serve();
+}
+
+void Questions::note_new_patterns() {
+    have_patterns_changed_ = true;
+    if (answering_.count() <= kFewResponders) announce();
+}
+
+void Questions::announce() {
+    if (std::exchange(have_patterns_changed_, false)) responders_.announce(answering_.patterns());
 }
 
 void Questions::stop_listening(const Program& program) {
@@ -110,7 +122,7 @@ void Questions::stop_listening(const Program& program) {
     asked_.cancel_all(program, false, now_().monotonic);
     const bool has_listened = !answering_.patterns_of(program).empty();
     answering_.remove(program, now_().monotonic);
-    if (has_listened) responders_.announce(answering_.patterns());
+    if (has_listened) note_new_patterns();
 }
 
 void Questions::remove(const Program& program) {
@@ -126,13 +138,15 @@ void Questions::leave() {
 
 bool Questions::has_work() const {
     const bool may_answer = !answer_again_at_ || *answer_again_at_ <= now_().monotonic;
-    return !postponed_.empty() || asked_.has_notices() || (answering_.has_answers() && may_answer);
+    return !postponed_.empty() || have_patterns_changed_ || asked_.has_notices() ||
+           (answering_.has_answers() && may_answer);
 }
 
 void Questions::serve() {
     const Instant at = now_().monotonic;
     asked_.handle_timeout(at);
     answering_.handle_timeout(at);
+    announce();
     responders_.serve();
     for_one_.serve();
     for (IncomingQuestion& question : std::exchange(postponed_, {})) answer(std::move(question));

@@ -50,6 +50,8 @@ private:
     void handle_question(const gossip::Delivery& delivery);
     void handle_cancellation(const gossip::Delivery& delivery);
     void answer(IncomingQuestion question);
+    void note_new_patterns();
+    void announce();
     std::string own_links() const;
     void send_answers();
     void send_notices();
@@ -65,6 +67,7 @@ private:
     // Those of this host itself, whose asker gets its reply first, and those about its links.
     std::vector<IncomingQuestion> postponed_;
     std::optional<Instant> answer_again_at_;
+    bool have_patterns_changed_ = false;
 };
 
 }  // namespace hearsay::host

@@ -315,7 +315,7 @@ TEST_CASE("a channel that loses its right is closed alone, and refused after", "
     CHECK_THAT(ask(secret).at(1)["payload"].get<std::string>(), Catch::Contains("forbidden"));
 }
 
-TEST_CASE("patterns are counted for all channels of a connection", "[channels]") {
+TEST_CASE("patterns are counted for all channels of a user", "[channels]") {
     ChannelFixture f;
     std::vector<std::string> patterns(256);
     for (std::size_t i = 0; i < patterns.size(); ++i) patterns[i] = std::to_string(i);
@@ -331,6 +331,15 @@ TEST_CASE("patterns are counted for all channels of a connection", "[channels]")
     f.call("unsubscribe", 0, on_topics({"0"}));
     CHECK(is_taken("a"));
     CHECK_FALSE(is_taken("b"));
+    {
+        Conversation other(f.hub, f.conversation.caller().peer());
+        other.receive(bytes_of(R"({"op":"channel.open","channel":1}
+            {"op":"subscribe","channel":1,"topics":["b"]}
+        )"));
+        other.flush();
+        CHECK_THAT(std::string(other.output().backlog().pending()),
+                   Catch::Contains("too_many_topics"));
+    }
     f.call("channel.close", 1);
     CHECK(is_taken("b"));
 }
