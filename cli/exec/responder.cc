@@ -13,6 +13,9 @@
 namespace hearsay::client {
 namespace {
 
+// Of each call while draining, so that a daemon that hangs does not prolong the drain by much.
+constexpr int kDrainCallTimeoutMs = 2000;
+
 void send_reply(Client& client, const std::string& question, const std::string& text,
                 bool has_failed) {
     try {
@@ -73,10 +76,22 @@ bool serve_next(Visit& visit, ExecPool& pool, const std::string& command, int mo
 void drain_questions(Visit& visit, ExecPool& pool, const std::string& command,
                      std::chrono::milliseconds timeout) {
     const auto end = ExecPool::Clock::now() + timeout;
-    visit.use([](Client& client) { client.answer({}); });
+    Client& client = visit.client();
+    // The requests end with the connection, so without it there is nothing to finish.
+    client.set_reconnect(false);
+    client.set_timeout(kDrainCallTimeoutMs);
+    try {
+        client.answer({});
+    } catch (const Error&) {
+        return;
+    }
     if (!pool.is_idle())
         std::fputs("hearsay: finishing the open requests; a second signal stops them\n", stderr);
-    while (wait_ms(end) > 0 && serve_next(visit, pool, command, wait_ms(end), true)) continue;
+    try {
+        while (wait_ms(end) > 0 && serve_next(visit, pool, command, wait_ms(end), true)) continue;
+    } catch (const Stop&) {
+        if (client.fd() >= 0) throw;
+    }
 }
 
 }  // namespace

@@ -65,6 +65,15 @@ class Requests(Case):
             statuses += [asker.next_event("answer")[0]["status"] for _ in range(100)]
         self.assertEqual(statuses, ["ok"] * 10_000)
 
+    def test_large_answers_wait_for_an_asker_that_reads_late(self):
+        a, = self.network_of("a")
+        asker, responder, payload = self.connection(a), self.responder(a, a, limit=100), bytes(1 << 20)
+        for _ in range(100):
+            asker.call("ask", b"", topic="price", one=True, timeout=600)
+        for question in [responder.next_event("question")[0] for _ in range(100)]:
+            responder.call("reply", payload, question=question["question"])
+        self.assertEqual([asker.next_event("answer")[0]["status"] for _ in range(100)], ["ok"] * 100)
+
     def test_the_responder_hears_of_a_cancellation_only_if_the_asker_means_it(self):
         a, b = self.network_of("a", "b")
         responder = self.responder(b, a, limit=8)

@@ -134,6 +134,17 @@ class Command(LifeCycle, HandlersCase):
         process.terminate()
         self.assertEqual((process.wait(7), self.lines(self.b)), (self.EXIT_CODE, ["began", "terminated"]))
 
+    def test_the_drain_does_not_wait_for_a_daemon_that_has_gone_or_hangs(self):
+        self.options = ["--drain-timeout=10m"]
+        for daemon, how in (self.b, signal.SIGKILL), (self.a, signal.SIGSTOP):
+            process = self.responder(daemon)
+            self.api.call("ask", HANG, topic="work", to=[daemon.name], timeout=600)
+            self.await_lines(daemon, "began")
+            self.addCleanup(daemon.process.kill)
+            daemon.process.send_signal(how)
+            process.terminate()
+            self.assertEqual((process.wait(12), self.lines(daemon)), (self.EXIT_CODE, ["began", "terminated"]))
+
     def test_json_says_what_is_safe_to_retry(self):
         self.responder(self.b)
         *answers, _ = map(json.loads, self.a.command("ask", "work", "false", "--json").stdout.splitlines())

@@ -7,9 +7,11 @@
 namespace hearsay::host {
 namespace {
 
-// A program has asked for its answers, and all of its requests may share one connection. Short
+// A program has asked for its answers, and all of its requests may share one connection. That holds
+// as much as 32 connections do by default, which is how many the libraries of 0.3.0 used. Short
 // lines get more, as they are what tells it that an answer found no room.
-constexpr std::size_t kAnswerRoom = std::size_t{32} << 20;
+constexpr std::size_t kAnswerRoom = std::size_t{256} << 20;
+constexpr std::size_t kRestrictedAnswerRoom = std::size_t{32} << 20;  // with an allow list
 constexpr std::size_t kNoticeRoom = kAnswerRoom + (std::size_t{16} << 20);
 constexpr std::size_t kNoticeSizeMax = 128;
 
@@ -100,8 +102,9 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
     json.key("took").seconds(answer.took);
     if (answer.is_retryable) json.key("retryable").flag(true);
     end_with_size(json, answer.headers, answer.payload.size());
+    const std::size_t room = may(ApiRight::crowd, "") ? kAnswerRoom : kRestrictedAnswerRoom;
     return output_.hand(line + '\n', answer.payload,
-                        answer.payload.size() > kNoticeSizeMax ? kAnswerRoom : kNoticeRoom);
+                        answer.payload.size() > kNoticeSizeMax ? room : kNoticeRoom);
 }
 
 void SocketProgram::cancel_question(const gossip::MessageId& id) {
