@@ -146,6 +146,11 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
     std::uint32_t count = 0;
     for (const JobRange& range : claim.candidates)
         for (std::uint32_t i = 0; i < range.count && count < claim.wanted; ++i) {
+            // A claim may be from long before this host became the coordinator, and name a job
+            // that has been finished and forgotten since.
+            if (range.ends_ms + FinishedJobs::kMarginMs <= now.wall.ms &&
+                jobs_.find(range.at(i)) == nullptr)
+                continue;
             // This host may have dropped a job that it cannot read, and with it the version.
             if (range.state.version > 0)
                 jobs_.merge({range.at(i), 1, range.ends_ms, range.state}, now);

@@ -37,6 +37,7 @@ public:
         let_hosts_pass(round, is_closed == (closed_from_ == 0));
         if (round % std::max<std::size_t>(rounds_ / 40, 3) == 0) weigh_idle_traffic();
         REQUIRE_THAT(witness_.take_false_events(), Catch::Equals(std::vector<std::string>()));
+        REQUIRE(workers_.reported_count() == 0);
     }
 
     std::array<Weights, 4> by_quarter;
@@ -150,7 +151,8 @@ private:
             weigh("streams", snapshot.streams);
             weigh("uids", snapshot.dedup_entries);
         }
-        weigh("bytes of a server's groups", workers_.disk(2).groups.content.value().size());
+        // A round's jobs take 231 bytes. Those of the last may not have been forgotten yet.
+        CHECK(workers_.disk(2).groups.content.value().size() < 700);
         weigh("bytes of values", network_.engine(2).save_values().size());
         // Bounded by the hosts that may come back, which take most of a year to gather.
         CHECK(network_.engine(0).save_decisions().size() < 1'000'000);

@@ -37,8 +37,9 @@ void Workers::handle_start(std::size_t node) {
     Host& host = hosts_[node];
     host.daemon = std::make_unique<Daemon>(network_, node, host.disk);
     host.daemon->on_turn = [this, node] { work(node); };
-    // A skip pauses all hosts, and a paused host may report a job that another has done.
-    host.daemon->messaging().groups().on_report = [](const auto&, auto, const auto&) {};
+    host.daemon->messaging().groups().on_report = [this](const auto&, auto, const auto& jobs) {
+        reported_count_ += jobs.size();
+    };
     host.daemon->wake();
 }
 

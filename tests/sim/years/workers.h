@@ -30,6 +30,8 @@ public:
     const Message& publish(std::size_t node, std::string_view topic, Duration lifetime = 60s,
                            std::size_t size = 0);
     bool is_heard_by_all(const Message& message) const;
+    // Of jobs that a host has reported as failed or expired.
+    std::size_t reported_count() const { return reported_count_; }
 
 private:
     struct Host {
@@ -49,6 +51,7 @@ private:
 
     std::map<std::size_t, Host> hosts_;
     std::deque<Message> messages_;
+    std::size_t reported_count_ = 0;
     Network network_;  // starts the daemons, so it comes after all that they need
 };
 
