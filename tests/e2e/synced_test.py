@@ -38,6 +38,7 @@ OPERATIONS = [
     ("publish.sealed", {"topic": "t", "payload": b"x", "to": ["<beta>"]}, ""),
     ("cancel", {"question": "0" * 32 + "/0"}, ""),
     ("answer", {"topics": ["q"]}, ""),
+    ("set", {"key": "its announcement", "value": "would be saved by a timer"}, "values"),
     ("ask.sealed", {"topic": "q", "payload": b"x", "to": ["<beta>"]}, ""),
     ("ask", {"topic": "q", "payload": b"x", "to": ["alpha"]}, ""),
     ("reply", {"question": "<question>", "payload": b"x"}, ""),

@@ -86,8 +86,8 @@ void BatchSender::handle_acked(std::span<const ChunkRef> segments) {
 }
 
 void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
-    for (auto lost = segments.rbegin(); lost != segments.rend(); ++lost)
-        lanes_[lost->is_bulk ? kLong : kShort].segments.push_front(*lost);
+    for (std::size_t i = segments.size(); i-- > 0;)
+        lanes_[segments[i].is_bulk ? kLong : kShort].segments.push_front(segments[i]);
 }
 
 std::vector<DirectLetter> BatchSender::take_all(const Established& link) {

@@ -181,9 +181,10 @@ void DirectLinks::handle_timeout(Instant now, Instant paid_up_at) {
     for (auto next = deadlines_.begin(); next != deadlines_.end() && next->first <= now; ++next)
         due.push_back(next->second);
     // The outbox may be full before the last has had its turn.
-    if (due.size() > 1)
-        std::ranges::rotate(
-            due, due.begin() + static_cast<std::ptrdiff_t>(core_.random.below(due.size())));
+    if (due.size() > 1) {
+        const auto first = static_cast<std::ptrdiff_t>(core_.random.below(due.size()));
+        std::rotate(due.begin(), due.begin() + first, due.end());
+    }
     for (const wire::SessionId session : due) {
         Entry& entry = links_.at(session);
         if (entry.link.end_at() <= now) {

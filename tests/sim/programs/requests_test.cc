@@ -283,7 +283,7 @@ TEST_CASE("a burst on a slow uplink costs no link to a neighbour, and little rep
     service.ask(24, 0s, {0, true, false, 40s, {}, 64 << 10});
     CHECK(service.answered() == 48);
     CHECK(service.network.counter_total(Counter::links_lost) == lost);
-    CHECK(sent() - before < 2 * 24 * (64 << 10));
+    CHECK(sent() - before < std::uint64_t{2} * 24 * (64 << 10));
 }
 
 TEST_CASE("a burst waits for links that are slow to come", "[sim][programs][requests]") {
