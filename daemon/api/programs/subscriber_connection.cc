@@ -55,6 +55,7 @@ void SubscriberConnection::unsubscribe(const UnsubscribeRequest& request) {
     output().reply_result(request);
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
 void SubscriberConnection::confirm(const ConfirmRequest& request) {
     if (!request.ids.message || request.ids.messages)
         return output().reply_error(
@@ -74,5 +75,6 @@ void SubscriberConnection::confirm(const ConfirmRequest& request) {
                                               request.alone, on_saved))
         reply(error);
 }
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 }  // namespace hearsay::host
