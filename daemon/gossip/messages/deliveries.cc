@@ -249,7 +249,9 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     const bool may_come = cursor.takes_late_ && may_come_back(entry);
     if (cursor.has_revisited_ || !(is_news || may_come)) return;
     if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
-    if (!may_be_wanted(entry, from, filter)) return;
+    if (!may_be_wanted(entry, from, filter) ||
+        (filter.has_finished_ahead && filter.has_finished_ahead(entry.uid)))
+        return;
     if (may_come) {
         cursor.passed_.insert(entry.number);
         cursor.revisit_ = position_at(entry.number + 1);

@@ -161,6 +161,8 @@ struct ReplayFilter {
     // For a reader that keeps a record. The second is told of each batch that yields nothing.
     std::function<bool(const ReplayBatch& batch)> has_finished{};
     std::function<void(const ReplayBatch& batch)> note_skipped{};
+    // Of a batch that has left the store, which is then no gap.
+    std::function<bool(const crypto::Uid& batch)> has_finished_ahead{};
 };
 
 }  // namespace hearsay::gossip

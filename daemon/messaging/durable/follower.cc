@@ -116,6 +116,7 @@ gossip::ReplayFilter Follower::make_filter() {
         return named_->has_finished(batch);
     };
     filter.note_skipped = [this](const gossip::ReplayBatch& batch) { named_->note_skipped(batch); };
+    filter.has_finished_ahead = std::bind_front(&NamedReader::has_finished_ahead, named_);
     return filter;
 }
 

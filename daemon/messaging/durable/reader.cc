@@ -151,7 +151,10 @@ bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
     }
     for (auto left = found - sent_.begin(); left >= 0; --left) {
         const Sent& sent = sent_.front();
-        if (!sent.follows_open) saved_.last = sent.is_last ? behind(sent.id.uid) : sent.id;
+        if (!sent.follows_open) {
+            saved_.last = sent.is_last ? behind(sent.id.uid) : sent.id;
+            unmark_before(sent.position);
+        }
         take_out(sent_.begin());
     }
     if (sent_.empty() && newest_) saved_.last = newest_;
@@ -172,10 +175,32 @@ void NamedReader::take_out(const std::deque<Sent>::iterator& taken) {
         saved_.streams.erase(stream_within(sent.id.uid));
         finish(sent.stream, sent.seq, sent.ends_ms);
         if (saved_.begun && saved_.begun->uid == sent.id.uid) saved_.begun.reset();
+        if (saved_.last != behind(sent.id.uid)) mark_ahead(sent);
     } else {
         if (!has_earlier) saved_.begun = sent.id;
         finish(stream_within(sent.id.uid), sent.id.index, sent.ends_ms);
     }
+}
+
+// After a restart the reader passes this batch again. If it has expired by then, only its uid is
+// known, so that is recorded too. Half of the streams are left to those that prevent repeats.
+void NamedReader::mark_ahead(const Sent& finished) {
+    if (saved_.streams.size() >= kStreamsMax / 2) return;
+    Stream& mark = saved_.streams[stream_within(finished.id.uid)];
+    mark.finished.add({0, UINT32_MAX, finished.ends_ms});
+    mark.ends_ms = finished.ends_ms;
+    ahead_[finished.position] = finished.id.uid;
+    if (ahead_.size() > kStreamsMax) ahead_.erase(ahead_.begin());  // it has expired
+}
+
+void NamedReader::unmark_before(const gossip::Position& place) {
+    for (; !ahead_.empty() && ahead_.begin()->first < place; ahead_.erase(ahead_.begin()))
+        saved_.streams.erase(stream_within(ahead_.begin()->second));
+}
+
+bool NamedReader::has_finished_ahead(const crypto::Uid& batch) const {
+    const auto mark = saved_.streams.find(stream_within(batch));
+    return mark != saved_.streams.end() && mark->second.finished.contains(UINT32_MAX);
 }
 
 void NamedReader::finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms) {

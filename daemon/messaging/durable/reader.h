@@ -88,6 +88,8 @@ public:
     bool has_finished(const gossip::ReplayBatch& batch) const;
     // Of a batch that is not finished as a whole.
     bool has_finished(const gossip::Delivery& delivery) const;
+    // Whether the batch was finished while an earlier message held the place on disk back.
+    bool has_finished_ahead(const crypto::Uid& batch) const;
     // Nothing more of that batch is for this reader.
     void note_skipped(const gossip::ReplayBatch& batch);
     // `delivery` is one of the step's.
@@ -128,10 +130,13 @@ private:
     void take_out(const std::deque<Sent>::iterator& taken);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
     void trim_ranges();
+    void mark_ahead(const Sent& finished);
+    void unmark_before(const gossip::Position& place);
 
     Saved saved_;
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
+    std::map<gossip::Position, crypto::Uid> ahead_;  // see has_finished_ahead()
     std::optional<gossip::MessageId> newest_;  // the place once all that was sent is confirmed
     std::optional<gossip::Cursor> cursor_;  // of this run of the daemon, while nobody reads
     gossip::Gap last_gap_;                  // sent after the newest message
