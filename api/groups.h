@@ -4,7 +4,7 @@
 
 namespace hearsay::api {
 
-// A number that only the hosts of a group know.
+// A number that the hosts of a group know, and tell the others. Null: none of them has.
 using GroupCount = std::optional<std::uint64_t>;
 
 struct GroupHost {
@@ -34,6 +34,10 @@ struct Group {
     GroupCount repeats;
     GroupCount failed;
     GroupCount expired;
+    // Jobs that were given up, expired or did not fit within the last ten minutes.
+    std::uint64_t recently_lost = 0;
+    // Messages that an earlier group of this name has left undone, and that are no jobs of this one.
+    std::uint64_t left_behind = 0;
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -48,6 +52,8 @@ struct Group {
         field.required("repeats", self.repeats);
         field.required("failed", self.failed);
         field.required("expired", self.expired);
+        field.sparse("recently_lost", self.recently_lost);
+        field.sparse("left_behind", self.left_behind);
         field.source(self.json);
     }
 };

@@ -20,6 +20,8 @@ inline constexpr const char* kLinksTopic = "hearsay/links";
 // Followed by the name of a queue group: the topic on which its hosts talk, and the key of the
 // value by which each belongs to it. So one ACL on this name says who may join.
 inline constexpr std::string_view kGroupPrefix = "hearsay/group/";
+// The same for a durable queue.
+inline constexpr std::string_view kQueuePrefix = "hearsay/queue/";
 inline constexpr const char* kOwnTopics = "hearsay/*";
 
 // Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.
@@ -33,6 +35,11 @@ inline constexpr const char* kDutyKeys = "duty/*";
 // Questions that start privileged work on every selected host, or follow it.
 constexpr bool is_service_topic(std::string_view topic) {
     return topic == kRunTopic || topic == kOffersTopic;
+}
+
+// Topics and keys of groups and queues, which are the daemon's own.
+constexpr bool is_dispatch_topic(std::string_view topic) {
+    return topic.starts_with(kGroupPrefix) || topic.starts_with(kQueuePrefix);
 }
 
 // The id of the queued run that a message on this topic cancels.

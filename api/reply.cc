@@ -5,6 +5,7 @@
 #include "api/kept.h"
 #include "api/links.h"
 #include "api/members.h"
+#include "api/queues.h"
 #include "api/rights.h"
 #include "api/rules.h"
 #include "api/runs.h"
@@ -47,6 +48,8 @@ HEARSAY_API_STRUCT(Links);
 HEARSAY_API_STRUCT(Members);
 HEARSAY_API_STRUCT(Network);
 HEARSAY_API_STRUCT(NetworkState);
+HEARSAY_API_STRUCT(QueueJobs);
+HEARSAY_API_STRUCT(Queues);
 HEARSAY_API_STRUCT(Rates);
 HEARSAY_API_STRUCT(Recipients);
 HEARSAY_API_STRUCT(Rights);

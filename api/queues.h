@@ -1,0 +1,145 @@
+#pragma once
+
+#include "api/groups.h"
+
+// The replies of the operations on durable queues (docs/QUEUES.md).
+namespace hearsay::api {
+
+// A host that stores the jobs of a queue.
+struct QueueHolder {
+    std::string id;     // only its beginning if the host is not known here
+    std::string label;  // likewise
+    // "ok", "filling" (it lacks jobs that others have), "offline", or "failing" with a `problem`.
+    std::string state;
+    std::string problem = {};  // also beside another state, as after a damaged database
+
+    static void fields(auto& field, auto& self) {
+        field.required("id", self.id);
+        field.required("label", self.label);
+        field.required("state", self.state);
+        field.sparse("problem", self.problem);
+    }
+};
+
+// What one host has on its disk. Jobs that workers are doing count as waiting.
+struct QueueCounts {
+    std::uint64_t waiting = 0;
+    std::uint64_t delayed = 0;  // by their publisher, or until their next attempt
+    std::uint64_t failed = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t done = 0;  // confirmed or cancelled since this database was made
+    // Since when the first of the waiting jobs has been due, in Unix milliseconds; 0: none waits.
+    std::uint64_t oldest_ms = 0;
+    // The most frequent last errors of the newest failed and delayed jobs, with their numbers.
+    Entries<std::uint64_t> causes = {};
+
+    std::uint64_t jobs() const { return waiting + delayed + failed; }
+    bool operator==(const QueueCounts&) const = default;
+
+    static void fields(auto& field, auto& self) {
+        field.required("waiting", self.waiting);
+        field.required("delayed", self.delayed);
+        field.required("failed", self.failed);
+        field.required("bytes", self.bytes);
+        field.required("done", self.done);
+        field.required("oldest_ms", self.oldest_ms);
+        field.required("causes", self.causes);
+    }
+};
+
+struct Queue {
+    std::string name;
+    Texts topics;
+    std::uint64_t max_jobs = 0;
+    std::uint64_t max_bytes = 0;
+    bool is_full = false;  // publishers are refused
+    std::uint64_t workers = 0;
+    std::vector<GroupHost> hosts;  // the living ones that have workers
+    std::vector<QueueHolder> holders;
+    bool has_named_holders = false;  // an operator has chosen them, so they are never replaced
+    // As a holder has last told them, up to two seconds ago. Null: no holder is alive.
+    std::optional<QueueCounts> counts;
+    std::optional<Duration> oldest_age;
+    // Jobs on this host's disk that no other holder is known to have.
+    std::uint64_t only_here = 0;
+    std::string problem = {};  // of this host's database, whether or not it is a holder
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("name", self.name);
+        field.required("topics", self.topics);
+        field.required("max_jobs", self.max_jobs);
+        field.required("max_bytes", self.max_bytes);
+        field.required("full", self.is_full);
+        field.required("workers", self.workers);
+        field.required("hosts", self.hosts);
+        field.required("holders", self.holders);
+        field.required("named_holders", self.has_named_holders);
+        field.required("counts", self.counts);
+        field.required("oldest_age", self.oldest_age);
+        field.required("only_here", self.only_here);
+        field.sparse("problem", self.problem);
+        field.source(self.json);
+    }
+};
+
+struct Queues {
+    static constexpr const char* kOperation = "queues";
+
+    std::vector<Queue> queues;  // by name
+    bool is_retired = false;    // this host: see `queue.retire`
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("queues", self.queues);
+        field.required("retired", self.is_retired);
+        field.source(self.json);
+    }
+};
+
+struct QueueJob {
+    std::string id;  // of its message
+    std::string topic;
+    std::string publisher;  // its label
+    std::uint64_t created_ms = 0;
+    std::string state;  // "waiting", "delayed" or "failed"
+    std::uint64_t attempts = 0;
+    std::uint64_t due_ms = 0;  // of a delayed one
+    std::string host = {};     // the label of the host on which it last failed
+    std::string error = {};
+    // Only if one job was asked for. The payload is null if this user or host may not read it.
+    Entries<std::string> headers = {};
+    Base64 payload_base64 = {};
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("id", self.id);
+        field.required("topic", self.topic);
+        field.required("publisher", self.publisher);
+        field.required("created_ms", self.created_ms);
+        field.required("state", self.state);
+        field.required("attempts", self.attempts);
+        field.sparse("due_ms", self.due_ms);
+        field.sparse("host", self.host);
+        field.sparse("error", self.error);
+        field.sparse("headers", self.headers);
+        field.sparse("payload_base64", self.payload_base64);
+        field.source(self.json);
+    }
+};
+
+struct QueueJobs {
+    static constexpr const char* kOperation = "queue.jobs";
+
+    std::vector<QueueJob> jobs;  // in the order in which one holder has stored them
+    std::string next = {};       // for "after"; empty: there are no more
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("jobs", self.jobs);
+        field.sparse("next", self.next);
+        field.source(self.json);
+    }
+};
+
+}  // namespace hearsay::api
