@@ -132,7 +132,7 @@ class BadDay(Case):
 
         def handle(_, frame):
             """Raises wherever the module is, but not while the last one is on its way out."""
-            is_in_module = frame.f_code.co_filename == hearsay.__file__
+            is_in_module = frame.f_code.co_filename.startswith(hearsay.__path__[0])
             if is_in_module and not isinstance(sys.exc_info()[1], OwnDeadline):
                 raise OwnDeadline
 

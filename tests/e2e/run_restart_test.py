@@ -90,7 +90,7 @@ class Restarts(RunCase):
         self.assert_results("ok")
 
     def test_python_reports_hosts_as_lost_if_the_daemon_stays_away(self):
-        self.enterContext(unittest.mock.patch.object(hearsay, "_RUN_LOST", 2))
+        self.enterContext(unittest.mock.patch.object(hearsay._run, "_RUN_LOST", 2))
         self.start_python()
         eventually(lambda: len(self.written()) == 2, "the run to begin")
         self.a.stop()

@@ -7,9 +7,12 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from . import (_ANSWER_MAX, ANSWER_TIMEOUT, Answer, Answers, Closed, Error, NoAnswer, Refused, Unanswered, _answer_of,
-               _ask_request, _bytes_of, _checked, _explained, _socket_path, _tell_warnings)
+from ._ask import Answers
 from ._async_connection import _AsyncConnection
+from ._connection import _socket_path
+from ._errors import Closed, Error, NoAnswer, Refused, Unanswered
+from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _ask_request, _bytes_of, _checked, _explained, _tell_warnings
+from ._records import Answer, _answer_of
 
 if TYPE_CHECKING:
     import asyncio

@@ -6,7 +6,9 @@ import itertools
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import Closed, Error, Refused, _checked, _Connection, _line_of
+from ._connection import _Connection
+from ._errors import Closed, Error, Refused
+from ._protocol import _checked, _line_of
 
 if TYPE_CHECKING:
     import asyncio

@@ -8,8 +8,13 @@ import select
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any
 
-from . import (ANSWER_TIMEOUT, Closed, Error, Message, _AsyncListener, _Connection, _deadline, _Feed, _line_of,
-               _Listener, _log, _message_of, _messages_in, _words)
+from ._connection import _Connection
+from ._errors import Closed, Error, _log
+from ._feed import _AsyncListener, _Feed, _Listener
+from ._protocol import ANSWER_TIMEOUT, _line_of, _words
+from ._records import Message, _message_of
+from ._subscriptions import _messages_in
+from ._times import _deadline
 
 _LEAVE_TIMEOUT = 5.0  # seconds for the daemon to answer the last confirmations
 _DELAY_MAX = 30 * 24 * 3600.0

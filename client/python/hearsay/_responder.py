@@ -14,8 +14,12 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
-from . import (_ANSWER_MAX, ANSWER_TIMEOUT, Closed, Error, _bytes_of, _Connection, _deadline, _has_passed, _headers,
-               _line_of, _Listener, _log, _time_of, _words)
+from ._connection import _Connection
+from ._errors import Closed, Error, _log
+from ._feed import _Listener
+from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
+from ._records import _time_of
+from ._times import _deadline, _has_passed
 
 _LIMIT_MAX = 16384
 _LEAVE_TIMEOUT = 5.0  # seconds for the daemon to accept the last replies

@@ -1,0 +1,57 @@
+"""A question to many hosts."""
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ._feed import _Listener
+from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _tell_too_old
+from ._records import Answer, _answer_of
+
+
+class Answers(_Listener[Answer]):
+    """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
+
+    `hosts` is how many living hosts were asked, `too_old` names those whose daemon cannot be asked, and
+    `missing`, at the end, those that were silent, have failed, left while they were asked, or answered with an
+    error. `left`, at the end, names those that had left before: they give no Answer and are not missing.
+    """
+
+    def __init__(self, request: dict[str, Any], payload: bytes, path: str | None) -> None:
+        self.hosts = 0
+        self.too_old: list[str] = []
+        self.missing: list[str] = []
+        self.left: list[str] = []
+        super().__init__(request, _answers_in, path, ANSWER_TIMEOUT, False, payload)
+        self._open()
+
+    def _note_reply(self, reply: dict[str, Any]) -> None:
+        if reply.get("event") == "asked":
+            self.missing = reply["missing"]
+            if self._request["op"] == "ask.sealed":
+                self.missing += [label for label in self.too_old if label not in self.missing]
+            self.left = reply.get("left", [])
+            self.close()
+            return
+        super()._note_reply(reply)
+        self.hosts, self.too_old = reply["hosts"], reply["too_old"]
+        _tell_too_old(reply)
+
+
+def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+        headers: Mapping[str, str] | None = None) -> Answers:
+    """Puts a question to all hosts, or to those that `to` names as for Client.publish().
+
+    Gives each host's Answer as it comes, and ends when all have answered, failed or were silent for
+    `timeout` seconds (10). With `sealed`, as for Client.publish(), the answers are sealed too, and
+    recipients that are too old count as `missing`.
+    """
+    data = _bytes_of(payload)
+    return Answers(_ask_request(topic, data, to, timeout, sealed, headers), data, path)
+
+
+def _answers_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
+    if line.get("event") == "answer":
+        return [_answer_of(line, payloads)]
+    return [line] if "ok" in line or line.get("event") == "asked" else []

@@ -1,0 +1,283 @@
+"""The daemon's socket: where it is, and lines and payloads over it."""
+from __future__ import annotations
+
+import fcntl
+import os
+import select
+import socket
+import time
+from collections.abc import Callable
+from typing import Any
+
+from ._errors import Closed, NoAnswer, NotRunning
+from ._protocol import _checked, _line_of, _object_in
+from ._times import _deadline, _has_passed
+
+SOCKET = "/run/hearsay/hearsay.sock"
+"""Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it.
+On a host without that service, the socket of this user's `hearsayd --user` is taken."""
+
+_READ_SIZE = 256 << 10
+_RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
+
+# Which process this is; to ask the system for every message would take longer.
+_process = os.getpid()
+
+
+def _this_process() -> int:
+    return _process
+
+
+def _note_fork() -> None:
+    global _process
+    _process = os.getpid()
+
+
+os.register_at_fork(after_in_child=_note_fork)
+
+# What a line and its payloads mean to whoever reads them.
+_Items = Callable[[dict[str, Any], list[bytes]], list[Any]]
+
+
+class _Connection:
+    """Lines and payloads over one socket, cut into items by `items`.
+
+    A signal handler may raise between any two steps of this code, and its program may go on. So
+    `_came`, items and behind them the bytes that are no whole line yet, changes by single calls
+    into C, during which no handler runs, and loses nothing that is not in it again.
+    """
+
+    def __init__(self, path: str, items: _Items) -> None:
+        self._items = items
+        self._came: list[Any] = []
+        self._needed = 0  # bytes that the first line and its payloads have, if that is known
+        self._readable: Any = None  # a future, while a task waits
+        self._process = _process
+        try:
+            self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+            self._socket.setblocking(False)
+            self._socket.connect(path)
+        except OSError as error:
+            if not _is_of_call(error):
+                raise
+            raise NotRunning(f"cannot reach the daemon at {path}: {error.strerror or error}; "
+                             "`hearsay status` says more") from None
+        fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
+
+    def __del__(self) -> None:
+        # Not in end(): another thread may still wait for this descriptor, and its number be given
+        # to another file.
+        if hasattr(self, "_socket"):
+            self._socket.close()
+
+    def end(self) -> None:
+        """Wakes whoever waits for it. The descriptor goes with its last user."""
+        if self._process == _process:  # else it is another process's too
+            self._socket.shutdown(socket.SHUT_RDWR)
+
+    def is_ours(self) -> bool:
+        """Not after a fork: two processes would take each other's replies. It passes on to one that
+        is left alone with it, as when a program puts itself into the background."""
+        if self._process == _process:
+            return True
+        if _exists(fcntl.fcntl(self._socket, fcntl.F_GETOWN)):
+            return False
+        fcntl.fcntl(self._socket, fcntl.F_SETOWN, _process)
+        self._process = _process
+        return True
+
+    def has_ended(self) -> bool:
+        try:
+            self.fill()
+        except Closed:
+            return True
+        return False
+
+    def send(self, data: bytes, patience: float | None, is_held: Callable[[], bool] = lambda: False) -> None:
+        """All of it; NoAnswer when the daemon reads nothing for so long, unless `is_held()`."""
+        rest = memoryview(data)
+        while rest := self.send_some(rest):
+            ready = self.wait(select.POLLIN | select.POLLOUT, _deadline(patience))
+            if not ready and not is_held():
+                raise NoAnswer(f"the daemon has read nothing for {patience:g} s")
+            # It reads no further while its replies are not read.
+            if ready & select.POLLIN and self.has_ended():
+                return
+
+    def send_some(self, data: memoryview) -> memoryview:
+        """Without waiting. Returns what there was no room for."""
+        try:
+            while data:
+                data = data[self._socket.send(data, socket.MSG_NOSIGNAL):]
+        except OSError as error:
+            if not _is_of_call(error):
+                raise
+            if not isinstance(error, BlockingIOError):
+                return data[:0]  # it may have said why before it closed: who reads finds that
+        return data
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def receive(self, timeout: float | None) -> Any:
+        """The next item, None if none comes in time."""
+        taken: list[Any] = []
+        deadline = _deadline(timeout)
+        while not self.take(taken):
+            if not self.wait(select.POLLIN, deadline):
+                return None
+            self.fill()
+        return taken[0]
+
+    def wait(self, events: int, deadline: float | None) -> int:
+        """Those of the events that have happened; 0: none before the deadline."""
+        poll = select.poll()
+        poll.register(self._socket, events)
+        while True:
+            left = 3600.0 if deadline is None else min(3600.0, deadline - time.monotonic())
+            ready = poll.poll(max(0.0, left) * 1000)
+            if ready:
+                return ready[0][1]
+            if _has_passed(deadline):
+                return 0
+
+    async def wait_async(self, deadline: float | None) -> bool:
+        """The same for reading. Several tasks may wait."""
+        import asyncio
+        if self._readable is None:
+            loop = asyncio.get_running_loop()
+            self._readable = loop.create_future()
+            loop.add_reader(self._socket, self._note_readable)
+        left = None if deadline is None else max(0.0, deadline - time.monotonic())
+        done, _ = await asyncio.wait({self._readable}, timeout=left)
+        return bool(done)
+
+    def _note_readable(self) -> None:
+        readable, self._readable = self._readable, None
+        readable.get_loop().remove_reader(self._socket)
+        readable.set_result(None)
+
+    def fill(self) -> None:
+        """Takes in what there is."""
+        try:
+            self._came.extend(map(self._socket.recv, (_READ_SIZE,)))
+        except BlockingIOError as error:
+            if not _is_of_call(error):
+                raise
+            return
+        except OSError as error:
+            if not _is_of_call(error):
+                raise
+            raise Closed(f"the connection to the daemon broke: {error}") from None
+        if self._came[-1] == b"":
+            raise Closed("the daemon has closed the connection")
+
+    def take(self, taken: list[Any]) -> bool:
+        """Moves the next item to `taken`. False: it has not come whole."""
+        while not self._came or isinstance(self._came[0], bytes):
+            if not self._cut():
+                return False
+        taken.extend(map(self._came.pop, (0,)))
+        return True
+
+    def put_back(self, item: Any) -> None:
+        self._came.insert(0, item)
+
+    def look_ahead(self) -> None:
+        """Shows `items` all lines that are there, also behind items that have not been taken."""
+        self.fill()
+        self._cut(sum(not isinstance(item, bytes) for item in self._came))
+
+    def _cut(self, first: int = 0) -> bool:
+        """Makes items of the bytes that have come, which begin at `first`. False: no line is whole."""
+        parts: list[bytes] = self._came[first:]
+        if not any(b"\n" in part for part in parts) or sum(map(len, parts)) < self._needed:
+            return False
+        data = b"".join(parts)
+        items: list[Any] = []
+        at = needed = 0
+        while (end := data.find(b"\n", at)) >= 0:
+            line = _object_in(data[at:end])
+            sizes: list[int] = [line["size"]] if "size" in line else line.get("sizes", [])
+            begin, next_at = end + 1, end + 1 + sum(sizes)
+            if next_at > len(data):
+                needed = next_at - at
+                break
+            payloads = []
+            for size in sizes:
+                payloads.append(data[begin:begin + size])
+                begin += size
+            items += self._items(line, payloads)
+            at = next_at
+        self._needed = 0  # whatever happens between here and the end of the next line
+        self._came[first:] = [*items, data[at:]]
+        self._needed = needed
+        return at > 0
+
+
+def _ask_all(path: str, requests: list[dict[str, Any]], timeout: float) -> dict[str, dict[str, Any]]:
+    """Sends them at once, over a connection of their own. The replies, by the ids of their requests."""
+    connection = _Connection(path, lambda line, _: [line])
+    try:
+        connection.send(b"".join(map(_line_of, requests)), timeout)
+        replies = {}
+        for request in requests:
+            if (reply := connection.receive(timeout)) is None:
+                raise NoAnswer(f"the daemon has not answered `{request['op']}` in {timeout:g} s")
+            if "id" not in reply:  # the connection itself is refused
+                _checked(reply)
+            replies[reply["id"]] = reply
+        return replies
+    finally:
+        connection.end()
+
+
+def _is_of_call(error: BaseException) -> bool:
+    """Whether the call in the `try` has failed itself. What a signal handler of the program raises
+    meanwhile, be it a TimeoutError, has the handler in its traceback."""
+    return error.__traceback__ is not None and error.__traceback__.tb_next is None
+
+
+def _exists(process: int) -> bool:
+    try:
+        os.kill(process, 0)
+    except ProcessLookupError:
+        return False
+    except PermissionError:
+        return True
+    return process != 0
+
+
+def _socket_path(path: str | None) -> str:
+    return os.fspath(path or os.environ.get("HEARSAY_SOCKET") or _usual_socket())
+
+
+def _usual_socket() -> str:
+    """SOCKET, or on a host without that service the one of this user's `hearsayd --user`: as libhearsay does."""
+    from . import SOCKET  # a program may have set it
+
+    def may_exist(path: str) -> bool:
+        try:
+            os.lstat(path)
+        except OSError as error:
+            return not isinstance(error, FileNotFoundError)
+        return True
+
+    def is_private(folder: str) -> bool:
+        try:
+            about = os.stat(folder + "/")
+        except OSError:
+            return False
+        return os.path.isabs(folder) and about.st_uid == os.geteuid() and not about.st_mode & 0o022
+
+    if may_exist(SOCKET) or (os.path.exists("/run/systemd/system")
+                             and os.path.exists("/etc/systemd/system/multi-user.target.wants/hearsay.service")):
+        return SOCKET
+    state = os.environ.get("XDG_STATE_HOME", "")
+    if not os.path.isabs(state):
+        state = os.path.join(os.environ.get("HOME", ""), ".local/state")
+    runs = [*filter(is_private, [os.environ.get("XDG_RUNTIME_DIR", ""), f"/run/user/{os.geteuid()}"]),
+            state + "/hearsay-run"]
+    sockets = [run + "/hearsay/hearsay.sock" for run in runs]
+    return next((each for each in sockets if is_private(os.path.dirname(each)) and may_exist(each)),
+                sockets[0] if is_private(state + "/hearsay") else SOCKET)

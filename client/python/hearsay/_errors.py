@@ -1,0 +1,70 @@
+"""What the module raises, and its log."""
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ._records import Answer
+
+_DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
+_TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders")
+
+_log = logging.getLogger("hearsay")
+
+
+class Error(Exception):
+    """What every exception of this module is; its text is a sentence for people.
+
+    `retryable`: it is certain that nothing was done, so it is safe to try again after a pause.
+    """
+
+    retryable = False
+
+
+class Refused(Error):
+    """The daemon said no. `code` is a stable word for programs (docs/API.md, Errors)."""
+
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(message)
+        self.code = code
+        self.retryable = code in _TRANSIENT
+        self._reply: dict[str, Any] = {}
+
+
+class TooOld(Error):
+    """The sealed message with the id `message` was sent, but the `hosts` (labels) cannot open it."""
+
+    def __init__(self, message: str, hosts: list[str]) -> None:
+        super().__init__(message, hosts)
+        self.message, self.hosts = message, hosts
+
+    def __str__(self) -> str:
+        return f"hearsayd is too old to open a sealed message on {', '.join(self.hosts)}: upgrade it"
+
+
+class Unanswered(Error):
+    """The `answer` to ask_one() has another status than "ok". Unless it is `retryable`, as after overload, the
+    responder may have started."""
+
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(answer)
+        self.answer = answer
+        self.retryable = answer.retryable
+
+    def __str__(self) -> str:
+        return ": ".join(filter(None, (self.answer.label, self.answer.status, self.answer.text())))
+
+
+class NotRunning(Error):
+    """Nobody listens on the socket, or this user may not connect."""
+
+    retryable = True
+
+
+class Closed(Error):
+    """The daemon has closed the connection, or this end has."""
+
+
+class NoAnswer(Error):
+    """The daemon has not answered in time; the connection is closed."""

@@ -1,0 +1,133 @@
+"""The requests of the local API, and what its replies mean."""
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from ._errors import Closed, Refused, _log
+
+ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
+PUBLISH_MAX = 1024     # messages in one request
+
+_PUBLISH_BYTES = 4 << 20  # in one request, unless a single message has more
+_ANSWER_MAX = 1 << 20     # bytes
+_LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
+
+_PUBLISH_OPS = ("publish", "publish.sealed")
+_SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
+
+
+def _line_of(request: dict[str, Any], payload: bytes = b"") -> bytes:
+    """Refuses what the daemon could not read: it would take the payload for further requests."""
+    line = json.dumps(request, ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode()
+    if len(line) > _LINE_MAX:
+        raise Refused("line_too_long", "a request has at most 64 KiB without its payload")
+    sizes = request.get("sizes", [request.get("size", 0)])
+    if payload and sum(sizes) != len(payload):
+        raise ValueError(f"the payload has {len(payload)} bytes, not {sum(sizes)}")
+    return line + b"\n"
+
+
+def _bytes_of(payload: bytes | str) -> bytes:
+    if isinstance(payload, str):
+        return payload.encode("utf-8")
+    if isinstance(payload, bytes) or hasattr(payload, "__bytes__"):
+        return bytes(payload)
+    try:
+        return bytes(memoryview(payload))
+    except TypeError:  # bytes() would make 7 zero bytes of 7
+        raise TypeError(f"a payload is str or bytes, not {type(payload).__name__}") from None
+
+
+def _parts_of(payloads: list[bytes]) -> Iterator[list[bytes]]:
+    """What goes into one request each."""
+    part: list[bytes] = []
+    size = 0
+    for payload in payloads:
+        if part and (len(part) == PUBLISH_MAX or size + len(payload) > _PUBLISH_BYTES):
+            yield part
+            part, size = [], 0
+        part.append(payload)
+        size += len(payload)
+    if part:
+        yield part
+
+
+def _topic(topic: str) -> str:
+    if not isinstance(topic, str):
+        raise TypeError(f"a topic is str, not {type(topic).__name__}")
+    return topic
+
+
+def _words(words: str | Iterable[str]) -> list[str]:
+    return [words] if isinstance(words, str) else [_topic(word) for word in words]
+
+
+def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
+    words = None if to is None else _words(to)
+    if sealed and not words:
+        raise ValueError("`sealed` needs its recipients in `to`")
+    return words
+
+
+def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str, Any]:
+    """The keys of a request. A daemon that knows no `where` or `except` refuses them, and never selects more."""
+    words = _to_words(to, sealed)
+    keys: dict[str, Any] = {"to": []} if words == [] else {}
+    for word in words or ():
+        key = {"&": "where", "!": "except"}.get(word[:1], "to")
+        keys.setdefault(key, []).append(word if key == "to" else word[1:])
+    return keys
+
+
+def _headers(headers: Mapping[str, str] | None) -> dict[str, Any]:
+    """The key of a request. It is left out if there are none, since an older daemon refuses it."""
+    return {"headers": dict(headers)} if headers else {}
+
+
+def _tell_warnings(reply: dict[str, Any]) -> None:
+    for warning in reply.get("warnings", ()):
+        _log.warning("%s", warning)
+
+
+def _tell_too_old(reply: dict[str, Any]) -> None:
+    if reply.get("too_old"):
+        _log.warning("too old for this, and left out: %s", ", ".join(reply["too_old"]))
+
+
+def _explained(error: Refused, op: str) -> Refused:
+    """For people, what a daemon says that does not know an operation or a key yet."""
+    if error.code == "unknown_op" and op in _SEALING_OPS:
+        return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
+                                   "upgrade and restart it")
+    if error.code == "unknown_op" or any(
+            f'"{key}" is not a key' in str(error)
+            for key in ("keep", "to", "where", "except", "persist", "group", "limit", "one", "retry", "headers")):
+        return Refused(error.code, "hearsayd is older than this program: restart it")
+    return error
+
+
+def _object_in(line: bytes) -> dict[str, Any]:
+    try:
+        head = json.loads(line)
+    except (json.JSONDecodeError, UnicodeDecodeError):
+        head = None
+    if not isinstance(head, dict):
+        raise Closed("what answers there does not speak the API of hearsay")
+    return head
+
+
+def _checked(reply: dict[str, Any]) -> dict[str, Any]:
+    if not reply.get("ok"):
+        error = reply.get("error", {})
+        refused = Refused(error.get("code", ""), error.get("message", "the daemon refused"))
+        refused._reply = reply
+        raise refused
+    return reply
+
+
+def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
+                 headers: Mapping[str, str] | None) -> dict[str, Any]:
+    return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
+            **_selection(to, sealed), **({} if timeout is None else {"timeout": timeout}), **_headers(headers)}
