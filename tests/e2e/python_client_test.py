@@ -137,7 +137,7 @@ class PythonClient(Case):
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(path)
             listener.listen()
-            with hearsay.Client(path, timeout=0.2) as client:
+            with hearsay.Client(path, timeout=0.2, reconnect=False) as client:
                 with self.assertRaises(hearsay.NoAnswer):
                     client.status()
                 with self.assertRaises(hearsay.Closed):

@@ -95,7 +95,7 @@ class Requests(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(hearsay.Closed) as closed:
             await waiting
         with self.assertRaises(hearsay.NotRunning) as absent:
-            await hearsay.ask_one_async("work", path=self.path)
+            await hearsay.ask_one_async("work", path=self.path, timeout=0.3)
         self.assertEqual((closed.exception.retryable, absent.exception.retryable, question.cancelled),
                          (False, True, True))
 
@@ -196,6 +196,7 @@ class OlderDaemon(unittest.IsolatedAsyncioTestCase):
             state[question := str(request["id"])] = None
             yield {"event": "answer", "question": question, "status": "ok", "host": "", "name": "", "label": "",
                    "took": len(state)}
+            yield {"event": "asked", "question": question, "missing": []}
             yield {"id": request["id"], "ok": True, "question": question}
 
         path = await self.serve(talk)

@@ -9,7 +9,26 @@ from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _tell_too_old
 from ._records import Answer, _answer_of
 
 
-class Answers(_Listener[Answer]):
+class _Tally:
+    """What the daemon says of the hosts of a question, at its start and at its end."""
+
+    def _note_start(self, reply: dict[str, Any]) -> None:
+        self.hosts: int = reply["hosts"]
+        self.too_old: list[str] = reply["too_old"]
+        _tell_too_old(reply)
+
+    def _note_end(self, request: dict[str, Any], line: dict[str, Any]) -> None:
+        self.missing: list[str] = line["missing"]
+        if request["op"] == "ask.sealed":
+            self.missing += [label for label in self.too_old if label not in self.missing]
+        self.left: list[str] = line.get("left", [])
+
+
+class AnswerList(_Tally, list[Answer]):
+    """All answers to AsyncClient.ask(), with `hosts`, `too_old`, `missing` and `left` as of Answers."""
+
+
+class Answers(_Tally, _Listener[Answer]):
     """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
 
     `hosts` is how many living hosts were asked, `too_old` names those whose daemon cannot be asked, and
@@ -18,24 +37,17 @@ class Answers(_Listener[Answer]):
     """
 
     def __init__(self, request: dict[str, Any], payload: bytes, path: str | None) -> None:
-        self.hosts = 0
-        self.too_old: list[str] = []
-        self.missing: list[str] = []
-        self.left: list[str] = []
+        self.hosts, self.too_old, self.missing, self.left = 0, [], [], []
         super().__init__(request, _answers_in, path, ANSWER_TIMEOUT, False, payload)
         self._open()
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
         if reply.get("event") == "asked":
-            self.missing = reply["missing"]
-            if self._request["op"] == "ask.sealed":
-                self.missing += [label for label in self.too_old if label not in self.missing]
-            self.left = reply.get("left", [])
+            self._note_end(self._request, reply)
             self.close()
             return
         super()._note_reply(reply)
-        self.hosts, self.too_old = reply["hosts"], reply["too_old"]
-        _tell_too_old(reply)
+        self._note_start(reply)
 
 
 def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,

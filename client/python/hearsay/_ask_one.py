@@ -1,33 +1,34 @@
-"""Requests to one responder of many."""
+"""Requests to one responder of many, and the connection that many open requests share."""
 from __future__ import annotations
 
+import collections
 import functools
 import os
-import threading
+import time
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
-from ._ask import Answers
-from ._async_connection import _AsyncConnection
-from ._connection import _socket_path
-from ._errors import Closed, Error, NoAnswer, Refused, Unanswered
-from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _ask_request, _bytes_of, _checked, _explained, _tell_warnings
+from ._ask import AnswerList, Answers
+from ._async_connection import _AsyncConnection, _background_loop, _when_running
+from ._connection import _reached, _socket_path
+from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, Unanswered
+from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings
 from ._records import Answer, _answer_of
 
 if TYPE_CHECKING:
     import asyncio
     _Key = tuple[asyncio.AbstractEventLoop, str, int]
-    _Outcome = asyncio.Future[Answer | Exception | None]  # None: not sent, as the connection cannot be shared
+    _Outcome = asyncio.Future[AnswerList | Exception | None]  # None: not sent, as the connection cannot be shared
 
 _OPEN_MAX = 16384   # requests on one connection
 _TIMEOUT_MIN = 0.1  # seconds; the daemon refuses less
+_TIMEOUT_DEFAULT = 10.0  # the daemon's
 # Only a daemon that knows this operation has room for many requests, and their answers, on one connection.
 _PROBE = {"op": "cancel", "question": "0" * 32 + "/0"}
 
 # So many blocking calls at a time have a connection of their own, which is quicker and needs no thread. Each takes
 # an entry from here. Unlike a semaphore, that is safe in a signal handler and over a fork.
 _own_connections = [None] * 8
-_loops: dict[int, asyncio.AbstractEventLoop] = {}  # for further calls, by process
 
 
 def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
@@ -40,7 +41,8 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
     although the first may have started.
 
     The responder sees `timeout` as its deadline, and is told if this call is interrupted or its process ends. Any
-    number of threads may call this at once; beyond eight they share a connection.
+    number of threads may call this at once; beyond eight they share a connection. If the daemon has gone since this
+    process reached it, the call waits for it within its `timeout`, for at most 30 seconds.
     """
     data = _bytes_of(payload)
     request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
@@ -52,12 +54,15 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
         try:
             with Answers(request, data, path) as answers:
                 return _only_answer(next(answers, None), topic)
+        except NotRunning:
+            if _socket_path(path) not in _reached:
+                raise
         finally:
             _own_connections.append(None)
     import asyncio
     call = asyncio.run_coroutine_threadsafe(_ask_shared(request, data, _socket_path(path)), _background_loop())
     try:
-        return call.result()
+        return _only_answer(next(iter(call.result()), None), topic)
     finally:
         call.cancel()
 
@@ -69,7 +74,7 @@ async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Ite
     If a task is cancelled, so is its request."""
     data = _bytes_of(payload)
     request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
-    return await _ask_shared(request, data, _socket_path(path))
+    return _only_answer(next(iter(await _ask_shared(request, data, _socket_path(path))), None), topic)
 
 
 def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
@@ -88,30 +93,26 @@ def _only_answer(one: Answer | None, topic: str) -> Answer:
     return one
 
 
-def _background_loop() -> asyncio.AbstractEventLoop:
+async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,
+                      patience: float | None = None) -> AnswerList:
+    """The time for which it waits for the daemon counts against the request's timeout."""
     import asyncio
-    if os.getpid() not in _loops:
-        loop = asyncio.new_event_loop()
-        threading.Thread(target=_run_and_close, args=(loop,), name="hearsay.ask_one", daemon=True).start()
-        if _loops.setdefault(os.getpid(), loop) is not loop:  # another thread was quicker
-            loop.call_soon_threadsafe(loop.stop)
-    return _loops[os.getpid()]
-
-
-def _run_and_close(loop: asyncio.AbstractEventLoop) -> None:
-    loop.run_forever()
-    loop.close()
-
-
-async def _ask_shared(request: dict[str, Any], payload: bytes, path: str) -> Answer:
-    if len(payload) > _ANSWER_MAX:  # the daemon may close the connection for it
-        raise Refused("payload_too_large", f"a payload has at most 1 MiB, not {len(payload)} bytes")
-    import asyncio
+    _check_size(payload)
     key = asyncio.get_running_loop(), path, os.geteuid()
-    outcome = await _Asker.shared(key).ask(request, payload) or await _Asker(key).ask(request, payload)
+    try:
+        asker = _Asker.shared(key)
+    except NotRunning:
+        if patience is None:
+            patience = ANSWER_TIMEOUT if path in _reached else 0.0
+        began, timeout = time.monotonic(), request.get("timeout", _TIMEOUT_DEFAULT)
+        asker = await _when_running(lambda: _Asker.shared(key), min(patience, timeout))
+        request = {**request, "timeout": max(_TIMEOUT_MIN, timeout - (time.monotonic() - began))}
+    outcome = await asker.ask(request, payload)
+    if outcome is None:
+        outcome = await _Asker(key).ask(request, payload)
     if isinstance(outcome, Exception):
         raise outcome
-    return _only_answer(outcome, request["topic"])
+    return cast(AnswerList, outcome)
 
 
 class _Asker:
@@ -132,11 +133,13 @@ class _Asker:
         self._calls: set[_Outcome] = set()
         self._can_share = False
         self._deferred: dict[_Outcome, Callable[[], None]] = {}  # until the probe is answered
-        self._by_question: dict[str, _Outcome] = {}
-        self._early: dict[str, Answer] = {}  # an answer may overtake the reply that names its question
+        self._by_question: dict[str, tuple[_Outcome, dict[str, Any], dict[str, Any]]] = {}  # with request and reply
+        # Answers, and their end, may overtake the reply that names their question.
+        self._answers: dict[str, AnswerList] = collections.defaultdict(AnswerList)
+        self._ends: dict[str, dict[str, Any]] = {}
         self._connection = _AsyncConnection(self._loop, key[1], self._note_event, self._fail_all)
 
-    async def ask(self, request: dict[str, Any], payload: bytes) -> Answer | Exception | None:
+    async def ask(self, request: dict[str, Any], payload: bytes) -> AnswerList | Exception | None:
         outcome: _Outcome = self._loop.create_future()
         self._calls.add(outcome)
         timer = self._loop.call_later(ANSWER_TIMEOUT, self._give_up, outcome)
@@ -183,25 +186,34 @@ class _Asker:
             _settle(outcome, _explained(error, request["op"]))
             return
         _tell_warnings(reply)
-        if question in self._early:
-            _settle(outcome, self._early.pop(question))
-        else:
-            self._by_question[question] = outcome
-            outcome.add_done_callback(functools.partial(self._cancel_if_open, question))
+        self._by_question[question] = outcome, request, reply
+        outcome.add_done_callback(functools.partial(self._cancel_if_open, question))
+        self._settle_if_ended(question)
 
     def _note_event(self, line: dict[str, Any], payloads: list[bytes]) -> None:
-        question = line.get("question", "")
-        if line["event"] == "answer" and question not in self._by_question:
-            self._early[question] = _answer_of(line, payloads)
-        elif line["event"] == "answer":
-            _settle(self._by_question.pop(question), _answer_of(line, payloads))
-        elif line["event"] == "asked" and question in self._by_question:
-            _settle(self._by_question.pop(question), NoAnswer("the answer was dropped: this program reads too slowly"))
+        if line["event"] == "answer":
+            self._answers[line["question"]].append(_answer_of(line, payloads))
+        elif line["event"] == "asked":
+            self._ends[line["question"]] = line
+            self._settle_if_ended(line["question"])
+
+    def _settle_if_ended(self, question: str) -> None:
+        if question not in self._ends or question not in self._by_question:
+            return
+        outcome, request, reply = self._by_question.pop(question)
+        answers, end = self._answers.pop(question, AnswerList()), self._ends.pop(question)
+        if "one" not in request:
+            answers._note_start(reply)
+            answers._note_end(request, end)
+        elif not answers:
+            _settle(outcome, NoAnswer("the answer was dropped: this program reads too slowly"))
+        _settle(outcome, answers)
 
     def _cancel_if_open(self, question: str, _: _Outcome) -> None:
         def forget(reply: dict[str, Any]) -> None:
             if reply["ok"]:  # else the answer still comes
                 self._by_question.pop(question, None)
+                self._answers.pop(question, None)
 
         if question in self._by_question:
             self._connection.send({"op": "cancel", "question": question}, b"", forget)
@@ -215,6 +227,6 @@ class _Asker:
             _settle(outcome, Refused(error.code, str(error)) if isinstance(error, Refused) else Closed(str(error)))
 
 
-def _settle(outcome: _Outcome, result: Answer | Exception | None) -> None:
+def _settle(outcome: _Outcome, result: AnswerList | Exception | None) -> None:
     if not outcome.done():
         outcome.set_result(result)

@@ -3,17 +3,23 @@ from __future__ import annotations
 
 import collections
 import itertools
+import os
+import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._connection import _Connection
-from ._errors import Closed, Error, Refused
+from ._connection import _RETRY_PAUSE, _Connection
+from ._errors import Closed, Error, NotRunning, Refused
 from ._protocol import _checked, _line_of
+from ._times import _deadline, _has_passed
 
 if TYPE_CHECKING:
     import asyncio
 
 _Line = dict[str, Any]
+_Made = TypeVar("_Made")
+
+_loops: dict[int, asyncio.AbstractEventLoop] = {}  # for the connections that threads share, by process
 
 
 class _AsyncConnection:
@@ -36,15 +42,24 @@ class _AsyncConnection:
     def send(self, request: _Line, payload: bytes, on_reply: Callable[[_Line], None]) -> None:
         """`on_reply` also gets a refusal."""
         number = next(self._ids)
-        data = memoryview(_line_of({"id": number, **request}, payload) + payload)
+        self.write(_line_of({"id": number, **request}, payload) + payload)
+        self._on_reply[number] = on_reply
+
+    def write(self, request: bytes) -> None:
         if not self._is_open:
             return
-        self._on_reply[number] = on_reply
+        data = memoryview(request)
         if self._unsent:
             self._unsent.append(data)
         elif rest := self._connection.send_some(data):
             self._unsent.append(rest)
             self._loop.add_writer(self._connection, self._write)
+
+    def is_open(self) -> bool:
+        """It looks first whether the daemon has gone, which the loop may not have noticed yet."""
+        if self._is_open and not self._on_reply:
+            self._read()
+        return self._is_open
 
     def close(self) -> None:
         if self._is_open:
@@ -74,10 +89,38 @@ class _AsyncConnection:
     def _dispatch(self, line: _Line, payloads: list[bytes]) -> None:
         if "event" in line:
             self._on_event(line, payloads)
-        elif "id" in line:
+        elif line.get("id") in self._on_reply:
             self._on_reply.pop(line["id"])(line)
-        else:
+        elif line.get("error", {}).get("code") != "no_such_channel":  # that channel has been told why
             error = line.get("error", {})
             if error.get("code") == "too_many_clients":  # before it has read any request
                 _checked(line)
             raise Closed(f"the daemon could not read a request: {error.get('message')}")
+
+
+async def _when_running(connect: Callable[[], _Made], patience: float) -> _Made:
+    """Tries for so many seconds while there is no daemon."""
+    import asyncio
+    deadline = _deadline(patience)
+    while True:
+        try:
+            return connect()
+        except NotRunning:
+            if _has_passed(deadline):
+                raise
+        await asyncio.sleep(_RETRY_PAUSE)
+
+
+def _background_loop() -> asyncio.AbstractEventLoop:
+    import asyncio
+    if os.getpid() not in _loops:
+        loop = asyncio.new_event_loop()
+        threading.Thread(target=_run_and_close, args=(loop,), name="hearsay", daemon=True).start()
+        if _loops.setdefault(os.getpid(), loop) is not loop:  # another thread was quicker
+            loop.call_soon_threadsafe(loop.stop)
+    return _loops[os.getpid()]
+
+
+def _run_and_close(loop: asyncio.AbstractEventLoop) -> None:
+    loop.run_forever()
+    loop.close()

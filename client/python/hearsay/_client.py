@@ -20,9 +20,9 @@ class Client:
     """Requests and their answers.
 
     `path` is the daemon's socket (None: $HEARSAY_SOCKET or SOCKET), `timeout` how many seconds an
-    answer may take. When the daemon has been restarted, the next call connects again. While there is
-    none, calls raise Closed; with `reconnect` they wait for it, up to `timeout`, and a daemon that did
-    not answer is asked again; with `reconnect=False` a client that has lost its daemon stays closed.
+    answer may take. When the daemon has been restarted or has not answered, the next call connects again.
+    While there is none, calls raise Closed; with `reconnect` they wait for it, up to `timeout`; with
+    `reconnect=False` a client that has lost its daemon stays closed.
     No request is ever sent twice: after Closed or NoAnswer it may have been done or not.
 
     With the default `timeout` a publish waits for as long as the daemon holds it back for a slow host
@@ -243,8 +243,7 @@ class Client:
         except BaseException as error:
             # Its answer may still come, and would be taken for that to the next request.
             connection.end()
-            if (isinstance(error, NoAnswer) and not self._reconnect or
-                    isinstance(error, Closed) and self._reconnect is False):
+            if isinstance(error, (NoAnswer, Closed)) and self._reconnect is False:
                 self.close()
             raise
         if request["op"] in _PUBLISH_OPS:

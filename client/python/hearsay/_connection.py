@@ -5,8 +5,10 @@ import fcntl
 import os
 import select
 import socket
+import sys
 import time
-from collections.abc import Callable
+import weakref
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._errors import Closed, NoAnswer, NotRunning
@@ -31,8 +33,19 @@ def _this_process() -> int:
 def _note_fork() -> None:
     global _process
     _process = os.getpid()
+    # That runs only in the processes of multiprocessing and of Celery's billiard.
+    if pools := sys.modules.get("multiprocessing.util"):
+        pools.register_after_fork(_connections, _drop_inherited)
 
 
+def _drop_inherited(connections: Iterable[_Connection]) -> None:
+    """A pool may outlive its program, and would keep that program's values, jobs and names with these."""
+    for connection in connections:
+        connection._socket.close()
+
+
+_connections: weakref.WeakSet[_Connection] = weakref.WeakSet()
+_reached: set[str] = set()  # sockets at which a daemon has been; if it is gone now, it is taken to be restarting
 os.register_at_fork(after_in_child=_note_fork)
 
 # What a line and its payloads mean to whoever reads them.
@@ -55,6 +68,7 @@ class _Connection:
         self._process = _process
         try:
             self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+            _connections.add(self)
             self._socket.setblocking(False)
             self._socket.connect(path)
         except OSError as error:
@@ -63,6 +77,7 @@ class _Connection:
             raise NotRunning(f"cannot reach the daemon at {path}: {error.strerror or error}; "
                              "`hearsay status` says more") from None
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
+        _reached.add(path)
 
     def __del__(self) -> None:
         # Not in end(): another thread may still wait for this descriptor, and its number be given
@@ -80,7 +95,7 @@ class _Connection:
         is left alone with it, as when a program puts itself into the background."""
         if self._process == _process:
             return True
-        if _exists(fcntl.fcntl(self._socket, fcntl.F_GETOWN)):
+        if self.fileno() < 0 or _exists(fcntl.fcntl(self._socket, fcntl.F_GETOWN)):
             return False
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, _process)
         self._process = _process

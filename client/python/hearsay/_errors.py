@@ -31,6 +31,9 @@ class Refused(Error):
         self.retryable = code in _TRANSIENT
         self._reply: dict[str, Any] = {}
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.code, str(self)), vars(self)
+
 
 class TooOld(Error):
     """The sealed message with the id `message` was sent, but the `hosts` (labels) cannot open it."""
@@ -67,4 +70,4 @@ class Closed(Error):
 
 
 class NoAnswer(Error):
-    """The daemon has not answered in time; the connection is closed."""
+    """The daemon has not answered in time, so the request may have been done or not."""

@@ -8,12 +8,14 @@ import math
 import select
 import threading
 import time
+import weakref
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from types import MethodType, TracebackType
 from typing import Any, Generic, TypeVar, cast
 
+from ._channel import _Channel, _NoChannels
 from ._connection import _RETRY_PAUSE, _ask_all, _Connection, _Items, _socket_path, _this_process
-from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
+from ._errors import _TRANSIENT, Closed, Error, NoAnswer, NotRunning, Refused, _log
 from ._followed import _FINISHED_AT_ONCE, _LIFETIME_MAX, _Followed, _who
 from ._protocol import _checked, _explained, _line_of, _tell_warnings
 from ._records import Message
@@ -24,6 +26,14 @@ _GAP_TEXTS = {
     "sealed": "a sealed message is left out here: only root, the user of hearsayd and those whom an [[api.topic]] "
               "table names in `read` may read it; to allow it, add such a table for its topic",
 }
+
+# So many feeds of each kind have a connection of their own, which is quicker and needs no thread. Further ones share
+# one, since the daemon has only 256 for all programs.
+_ALONE_MAX = 8
+_alone: dict[tuple[str, str], weakref.WeakSet[_Feed[Any]]] = {}  # by socket and operation
+_sharing: weakref.WeakSet[_Feed[Any]] = weakref.WeakSet()
+_PAUSE_OF_EACH = 0.0005  # seconds more between two tries, for each that shares: several times what a try takes
+_sharing_warned_at = -math.inf
 
 _Item = TypeVar("_Item")
 _Self = TypeVar("_Self", bound="_Listener[Any]")
@@ -70,6 +80,16 @@ class _Feed(Generic[_Item]):
         self._last_id: str | None = None
         self._has_overflowed = False  # then it reads from the daemon's store
         self._followed = _Followed(request["name"]) if "name" in request else None
+        self._receivers: list[None] = []  # an entry for each thread or task that waits for an item
+        self._peers = self._choose_peers()
+        self._peers.add(self)
+
+    def _choose_peers(self) -> weakref.WeakSet[_Feed[Any]]:
+        """A channel takes no question. A user has only 16 names, and their confirmations would hold up others."""
+        if self._followed is not None or self._request["op"].startswith("ask"):
+            return weakref.WeakSet()
+        alone = _alone.setdefault((self._path, self._request["op"]), weakref.WeakSet())
+        return alone if len(alone) < _ALONE_MAX else _sharing
 
     def confirm(self) -> None:
         """Of follow(): the message that came last is finished, and when this returns the daemon has
@@ -128,6 +148,10 @@ class _Feed(Generic[_Item]):
         Whoever waits for what comes stops waiting: a loop ends, receive() raises Closed.
         """
         self._is_open = False
+        self._peers.discard(self)
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         connection, self._connection = self._connection, None
         if connection is not None:
             connection.end()
@@ -160,8 +184,24 @@ class _Feed(Generic[_Item]):
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
+        if self._is_put_off(item):
+            return False
         self._note_reply(item)
         return True
+
+    def _is_put_off(self, reply: dict[str, Any]) -> bool:
+        """What the daemon has accepted once is asked again after a refusal that will pass."""
+        error = reply.get("error", {})
+        if "id" in reply or self._began is None or self._reconnect is False or error.get("code") not in _TRANSIENT:
+            return False
+        self._lose(Refused(error["code"], error["message"]), self._loop_patience())
+        return True
+
+    def _loop_patience(self) -> float:
+        """For how many seconds a loop waits for the daemon."""
+        if self._reconnect is None:
+            return math.inf if "since" in self._request else self._timeout
+        return _patience(self._reconnect)
 
     def _note_missing(self, missing: _Missing) -> None:
         if missing.gaps:
@@ -173,9 +213,7 @@ class _Feed(Generic[_Item]):
         elif self._request["op"] == "subscribe":
             # The daemon's queue has overflowed. Its store has the messages: resume as after a restart.
             self._has_overflowed = True
-            connection, self._connection = self._connection, None
-            if connection is not None:
-                connection.end()
+            self._disconnect()
         elif missing.lagged:
             self.lagged += missing.lagged
             _log.warning("%d events are missing here: this program has read too slowly", missing.lagged)
@@ -216,8 +254,27 @@ class _Feed(Generic[_Item]):
                     self._connection.fill()
                 elif time.monotonic() >= self._retry_at:
                     self._connect()
+            except _NoChannels:
+                _sharing.discard(self)
+                self._peers = weakref.WeakSet()
+                self._disconnect()
             except (Closed, NoAnswer, NotRunning) as error:
                 self._lose(error, patience)
+
+    def _look_ahead(self, connection: _Connection | None) -> bool:
+        """Shows `items` what has come, while nobody reads. False: that connection has ended."""
+        if connection is None or not connection.is_ours():
+            return True  # after a fork only the parent can know
+        with self._lock:
+            if connection is not self._connection:
+                return False
+            # Whoever waits for an item reads them itself, and would not wake for what is read here.
+            if not self._receivers:
+                try:
+                    connection.look_ahead()
+                except Closed:
+                    return False
+        return True
 
     def _new_lock(self) -> threading.RLock:
         """After a fork: a thread that this process does not have may hold the old one."""
@@ -227,7 +284,7 @@ class _Feed(Generic[_Item]):
 
     def _connect(self) -> None:
         self._connection = None
-        connection = _Connection(self._path, self._items)
+        connection = (_Channel if self._peers is _sharing else _Connection)(self._path, self._items)
         if self._followed is not None:
             self._followed.begin_anew()
         connection.send(_line_of(self._request_now(), self._payload) + self._payload,
@@ -247,16 +304,18 @@ class _Feed(Generic[_Item]):
             self._lost = str(error)
             self.close()
             raise error
-        if self._trouble is None:
+        if self._trouble is None and (self._peers is not _sharing or _is_first_of_sharing()):
             _log.warning("%s; trying again until it is there", error)
         self._trouble = error
-        self._connection = None
-        self._retry_at = time.monotonic() + _RETRY_PAUSE
+        self._disconnect()
+        self._retry_at = time.monotonic() + _RETRY_PAUSE + _PAUSE_OF_EACH * len(self._peers)
 
     def _request_now(self) -> dict[str, Any]:
         """At first what was asked for; later on, what comes after what has been given out."""
-        if self._began is None or self._request["op"] != "subscribe" or self._followed is not None:
+        if self._request["op"] != "subscribe" or self._followed is not None:
             return self._request
+        if self._began is None:  # with `since`, a burst for all channels waits in the store and overflows no queue
+            return {"since": 0, **self._request} if self._peers is _sharing else self._request
         since: Any = self._last_id or self._request.get("since", 0.0)
         if not isinstance(since, str):
             since = min(since + time.monotonic() - self._began, _LIFETIME_MAX)
@@ -270,6 +329,13 @@ class _Feed(Generic[_Item]):
     def _no_answer(self) -> Error:
         return self._trouble or NoAnswer(f"the daemon has not answered `{self._request['op']}` "
                                          f"in {self._timeout:g} s")
+
+
+def _is_first_of_sharing() -> bool:
+    """Thousands lose the daemon together, and one warning is enough."""
+    global _sharing_warned_at
+    last, _sharing_warned_at = _sharing_warned_at, time.monotonic()
+    return _sharing_warned_at - last > 1.0
 
 
 class _Listener(_Feed[_Item], Iterator[_Item]):
@@ -291,11 +357,8 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
         self._end(kind is None)
 
     def __next__(self) -> _Item:
-        patience = _patience(self._reconnect)
-        if self._reconnect is None:
-            patience = math.inf if "since" in self._request else self._timeout
         try:
-            item: _Item = self._receive(None, patience)
+            item: _Item = self._receive(None, self._loop_patience())
             return item
         except Closed as error:
             if self._lost and self._reconnect is not None:
@@ -313,10 +376,14 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
             if self._take(taken, wants_reply):
                 return self._hand(taken[0], who)
             deadline = _deadline(timeout)
-            while not self._take(taken, wants_reply):
-                if not self._wait(deadline):
-                    return None
-                self._read(patience)
+            self._receivers.append(None)
+            try:
+                while not self._take(taken, wants_reply):
+                    if not self._wait(deadline):
+                        return None
+                    self._read(patience)
+            finally:
+                self._receivers.pop()
             return self._hand(taken[0], who)
         except BaseException:
             self._put_back(taken)
@@ -368,7 +435,8 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
             raise
 
     async def __aenter__(self: _AsyncSelf) -> _AsyncSelf:
-        await self._open()
+        if self._began is None:  # AsyncClient gives it out opened
+            await self._open()
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None,
@@ -396,10 +464,14 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
                        wants_reply: bool = False, who: Any = None) -> Any:
         taken: list[Any] = []
         deadline = _deadline(timeout)
-        while not self._take(taken, wants_reply):
-            if not await self._wait(deadline):
-                return None
-            self._read(patience)
+        self._receivers.append(None)
+        try:
+            while not self._take(taken, wants_reply):
+                if not await self._wait(deadline):
+                    return None
+                self._read(patience)
+        finally:
+            self._receivers.pop()
         return self._hand(taken[0], who)
 
     async def _wait(self, deadline: float | None) -> bool:

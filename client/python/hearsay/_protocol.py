@@ -131,3 +131,9 @@ def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeou
                  headers: Mapping[str, str] | None) -> dict[str, Any]:
     return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
             **_selection(to, sealed), **({} if timeout is None else {"timeout": timeout}), **_headers(headers)}
+
+
+def _check_size(payload: bytes) -> None:
+    """For a connection that calls share: the daemon may close it for a payload that is too large."""
+    if len(payload) > _ANSWER_MAX:
+        raise Refused("payload_too_large", f"a payload has at most 1 MiB, not {len(payload)} bytes")

@@ -90,7 +90,6 @@ class Questions(_Listener[Question]):
         self._unsent: collections.deque[tuple[_Connection, bytes]] = collections.deque()
         self._is_sending = False
         self._unanswered = 0                # requests on this connection
-        self._receivers: list[None] = []    # an entry for each thread that waits for a question
         self._is_draining = self._is_drained = False
         self._drained_on: _Connection | None = None
         super().__init__({"op": "answer", "topics": _words(topics), **({} if limit is None else {"limit": limit})},
@@ -233,34 +232,10 @@ class Questions(_Listener[Question]):
         object.__setattr__(question, "_wait", wait)
         return [question]
 
-    def _look_ahead(self, connection: _Connection | None) -> bool:
-        """Notes the cancellations that have come. False: that connection has ended."""
-        if connection is None or not connection.is_ours():
-            return True  # after a fork only the parent can know
-        with self._lock:
-            if connection is not self._connection:
-                return False
-            # A thread that waits for a question reads them itself, and would not wake for what is read here.
-            if not self._receivers:
-                try:
-                    connection.look_ahead()
-                except Closed:
-                    return False
-        return True
-
     def _connect(self) -> None:
         self._unanswered = 0
         self._waits.clear()
         super()._connect()
-
-    def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
-        if self._limit is not None:  # so that the time for which a question waits here is known
-            self._look_ahead(self._connection)
-        self._receivers.append(None)
-        try:
-            return super()._receive(timeout, patience, wants_reply)
-        finally:
-            self._receivers.pop()
 
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
         while super()._take(taken, wants_reply):

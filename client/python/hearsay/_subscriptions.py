@@ -88,7 +88,7 @@ class AsyncEvents(_AsyncListener[Event]):
 def subscribe(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
               since: str | float | None = None, ordered: bool = False,
               reconnect: bool | None = None) -> Subscription:
-    """Subscribes on a connection of its own.
+    """Subscribes. A program may have 16,000 subscriptions: beyond the first eight they share a connection.
 
     In a topic `*` stands for any run of characters and `?` for one. From the return on, nothing
     that arrives is missed. With `since`, the id of the last message that was seen or a number of
@@ -131,7 +131,7 @@ def follow_async(*topics: str, name: str | None = None, path: str | None = None,
 
 def events(path: str | None = None, timeout: float = ANSWER_TIMEOUT,
            reconnect: bool | None = None) -> Events:
-    """Listens to events on a connection of its own. `reconnect` is as for subscribe()."""
+    """Listens to events. `reconnect` is as for subscribe()."""
     return Events(path, timeout, reconnect)
 
 

@@ -44,6 +44,7 @@ class Values(_Listener[Value]):
         gone = [dataclasses.replace(old, value=None) for place, old in self._known.items()
                 if old.value is not None and place not in now]
         news = [value for place, value in now.items() if self._known.get(place) != value]
+        news = sorted(reversed(news), key=lambda value: value.key)  # the newest of a key last, as among changes
         if self._connection is not None:
             for value in reversed(gone + news):
                 self._connection.put_back(value)
