@@ -52,7 +52,7 @@ def broken_calls(old, new):
         elif parameter.kind in positional and (
                 new[name].kind not in positional or list(new).index(name) != place):
             yield f"the parameter {name} is no longer number {place + 1}"
-        elif parameter.default != new[name].default:
+        elif parameter.default not in (inspect.Parameter.empty, new[name].default):
             yield f"without {name} it was {parameter}, now {new[name]}"
     for name, parameter in new.items():
         if name not in old and parameter.default is inspect.Parameter.empty and parameter.kind not in (

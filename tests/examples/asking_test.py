@@ -39,7 +39,7 @@ class AskingExamples(Case):
             return head["status"] == "ok" and len(payload.split()) >= 3
 
     def test_a_worker_answers_also_after_a_restart(self):
-        self.begin(sys.executable, self.write("A worker", "python", "worker.py"))
+        self.begin(sys.executable, self.write("A responder", "python", "worker.py"))
         eventually(self.answer, "an answer")
         self.alpha.stop()
         self.alpha.start()

@@ -2,7 +2,7 @@
 foreach(LANGUAGE c python go node)
   hearsay_script(libraries_scenarios_${LANGUAGE} "libraries;later" scenarios_test.py ${LANGUAGE})
 endforeach()
-foreach(NAME native python_jobs python_requests example)
+foreach(NAME native python_jobs python_requests python_faults example)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
 hearsay_script(libraries_gateway "libraries;later" gateway_test.py Deployment)

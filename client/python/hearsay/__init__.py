@@ -11,11 +11,11 @@
         for message in messages:
             print(message.name, message.topic, message.payload)
 
-    async with hearsay.subscribe_async("deploy") as messages:
-        async for message in messages:
-            print(message.name, message.topic, message.payload)
+    async with hearsay.AsyncClient() as client:  # all of this for asyncio
+        async for message in await client.subscribe("deploy"):
+            await client.publish("deployed", message.payload)
 
-    with hearsay.jobs("orders/*", group="billing") as jobs:  # each goes to one worker of the group
+    with hearsay.jobs("orders/*", queue="billing") as jobs:  # each waits on disk until one worker has done it
         jobs.run(lambda job: print(job.headers, job.payload))
 
     print(hearsay.ask_one("price", "tea").text())  # one responder of many
@@ -45,8 +45,9 @@ On a bad day:
 import datetime  # noqa: F401
 from typing import Any  # noqa: F401
 
-from ._ask import Answers, ask
+from ._ask import AnswerList, Answers, ask
 from ._ask_one import ask_one, ask_one_async
+from ._async_client import AsyncClient, Service, Worker
 from ._client import Client
 from ._connection import SOCKET, _Connection, _socket_path  # noqa: F401
 from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, TooOld, Unanswered
@@ -58,14 +59,15 @@ from ._run import Run, run, run_results
 from ._run_plan import Result
 from ._subscriptions import (AsyncEvents, AsyncSubscription, Events, Subscription, events, events_async, follow,
                              follow_async, subscribe, subscribe_async)
-from ._values import Values, hold, watch
+from ._values import AsyncValues, Values, hold, watch
 
 __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "Closed", "Error",
            "Event", "Events", "Kept", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
            "SOCKET", "Subscription", "Value", "Values", "answer", "ask", "events", "events_async",
            "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch",
            "Result", "Run", "run", "run_results", "TooOld",
-           "AsyncJobs", "Job", "Jobs", "Unanswered", "ask_one", "ask_one_async", "jobs", "jobs_async"]
+           "AsyncJobs", "Job", "Jobs", "Unanswered", "ask_one", "ask_one_async", "jobs", "jobs_async",
+           "AnswerList", "AsyncClient", "AsyncValues", "Service", "Worker"]
 
 # Tracebacks and pickles name these as in every release. Their type hints then need `datetime` and `Any` here.
 for _class in (Answer, Closed, Error, Event, Kept, Message, NoAnswer, NotRunning, Question, Refused, Result, TooOld,

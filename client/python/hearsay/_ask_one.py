@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import collections
+import copy
 import functools
 import os
 import time
@@ -9,9 +10,9 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, cast
 
 from ._ask import AnswerList, Answers
-from ._async_connection import _AsyncConnection, _background_loop, _when_running
+from ._async_connection import _AsyncConnection, _background_loop, _settle, _when_running
 from ._connection import _reached, _socket_path
-from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, Unanswered
+from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
 from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings
 from ._records import Answer, _answer_of
 
@@ -53,7 +54,7 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
     else:
         try:
             with Answers(request, data, path) as answers:
-                return _only_answer(next(answers, None), topic)
+                return _only_answer(answers, topic)
         except NotRunning:
             if _socket_path(path) not in _reached:
                 raise
@@ -62,7 +63,7 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
     import asyncio
     call = asyncio.run_coroutine_threadsafe(_ask_shared(request, data, _socket_path(path)), _background_loop())
     try:
-        return _only_answer(next(iter(call.result()), None), topic)
+        return _only_answer(call.result(), topic)
     finally:
         call.cancel()
 
@@ -74,7 +75,7 @@ async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Ite
     If a task is cancelled, so is its request."""
     data = _bytes_of(payload)
     request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
-    return _only_answer(next(iter(await _ask_shared(request, data, _socket_path(path))), None), topic)
+    return _only_answer(await _ask_shared(request, data, _socket_path(path)), topic)
 
 
 def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
@@ -85,7 +86,8 @@ def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, ti
             "while_connected": True}
 
 
-def _only_answer(one: Answer | None, topic: str) -> Answer:
+def _only_answer(answers: Iterable[Answer], topic: str) -> Answer:
+    one = next(iter(answers), None)
     if one is None or one.status == "nobody":
         raise Refused("no_responders", f"no program answers {topic}")
     if one.status != "ok":
@@ -224,9 +226,4 @@ class _Asker:
     def _fail_all(self, error: Error) -> None:
         self._retire()
         for outcome in self._calls:  # each raises an exception of its own
-            _settle(outcome, Refused(error.code, str(error)) if isinstance(error, Refused) else Closed(str(error)))
-
-
-def _settle(outcome: _Outcome, result: AnswerList | Exception | None) -> None:
-    if not outcome.done():
-        outcome.set_result(result)
+            _settle(outcome, copy.copy(error))

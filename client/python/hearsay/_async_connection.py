@@ -98,6 +98,11 @@ class _AsyncConnection:
             raise Closed(f"the daemon could not read a request: {error.get('message')}")
 
 
+def _settle(outcome: asyncio.Future[Any], result: object) -> None:
+    if not outcome.done():
+        outcome.set_result(result)
+
+
 async def _when_running(connect: Callable[[], _Made], patience: float) -> _Made:
     """Tries for so many seconds while there is no daemon."""
     import asyncio

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import copy
 import functools
 import itertools
 import os
@@ -92,7 +93,7 @@ class _Channel(_Connection):
     def fill(self) -> None:
         error = self._error  # nothing comes after it
         if error is not None and not self._inbox:
-            raise type(error)(str(error))
+            raise copy.copy(error)
         self._came.extend(itertools.starmap(self._inbox.popleft, [()] * len(self._inbox)))
         self._give_credit()
 
@@ -149,7 +150,8 @@ class _Carrier:
     def credit(cls, channel: _Channel) -> None:
         if channel._uncredited and not channel._inbox and (self := cls._of(channel._key, channel._number)):
             size, channel._uncredited = channel._uncredited, 0
-            self._connection.send({"op": "channel.credit", "channel": channel._number, "bytes": size}, b"", bool)
+            self._connection.send({"op": "channel.credit", "channel": channel._number, "bytes": size}, b"",
+                                  lambda _: None)
 
     @classmethod
     def close(cls, key: _Key, number: int) -> None:

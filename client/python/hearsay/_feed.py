@@ -15,9 +15,9 @@ from typing import Any, Generic, TypeVar, cast
 
 from ._channel import _Channel, _NoChannels
 from ._connection import _RETRY_PAUSE, _ask_all, _Connection, _Items, _socket_path, _this_process
-from ._errors import _TRANSIENT, Closed, Error, NoAnswer, NotRunning, Refused, _log
+from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
 from ._followed import _FINISHED_AT_ONCE, _LIFETIME_MAX, _Followed, _who
-from ._protocol import _checked, _explained, _line_of, _tell_warnings
+from ._protocol import _checked, _explained, _is_transient, _line_of, _tell_warnings
 from ._records import Message
 from ._times import _deadline, _has_passed, _patience
 
@@ -106,7 +106,7 @@ class _Feed(Generic[_Item]):
         with self._lock:
             for reply in own:
                 self._followed.note_reply(reply)
-        for reply in own:
+        for reply in [*own, *filter(_is_transient, replies.values())]:
             _checked(reply)
 
     def _finish(self) -> Any:
@@ -191,10 +191,9 @@ class _Feed(Generic[_Item]):
 
     def _is_put_off(self, reply: dict[str, Any]) -> bool:
         """What the daemon has accepted once is asked again after a refusal that will pass."""
-        error = reply.get("error", {})
-        if "id" in reply or self._began is None or self._reconnect is False or error.get("code") not in _TRANSIENT:
+        if "id" in reply or self._began is None or self._reconnect is False or not _is_transient(reply):
             return False
-        self._lose(Refused(error["code"], error["message"]), self._loop_patience())
+        self._lose(Refused(reply["error"]["code"], reply["error"]["message"]), self._loop_patience())
         return True
 
     def _loop_patience(self) -> float:

@@ -9,6 +9,7 @@ import time
 from typing import Any
 
 from ._errors import _log
+from ._protocol import _is_transient
 
 _LIFETIME_MAX = 3600.0    # seconds; no message lives longer
 _UNFINISHED_MAX = 8192    # messages; the daemon sends so many and waits
@@ -129,6 +130,8 @@ class _Followed:
         """False: it answers something else."""
         if not str(reply.get("id", "")).startswith("confirm-"):
             return False
+        if _is_transient(reply):  # it stays under way, for the next confirm() or connection
+            return True
         # Else the daemon was restarted meanwhile, and sends them again.
         is_known = reply["ok"] or reply["error"]["code"] != "no_such_message"
         for message in self._asked.pop(reply["id"], ({}, []))[1]:

@@ -5,7 +5,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ._errors import Closed, Refused, _log
+from ._errors import _TRANSIENT, Closed, Refused, _log
 
 ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
 PUBLISH_MAX = 1024     # messages in one request
@@ -101,6 +101,9 @@ def _explained(error: Refused, op: str) -> Refused:
     if error.code == "unknown_op" and op in _SEALING_OPS:
         return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
                                    "upgrade and restart it")
+    if (error.code == "unknown_op" and op.startswith("queue")
+            or any(f'"{key}" is not a key' in str(error) for key in ("queue", "copies", "job_id"))):
+        return Refused(error.code, "hearsayd of this host is too old for durable queues: upgrade and restart it")
     if error.code == "unknown_op" or any(
             f'"{key}" is not a key' in str(error)
             for key in ("keep", "to", "where", "except", "persist", "group", "limit", "one", "retry", "headers")):
@@ -116,6 +119,10 @@ def _object_in(line: bytes) -> dict[str, Any]:
     if not isinstance(head, dict):
         raise Closed("what answers there does not speak the API of hearsay")
     return head
+
+
+def _is_transient(reply: dict[str, Any]) -> bool:
+    return reply.get("error", {}).get("code") in _TRANSIENT
 
 
 def _checked(reply: dict[str, Any]) -> dict[str, Any]:
@@ -137,3 +144,10 @@ def _check_size(payload: bytes) -> None:
     """For a connection that calls share: the daemon may close it for a payload that is too large."""
     if len(payload) > _ANSWER_MAX:
         raise Refused("payload_too_large", f"a payload has at most 1 MiB, not {len(payload)} bytes")
+
+
+def _request_of(op: str, payload: bytes, keys: dict[str, Any]) -> dict[str, Any]:
+    request: dict[str, Any] = {"op": op, **{name: value for name, value in keys.items() if value is not None}}
+    if payload and not request.keys() & {"size", "sizes"}:
+        request["size"] = len(payload)
+    return request

@@ -11,17 +11,22 @@ import select
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, ClassVar
+import weakref
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ._connection import _Connection
 from ._errors import Closed, Error, _log
-from ._feed import _Listener
+from ._feed import _AsyncListener, _Feed, _Listener, _sharing
 from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
 from ._records import _time_of
 from ._times import _deadline, _has_passed
 
+if TYPE_CHECKING:
+    import asyncio
+
 _LIMIT_MAX = 16384
+_OVERDUE_AFTER = 0.1  # seconds after its deadline; a failure that is sent then is certainly too late for the asker
 _LEAVE_TIMEOUT = 5.0  # seconds for the daemon to accept the last replies
 _LEAVE_LOOK = 0.05    # seconds between two looks whether another thread has read that
 
@@ -64,9 +69,10 @@ class _Wait:
     """An asker's wait for one answer, as far as this connection knows of it."""
 
     deadline: float
-    responder: Questions | None = None
+    responder: _Responder | None = None
     connection: _Connection | None = None
     is_given_up: bool = False
+    on_end: Callable[[], object] = lambda: None  # is called when the asker gives up or the connection ends
 
     def time_left(self) -> float:
         is_connected = self.responder is None or self.responder._look_ahead(self.connection)
@@ -77,9 +83,8 @@ class _Wait:
         return _Wait, (self.deadline,)
 
 
-class Questions(_Listener[Question]):
-    """The questions that hosts put to this program; questions() makes it. Call run(), or loop over it in one thread
-    and reply() to each, from any thread."""
+class _Responder(_Feed[Question]):
+    """What Questions and _AsyncQuestions share."""
 
     def __init__(self, topics: Iterable[str], path: str | None = None, timeout: float = ANSWER_TIMEOUT,
                  limit: int | None = None) -> None:
@@ -94,12 +99,6 @@ class Questions(_Listener[Question]):
         self._drained_on: _Connection | None = None
         super().__init__({"op": "answer", "topics": _words(topics), **({} if limit is None else {"limit": limit})},
                          self._questions_in, path, timeout, True)
-        self._open()
-
-    def receive(self, timeout: float | None = None) -> Question | None:
-        """The next question; None when none comes in `timeout` seconds (None: waits for ever)."""
-        question: Question | None = self._receive(timeout, math.inf)
-        return question
 
     def reply(self, question: Question, payload: bytes | str, *, failed: bool = False) -> None:
         """The answer, of at most 1 MiB, with `question.reply_headers`; `failed`: it says what went wrong.
@@ -113,17 +112,6 @@ class Questions(_Listener[Question]):
         self._send_reply("unwanted" if is_given_up else f"reply-{question.id}", question.id, data, failed,
                          question.reply_headers)
 
-    def run(self, function: Callable[[Question], bytes | str]) -> None:
-        """Answers with what `function` returns, until drain(). With a `limit` above 1 it is called in so many threads.
-
-        What it raises is an answer too, one that says what went wrong, and goes to the log.
-        """
-        if self._limit is not None and self._limit > 1:
-            self._run_in_threads(function, self._limit)
-        else:
-            for question in self:
-                self._respond(function, question)
-
     def drain(self) -> None:
         """Takes no more questions, from any thread or signal handler. The loop, or run(), ends after those that have
         come. Unlike after close(), none of them fails, and those that wait in the daemon go to other responders."""
@@ -136,48 +124,14 @@ class Questions(_Listener[Question]):
 
     # ---- handlers
 
-    def _respond(self, function: Callable[[Question], bytes | str], question: Question) -> None:
+    @contextlib.contextmanager
+    def _answering_failure(self, question: Question) -> Iterator[None]:
         try:
-            said, failed = _bytes_of(function(question)), False
-            if len(said) > _ANSWER_MAX:
-                raise ValueError(f"an answer has at most 1 MiB, not {len(said)} bytes")
-            _line_of(_headers(question.reply_headers))  # raises now what reply() would
+            yield
         except Exception as error:  # pylint: disable=broad-exception-caught
             _log.exception("no answer to %s of %s", question.topic, question.label)
             question.reply_headers.clear()
-            said, failed = f"{type(error).__name__}: {error}".encode(errors="replace"), True
-        self.reply(question, said[:_ANSWER_MAX], failed=failed)
-
-    def _run_in_threads(self, function: Callable[[Question], bytes | str], limit: int) -> None:
-        """Not with a ThreadPoolExecutor, which takes no work once the main thread has returned."""
-        waiting: queue.SimpleQueue[Question | None] = queue.SimpleQueue()
-        threads: list[threading.Thread] = []
-        idle = threading.Semaphore(0)
-        fatal: list[BaseException] = []
-
-        def work() -> None:
-            try:
-                while question := waiting.get():
-                    if not self._skips(question):  # an older daemon sends more than the limit
-                        self._respond(function, question)
-                    idle.release()
-            except BaseException as error:  # such as SystemExit, which ends run() as it would without threads
-                fatal.append(error)
-                self.close()
-
-        try:
-            for question in self:
-                waiting.put(question)
-                if len(threads) < limit and not idle.acquire(blocking=False):
-                    threads.append(threading.Thread(target=work, name="hearsay.answer", daemon=True))
-                    threads[-1].start()
-        finally:
-            for _ in threads:
-                waiting.put(None)
-        for thread in threads:
-            thread.join()
-        if fatal:
-            raise fatal[0]
+            self.reply(question, f"{type(error).__name__}: {error}".encode(errors="replace")[:_ANSWER_MAX], failed=True)
 
     def _skips(self, question: Question) -> bool:
         """If nobody waits for it, frees its place."""
@@ -221,6 +175,7 @@ class Questions(_Listener[Question]):
     def _questions_in(self, line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
         if line.get("event") == "cancelled" and (wait := self._waits.get(line["question"])):
             wait.is_given_up = True
+            wait.on_end()
         if line.get("event") != "question":
             return [line] if "ok" in line else []
         wait = _Wait(time.monotonic() + line["timeout"], self, self._connection)
@@ -282,6 +237,122 @@ class Questions(_Listener[Question]):
                         self._read(0.0)
         finally:
             self.close()
+
+
+class Questions(_Responder, _Listener[Question]):
+    """The questions that hosts put to this program; questions() makes it. Call run(), or loop over it in one thread
+    and reply() to each, from any thread."""
+
+    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+                 limit: int | None = None) -> None:
+        super().__init__(topics, path, timeout, limit)
+        self._open()
+
+    def receive(self, timeout: float | None = None) -> Question | None:
+        """The next question; None when none comes in `timeout` seconds (None: waits for ever)."""
+        question: Question | None = self._receive(timeout, math.inf)
+        return question
+
+    def run(self, function: Callable[[Question], bytes | str]) -> None:
+        """Answers with what `function` returns, until drain(). With a `limit` above 1 it is called in so many threads.
+
+        What it raises is an answer too, one that says what went wrong, and goes to the log.
+        """
+        if self._limit is not None and self._limit > 1:
+            self._run_in_threads(function, self._limit)
+        else:
+            for question in self:
+                self._respond(function, question)
+
+    def _respond(self, function: Callable[[Question], bytes | str], question: Question) -> None:
+        with self._answering_failure(question):
+            self.reply(question, function(question))
+
+    def _run_in_threads(self, function: Callable[[Question], bytes | str], limit: int) -> None:
+        """Not with a ThreadPoolExecutor, which takes no work once the main thread has returned."""
+        waiting: queue.SimpleQueue[Question | None] = queue.SimpleQueue()
+        threads: list[threading.Thread] = []
+        idle = threading.Semaphore(0)
+        fatal: list[BaseException] = []
+
+        def work() -> None:
+            try:
+                while question := waiting.get():
+                    if not self._skips(question):  # an older daemon sends more than the limit
+                        self._respond(function, question)
+                    idle.release()
+            except BaseException as error:  # such as SystemExit, which ends run() as it would without threads
+                fatal.append(error)
+                self.close()
+
+        try:
+            for question in self:
+                waiting.put(question)
+                if len(threads) < limit and not idle.acquire(blocking=False):
+                    threads.append(threading.Thread(target=work, name="hearsay.answer", daemon=True))
+                    threads[-1].start()
+        finally:
+            for _ in threads:
+                waiting.put(None)
+        for thread in threads:
+            thread.join()
+        if fatal:
+            raise fatal[0]
+
+    def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
+        if self._limit is not None:  # so that the time for which a question waits here is known
+            self._look_ahead(self._connection)
+        return super()._receive(timeout, patience, wants_reply)
+
+
+class _AsyncQuestions(_Responder, _AsyncListener[Question]):
+    """Questions for AsyncClient.answer()."""
+
+    def _choose_peers(self) -> weakref.WeakSet[_Feed[Any]]:
+        return _sharing  # where a large reply does not block the loop
+
+    async def run(self, function: Callable[[Question], Awaitable[bytes | str]]) -> None:
+        import asyncio
+        # Tasks wait for a turn only with an older daemon, or behind those of an earlier connection.
+        turns = asyncio.Semaphore(self._limit or 1)
+        running: set[asyncio.Task[None]] = set()
+
+        async def respond(question: Question) -> None:
+            async with turns:
+                if not self._skips(question):
+                    with self._answering_failure(question):
+                        self.reply(question, await function(question))
+
+        try:
+            async for question in self:
+                running.add(task := asyncio.create_task(respond(question)))
+                task.add_done_callback(running.discard)
+                self._cancel_when_unwanted(task, question)
+            if running:
+                await asyncio.wait(running)
+        finally:
+            for task in running:
+                task.cancel()
+
+    def _cancel_when_unwanted(self, task: asyncio.Task[None], question: Question) -> None:
+        def note_end(_: object) -> None:
+            timer.cancel()
+            if task.cancelled() and self._waits.get(question.id) is wait:  # only a reply frees its place
+                self._send_reply("unwanted", question.id, b"the handler was cancelled", True)
+
+        loop, wait = task.get_loop(), cast(_Wait, question._wait)
+        wait.on_end = lambda: loop.call_soon_threadsafe(task.cancel)
+        timer = loop.call_later(wait.deadline + _OVERDUE_AFTER - time.monotonic(), task.cancel)
+        task.add_done_callback(note_end)
+
+    def _disconnect(self) -> None:
+        super()._disconnect()
+        for wait in list(self._waits.values()):
+            wait.on_end()
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        import asyncio
+        await asyncio.to_thread(self._end, kind is None)
 
 
 def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,

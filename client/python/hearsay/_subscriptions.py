@@ -71,6 +71,13 @@ class AsyncSubscription(_AsyncListener[Message]):
         """The next message; None when none comes in `timeout` seconds (None: waits for ever)."""
         return self._receive(timeout, _patience(self._reconnect), who=self._finish())
 
+    @_as_coroutine_function
+    def flush(self) -> Coroutine[Any, Any, None]:
+        """As confirm(), without blocking the loop."""
+        import asyncio
+        self._finish()
+        return asyncio.to_thread(self.confirm)
+
 
 class AsyncEvents(_AsyncListener[Event]):
     """Events for asyncio; events_async() makes it."""
@@ -140,8 +147,7 @@ def subscribe_async(*topics: str, path: str | None = None, timeout: float = ANSW
                     reconnect: bool = True) -> AsyncSubscription:
     """The same as subscribe() for asyncio: `async with` connects, `async for` gives the messages.
 
-    Goes on when the daemon is restarted; without `reconnect` it then raises Closed. To publish
-    from a task: `await asyncio.to_thread(client.publish, topic, payload)`, also with `to` and `sealed`.
+    Goes on when the daemon is restarted; without `reconnect` it then raises Closed. AsyncClient has the rest.
     """
     return AsyncSubscription(topics, path, timeout, since, ordered, reconnect)
 

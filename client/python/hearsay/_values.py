@@ -9,13 +9,13 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._errors import Error, _log
-from ._feed import _Listener
+from ._feed import _AsyncListener, _Feed, _Listener
 from ._protocol import ANSWER_TIMEOUT, _words
 from ._records import Value, _value_of
 
 
-class Values(_Listener[Value]):
-    """What hosts say of some keys: first all there is, then each change; watch() makes it."""
+class _Watch(_Feed[Value]):
+    """What Values and AsyncValues share."""
 
     def __init__(self, keys: Iterable[str], path: str | None = None,
                  timeout: float = ANSWER_TIMEOUT) -> None:
@@ -24,12 +24,6 @@ class Values(_Listener[Value]):
         if wanted := _words(keys):
             request["keys"] = wanted
         super().__init__(request, _values_in, path, timeout, True)
-        self._open()
-
-    def receive(self, timeout: float | None = None) -> Value | None:
-        """The next one; None when none comes in `timeout` seconds (None: waits for ever)."""
-        value: Value | None = self._receive(timeout, math.inf)
-        return value
 
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
         has_one = super()._take(taken, wants_reply)
@@ -48,6 +42,40 @@ class Values(_Listener[Value]):
         if self._connection is not None:
             for value in reversed(gone + news):
                 self._connection.put_back(value)
+
+
+class Values(_Watch, _Listener[Value]):
+    """What hosts say of some keys: first all there is, the newest of a key last, then each change; watch() makes it."""
+
+    def __init__(self, keys: Iterable[str], path: str | None = None,
+                 timeout: float = ANSWER_TIMEOUT) -> None:
+        super().__init__(keys, path, timeout)
+        self._open()
+
+    def receive(self, timeout: float | None = None) -> Value | None:
+        """The next one; None when none comes in `timeout` seconds (None: waits for ever)."""
+        value: Value | None = self._receive(timeout, math.inf)
+        return value
+
+
+class AsyncValues(_Watch, _AsyncListener[Value]):
+    """Values for asyncio; AsyncClient.watch() makes it."""
+
+    async def receive(self, timeout: float | None = None) -> Value | None:
+        """The next one; None when none comes in `timeout` seconds (None: waits for ever)."""
+        value: Value | None = await self._receive(timeout, math.inf)
+        return value
+
+
+class _AsyncHeld(_AsyncListener[Value]):
+    """As _Held."""
+
+    async def keep(self) -> None:
+        try:
+            async for _ in self:
+                pass
+        except Error as error:
+            _log.warning("%s is set no more: %s", self._request["key"], error)
 
 
 class _Held(_Listener[Value]):
@@ -76,12 +104,15 @@ def hold(key: str, value: str, *, path: str | None = None,
 
     Over a restart of the daemon a thread sets it again.
     """
-    held = _Held({"op": "set", "key": key, "value": value, "while_connected": True}, _values_in, path,
-                 timeout, True)
+    held = _Held(_hold_request(key, value), _values_in, path, timeout, True)
     held._open()
     with held:
         threading.Thread(target=held.keep, name=f"hearsay.hold({key!r})", daemon=True).start()
         yield
+
+
+def _hold_request(key: str, value: str) -> dict[str, Any]:
+    return {"op": "set", "key": key, "value": value, "while_connected": True}
 
 
 def _values_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:

@@ -1,11 +1,14 @@
 """The commands of scenarios_test.py with the Python module."""
 import asyncio
 import collections
+import contextlib
+import multiprocessing
 import sys
 import threading
 import time
 
 import hearsay
+from operations import OPERATIONS, described
 
 
 def handle(question):
@@ -39,7 +42,7 @@ async def ask_many(topic, count, timeout):
 
 
 client = hearsay.Client()
-loop, sent = asyncio.new_event_loop(), {}
+loop, sent, at_hand, holds = asyncio.new_event_loop(), {}, [], contextlib.ExitStack()
 threading.Thread(target=loop.run_forever, daemon=True).start()
 for line in sys.stdin:
     verb, *words = line.split()
@@ -47,22 +50,49 @@ for line in sys.stdin:
     try:
         if verb == "subscribe":
             messages = hearsay.follow(words[0], name=words[1]) if words[1:] else hearsay.subscribe(words[0])
-        elif verb == "publish":
-            client.publish(words[0], bytes(int(words[1])))
         elif verb == "confirm":
             messages.confirm()
         elif verb in ("work", "hurry"):
             jobs = hearsay.jobs(words[0], group=words[1], attempts=2, timeout=0.1 if verb == "hurry" else None)
+        elif verb == "queue":
+            jobs = hearsay.jobs(words[0], queue=words[1])
+        elif verb == "extend":
+            jobs = hearsay.jobs("t/*", **{words[0]: words[1]}, timeout=1, run_max=int(words[2]) / 1000)
+        elif verb == "limit":
+            jobs.set_limit(int(words[0]))
         elif verb == "job":
-            job = next(jobs)
-            said = f"{job.topic} {job.attempt} {job.repeat:d} {job.headers.get('traceparent', '-')}"
+            at_hand.append(next(jobs))
+            said = described(at_hand[-1])
         elif verb == "done":
-            job.confirm()
-        elif verb == "fail":
-            job.release(failed=True)
-        elif verb == "drain":
+            at_hand.pop().confirm()
+        elif verb in ("fail", "overdue"):
+            while verb == "overdue" and not at_hand[-1].cancelled:
+                time.sleep(0.01)
+            at_hand.pop().release(failed=True, error="as told")
+        elif verb in ("drain", "last"):
             with jobs:
                 jobs.drain()
+                if verb == "last":
+                    at_hand.pop().confirm()
+        elif verb in OPERATIONS:
+            call, say = OPERATIONS[verb]
+            said = say(call(client, *words))
+        elif verb == "revoke":
+            said = client.cancel_jobs(words[0], client.queue_jobs(words[0])[0]["id"])
+        elif verb == "crowd":
+            crowd = [hearsay.subscribe(f"u/{number}") for number in range(int(words[0]))]
+        elif verb == "hear":
+            said = next(crowd[int(words[0])]).topic
+        elif verb == "hold":
+            holds.enter_context(hearsay.hold(*words))
+        elif verb == "watch":
+            values = hearsay.watch(words[0])
+        elif verb == "change":
+            said = next(values).value or "-"
+        elif verb == "spawn":
+            child = multiprocessing.get_context("fork").Process(target=time.sleep, args=(60,))
+            child.start()
+            said = child.pid
         elif verb == "request":
             answer = hearsay.ask_one(words[0], headers={"traceparent": words[1]})
             said = f"{answer.text()} {answer.headers['traceparent']}"
@@ -85,6 +115,6 @@ for line in sys.stdin:
                 threading.Timer(0.05, messages.close).start()
             message = next(messages, None)
             said = f"{message.topic} {len(message.payload)}" if message else "cancelled"
-    except hearsay.Refused as error:
-        said = f"refused {error.code}"
+    except hearsay.Error as error:
+        said = f"refused {getattr(error, 'code', 'disconnected')}"
     print(said, flush=True)

@@ -1,0 +1,260 @@
+"""The client for asyncio."""
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import copy
+import functools
+import time
+import weakref
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from ._ask import AnswerList
+from ._ask_one import _ask_shared, _only_answer, _request_for_one
+from ._async_connection import _AsyncConnection, _settle, _when_running
+from ._connection import _socket_path
+from ._errors import Closed, Error, Refused, _log
+from ._feed import _AsyncListener
+from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _check_retry_delay, jobs_async
+from ._operations import _Operations
+from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained,
+                        _request_of, _tell_warnings, _words)
+from ._records import Answer
+from ._responder import Question, _AsyncQuestions
+from ._subscriptions import AsyncEvents, AsyncSubscription
+from ._values import AsyncValues, _AsyncHeld, _hold_request, _values_in
+
+if TYPE_CHECKING:
+    import asyncio
+
+_Listening = TypeVar("_Listening", bound="_AsyncListener[Any]")
+
+_serving: contextvars.ContextVar[Service | None] = contextvars.ContextVar("hearsay.serving", default=None)
+
+
+class AsyncClient(_Operations):
+    """A client for the tasks of one asyncio loop, with the methods of Client and those below.
+
+    `async with` raises NotRunning if there is no daemon, and closes the client at its end. After that a call waits up
+    to `restart_wait` seconds for a daemon that is restarted, while subscriptions, workers, responders, watches and held
+    values wait however long it takes. No request is ever sent twice: after Closed it may have been done or not. Bound
+    a call by cancelling it, as asyncio.wait_for() does.
+    """
+
+    def __init__(self, path: str | None = None, *, restart_wait: float = ANSWER_TIMEOUT) -> None:
+        self._path, self._restart_wait = _socket_path(path), restart_wait
+        self._is_open = True
+        self._control, self._publishing = _Lane(self._path), _Lane(self._path)  # backpressure stalls a connection
+        self._feeds: weakref.WeakSet[_AsyncListener[Any]] = weakref.WeakSet()
+        self._services: set[Service] = set()
+
+    async def __aenter__(self) -> AsyncClient:
+        try:
+            _checked(await self._control.call({"op": "ping"}, b"", patience=0.0))
+        except BaseException:
+            self._control.close()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Ends all that it has started, and cancels running handlers; drain them first to let them finish. The daemon
+        learns which messages of durable subscriptions are finished. Calls that still wait raise Closed."""
+        import asyncio
+        self._is_open = False
+        try:
+            await asyncio.gather(*(service.close() for service in self._services), *(
+                asyncio.to_thread(feed._end, True) for feed in self._feeds if feed._followed and feed._is_open))
+        finally:
+            for feed in list(self._feeds):
+                feed.close()
+            self._control.close()
+            self._publishing.close()
+
+    async def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
+        """Any operation of docs/API.md that has one reply, as with Client.ask()."""
+        data = _bytes_of(payload)
+        if "sizes" not in keys:
+            _check_size(data)
+        lane = self._publishing if op in _PUBLISH_OPS else self._control
+        reply = await lane.call(_request_of(op, data, keys), data, self._restart_wait)
+        try:
+            _tell_warnings(_checked(reply))
+        except Refused as error:
+            raise _explained(error, op) from None
+        return reply
+
+    async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
+        return await self.call(op, payload, **keys)
+
+    async def subscribe(self, *topics: str, name: str | None = None, since: str | float | None = None,
+                        ordered: bool = False) -> AsyncSubscription:
+        """As hearsay.subscribe(), and with a `name` as hearsay.follow_async(). `async for` gives the messages."""
+        return await self._open(AsyncSubscription(topics, self._path, self._restart_wait, since, ordered, True, name))
+
+    async def events(self) -> AsyncEvents:
+        """As hearsay.events()."""
+        return await self._open(AsyncEvents(self._path, self._restart_wait))
+
+    async def ask(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                  timeout: float | None = None, sealed: bool = False,
+                  headers: Mapping[str, str] | None = None) -> AnswerList:
+        """As hearsay.ask(), but it returns when all hosts have answered, failed or were silent."""
+        data = _bytes_of(payload)
+        return await self._ask({**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True},
+                               data)
+
+    async def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                      timeout: float | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
+                      retry: bool = False) -> Answer:
+        """As hearsay.ask_one(). If the task is cancelled, so is its request."""
+        data = _bytes_of(payload)
+        return _only_answer(await self._ask(_request_for_one(topic, data, to, timeout, sealed, headers, retry), data),
+                            topic)
+
+    async def answer(self, topics: str | Iterable[str], handler: Callable[[Question], Awaitable[bytes | str]], *,
+                     limit: int = 64) -> Service:
+        """Answers questions in the background with what `handler` returns or raises, in up to `limit` tasks. A task is
+        cancelled when its asker has given up or its deadline has passed."""
+        questions = await self._open(_AsyncQuestions(topics, self._path, self._restart_wait, limit))
+        return Service(questions, lambda: questions.run(handler), self._services)
+
+    async def work(self, topics: str | Iterable[str], handler: Callable[[Job], Awaitable[object]], *,
+                   queue: str | None = None, group: str | None = None, limit: int = 1, timeout: float | None = None,
+                   attempts: int | None = None, since: float | None = None, run_max: float | None = None,
+                   retry_delay: float = _RETRY_DELAY) -> Worker:
+        """Does jobs in the background, in up to `limit` tasks, as hearsay.jobs() and AsyncJobs.run() describe."""
+        _check_retry_delay(retry_delay)
+        jobs = await self._open(jobs_async(*_words(topics), queue=queue, group=group, limit=limit, timeout=timeout,
+                                           attempts=attempts, since=since, run_max=run_max, path=self._path))
+        return Worker(jobs, lambda: jobs.run(handler, retry_delay=retry_delay), self._services)
+
+    async def watch(self, *keys: str) -> AsyncValues:
+        """As hearsay.watch()."""
+        return await self._open(AsyncValues(keys, self._path, self._restart_wait))
+
+    @contextlib.asynccontextmanager
+    async def hold(self, key: str, value: str) -> AsyncIterator[None]:
+        """As hearsay.hold(), for `async with`."""
+        import asyncio
+        held = await self._open(_AsyncHeld(_hold_request(key, value), _values_in, self._path, self._restart_wait, True))
+        keeping = asyncio.create_task(held.keep())
+        try:
+            yield
+        finally:
+            held.close()
+            keeping.cancel()
+
+    async def _ask(self, request: dict[str, Any], payload: bytes) -> AnswerList:
+        self._check_open()
+        return await _ask_shared(request, payload, self._path, self._restart_wait)
+
+    async def _open(self, feed: _Listening) -> _Listening:
+        self._check_open()
+        self._feeds.add(feed)
+        await feed._open()
+        return feed
+
+    def _check_open(self) -> None:
+        if not self._is_open:
+            raise Closed("this client has been closed")
+
+
+class Service:
+    """A responder or worker that runs in the background; AsyncClient makes it. If the daemon refuses it for good, it
+    ends, and the log says so."""
+
+    def __init__(self, feed: AsyncJobs | _AsyncQuestions, run: Callable[[], Awaitable[None]],
+                 running: set[Service]) -> None:
+        import asyncio
+        self._feed, self._running = feed, running
+        self._task = asyncio.create_task(self._serve(run))
+        self._task.add_done_callback(self._note_end)
+        running.add(self)
+
+    async def drain(self) -> None:
+        """Takes no more, and returns when the handlers have finished and the daemon has their results. Within one of
+        these handlers it returns at once."""
+        self._feed.drain()
+        await self.wait()
+
+    async def close(self) -> None:
+        """Cancels the handlers and ends: their jobs are repeated, and their requests fail."""
+        self._task.cancel()
+        with contextlib.suppress(Error):
+            await self.wait()
+
+    async def wait(self) -> None:
+        """Until it has ended. Raises the error that has ended it, if any."""
+        import asyncio
+        if _serving.get() is not self:  # a handler would wait for itself
+            await asyncio.wait({self._task})
+            if not self._task.cancelled():
+                self._task.result()
+
+    async def _serve(self, run: Callable[[], Awaitable[None]]) -> None:
+        _serving.set(self)
+        async with self._feed:
+            await run()
+
+    def _note_end(self, task: asyncio.Task[None]) -> None:
+        self._running.discard(self)
+        self._feed.close()  # the task may have been cancelled before it began
+        if not task.cancelled() and task.exception():
+            _log.error("serving %s has ended: %s", ", ".join(self._feed._request["topics"]), task.exception())
+
+
+class Worker(Service):
+    """The Service of AsyncClient.work()."""
+
+    def set_limit(self, limit: int) -> None:
+        """Changes how many jobs it does at a time. Those that run go on."""
+        cast(AsyncJobs, self._feed).set_limit(limit)
+
+
+class _Lane:
+    """One connection after the other for calls, which go out in the order in which they were made."""
+
+    def __init__(self, path: str) -> None:
+        self._path = path
+        self._is_open = True
+        self._connection: _AsyncConnection | None = None
+        self._turn: asyncio.Lock | None = None  # Python 3.9 can make one only within its loop
+        self._waiting: set[asyncio.Future[Any]] = set()
+
+    async def call(self, request: dict[str, Any], payload: bytes, patience: float) -> dict[str, Any]:
+        import asyncio
+        self._turn = self._turn or asyncio.Lock()
+        began, reply = time.monotonic(), asyncio.get_running_loop().create_future()
+        async with self._turn:
+            connection = await _when_running(self._connected, patience - (time.monotonic() - began))
+            connection.send(request, payload, functools.partial(_settle, reply))
+        self._waiting.add(reply)
+        try:
+            outcome: dict[str, Any] | Error = await reply
+        finally:
+            self._waiting.discard(reply)
+        if isinstance(outcome, Error):
+            raise outcome
+        return outcome
+
+    def close(self) -> None:
+        self._is_open = False
+        if self._connection is not None:
+            self._connection.close()
+        self._fail_all(Closed("this client has been closed"))
+
+    def _connected(self) -> _AsyncConnection:
+        import asyncio
+        if not self._is_open:
+            raise Closed("this client has been closed")
+        if self._connection is None or not self._connection.is_open():
+            self._connection = _AsyncConnection(asyncio.get_running_loop(), self._path, lambda *_: None, self._fail_all)
+        return self._connection
+
+    def _fail_all(self, error: Error) -> None:
+        for reply in self._waiting:  # each raises an exception of its own
+            _settle(reply, copy.copy(error))

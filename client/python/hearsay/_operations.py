@@ -1,0 +1,251 @@
+"""The operations that are one request and its reply, written once for Client and AsyncClient."""
+from __future__ import annotations
+
+import base64
+import functools
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ._errors import Refused, TooOld
+from ._protocol import PUBLISH_MAX, _bytes_of, _headers, _parts_of, _selection, _tell_too_old, _topic, _words
+from ._records import Kept, Value, _kept_of, _value_of
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+    _Arguments = ParamSpec("_Arguments")
+
+_Result = TypeVar("_Result")
+
+
+def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, _Result]],
+              ) -> Callable[Concatenate[Any, _Arguments], _Result]:
+    """The plain form of a method below, for a class whose _call() blocks and so never suspends."""
+    @functools.wraps(method)
+    def call(*arguments: Any, **keys: Any) -> Any:
+        try:
+            method(*arguments, **keys).send(None)
+        except StopIteration as end:
+            return end.value
+    return call
+
+
+class _Operations:
+    """Each method uses nothing of its object but _call(), since Client borrows it."""
+
+    async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
+        raise NotImplementedError
+
+    async def publish(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+                      wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
+                      headers: Mapping[str, str] | None = None, delay: float | None = None,
+                      job_id: str | None = None, copies: int | None = None) -> str:
+        """Publishes a message and returns its id once the daemon has accepted it.
+
+        `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
+        every host keeps the message, of at most 64 KiB, for those that are off. When there is no room,
+        waits for up to 10 seconds, or not at all without `wait`, and raises Refused (`busy`).
+
+        `to` sends it to some hosts only: tags ("app=web"), names, patterns ("web*", "web[01-20]"), keys or
+        roles that the keeper gave. Of those, "&env=test" keeps only the hosts that match it too, and "!web3"
+        leaves hosts out. The log names those whose daemon is too old for that.
+
+        With `sealed` only the hosts of `to` can read it: up to 700 keys, roles ("@db") and names that
+        the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
+        too old to open it, the others get it, and TooOld is raised.
+
+        `headers`, such as "traceparent", travel with the payload: up to 16, of 2,048 bytes together, or
+        12,288 with "baggage" and "tracestate". Their names arrive in lower case.
+
+        If a durable queue has the topic, this returns when the job is on disk. The job is due after `delay` seconds,
+        and is dropped if one with its `job_id` came within 24 hours. With either, or with `copies` (1 or 2), this
+        raises Refused unless there is such a queue and so many disks get the job.
+        """
+        data = _bytes_of(payload)
+        keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
+                "wait": None if wait else False, **_headers(headers), **_job_keys(delay, job_id, copies)}
+        reply = await self._call("publish.sealed" if sealed else "publish", data, **_selection(to, sealed), **keys)
+        if sealed and reply["too_old"]:
+            raise TooOld(reply["message"], reply["too_old"])
+        _tell_too_old(reply)
+        return str(reply["message"])
+
+    async def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
+        """The hosts that a sealed message to `to` would be for now (docs/API.md, Sealed messages)."""
+        recipients: list[dict[str, Any]] = (await self._call("recipients", **_selection(to)))["recipients"]
+        return recipients
+
+    async def select(self, to: str | Iterable[str] | None = None) -> dict[str, Any]:
+        """The `hosts` that `to` means now, offline ones too, and the words that are `unmatched` (docs/API.md,
+        select). It sends nothing."""
+        return await self._call("select", **_selection(to))
+
+    async def runs(self, run_id: str | None = None) -> list[dict[str, Any]]:
+        """The runs that this host has started, newest first; or the one with this id, with its `hosts`
+        (docs/API.md, runs)."""
+        runs: list[dict[str, Any]] = (await self._call("runs", run=run_id))["runs"]
+        return runs
+
+    async def tags(self) -> dict[str, str]:
+        """Those of this host."""
+        tags: dict[str, str] = (await self._call("tags"))["tags"]
+        return tags
+
+    async def set_tags(self, tags: Mapping[str, str], *, persist: bool = False) -> None:
+        """Adds or changes tags of this host: until the daemon is restarted, or with `persist` for good."""
+        if any("=" in key for key in tags):
+            raise ValueError("the key of a tag has no '='")
+        await self._call("tags.set", tags=[f"{key}={value}" for key, value in tags.items()], persist=persist or None)
+
+    async def remove_tags(self, *keys: str) -> None:
+        """Removes these tags of this host, persistent ones too."""
+        await self._call("tags.remove", tags=_words(keys))
+
+    async def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
+                           lifetime: float | None = None, wait: bool = True,
+                           headers: Mapping[str, str] | None = None, delay: float | None = None,
+                           copies: int | None = None) -> list[str | None]:
+        """Publishes many messages of one topic, with the same options, at little cost.
+
+        Returns one id for each, None where it was refused; raises Refused when all were.
+        """
+        if isinstance(payloads, (str, bytes, bytearray, memoryview)):
+            raise TypeError("publish_many() takes a list of payloads, not "
+                            f"{type(payloads).__name__}; publish() takes one")
+        ids: list[str | None] = []
+        refusal: Refused | None = None
+        for part in _parts_of([_bytes_of(payload) for payload in payloads]):
+            try:
+                reply = await self._call("publish", b"".join(part), topic=_topic(topic), sizes=list(map(len, part)),
+                                         lifetime=lifetime, wait=None if wait else False, **_headers(headers),
+                                         **_job_keys(delay, None, copies))
+            except Refused as error:
+                reply, refusal = error._reply, refusal or error
+            ids += reply.get("messages", [None] * len(part))
+        if refusal and not any(ids):
+            raise refusal
+        return ids
+
+    async def kept(self, *topics: str, message: str | None = None, payloads: bool = False) -> list[Kept]:
+        """The messages that live for more than an hour, oldest first: all, those of these topics
+        (patterns as for subscribe()), or the one with this id.
+
+        With `payloads` up to 4 MiB of them come too; ask for the others by their id.
+        """
+        reply = await self._call("kept", topics=_words(topics) or None, message=message,
+                                 payloads=payloads or None)
+        return [_kept_of(line) for line in reply["kept"]]
+
+    async def withdraw(self, message: str) -> None:
+        """Ends a kept message early, on every host: its publisher may, and who keeps the network."""
+        await self._call("withdraw", message=message)
+
+    async def set(self, key: str, value: str, *, lifetime: float | None = None) -> None:
+        """This host says that `key` is `value`, and every host can get it, also one that comes later.
+
+        Until unset(), over restarts too, or for `lifetime` seconds; hold() does it for as long as a
+        program runs. Key and value have at most 900 bytes together.
+        """
+        await self._call("set", key=key, value=value, lifetime=lifetime)
+
+    async def unset(self, key: str) -> None:
+        """Takes back what this host has set; Refused (`no_such_value`) when that is nothing."""
+        await self._call("unset", key=key)
+
+    async def get(self, key: str) -> str | None:
+        """What any host has said last of this key; None when none says anything.
+
+        This is no lock: two hosts may say different things, and values() shows both.
+        """
+        return next((value.value for value in await _Operations.values(self, key)), None)
+
+    async def values(self, *keys: str) -> list[Value]:
+        """All that hosts say of these keys, patterns as for subscribe(), or of all: by key, the newest
+        first."""
+        reply = await self._call("get", keys=_words(keys) or None)
+        return [_value_of(line) for line in reply["values"]]
+
+    async def members(self) -> list[dict[str, Any]]:
+        """Every known member, this host first, then by name (docs/API.md, members and links)."""
+        members: list[dict[str, Any]] = (await self._call("members"))["members"]
+        return members
+
+    async def groups(self) -> list[dict[str, Any]]:
+        """The queue groups, with their workers and counts (docs/API.md, Queue groups)."""
+        groups: list[dict[str, Any]] = (await self._call("groups"))["groups"]
+        return groups
+
+    async def links(self) -> list[dict[str, Any]]:
+        """The neighbours this host talks to directly."""
+        links: list[dict[str, Any]] = (await self._call("links"))["links"]
+        return links
+
+    async def rules(self) -> dict[str, Any]:
+        """Who belongs to the network and who may say what, as of `network.rules`."""
+        return await self._call("network.rules")
+
+    async def status(self) -> dict[str, Any]:
+        """This host, its network, rates, counters and health (docs/API.md, status)."""
+        return await self._call("status")
+
+    async def queues(self) -> list[dict[str, Any]]:
+        """The durable queues, with their workers, holders and counts (docs/API.md, Durable queues)."""
+        queues: list[dict[str, Any]] = (await self._call("queues"))["queues"]
+        return queues
+
+    async def create_queue(self, queue: str, *topics: str, since: float | None = None, max_jobs: int | None = None,
+                           max_bytes: int | None = None, holders: str | Iterable[str] | None = None) -> None:
+        """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
+        hosts that store it, and an empty list makes that choice automatic again."""
+        await self._call("queue.create", queue=queue, topics=_words(topics) or None, since=since, max_jobs=max_jobs,
+                         max_bytes=max_bytes, holders=None if holders is None else _words(holders))
+
+    async def delete_queue(self, queue: str) -> None:
+        """Deletes it with its jobs; Refused (`queue_in_use`) while it has workers."""
+        await self._call("queue.delete", queue=queue)
+
+    async def queue_jobs(self, queue: str, *, state: str | None = None, limit: int = 100) -> list[dict[str, Any]]:
+        """Up to `limit` jobs, without their payloads: all, or those that are "waiting", "delayed" or "failed"."""
+        jobs: list[dict[str, Any]] = []
+        after = None
+        while len(jobs) < limit:
+            reply = await self._call("queue.jobs", queue=queue, state=state, limit=min(limit - len(jobs), 1000),
+                                     after=after)
+            jobs += reply["jobs"]
+            if not (after := reply.get("next")):
+                break
+        return jobs
+
+    async def queue_job(self, queue: str, job: str) -> dict[str, Any]:
+        """The job with this id, with its `headers`, and its `payload` unless this user may not read it."""
+        found = (await self._call("queue.jobs", queue=queue, message=job))["jobs"][0]
+        payload = found.pop("payload_base64", None)
+        return {"headers": {}, **found, "payload": None if payload is None else base64.b64decode(payload)}
+
+    async def retry_jobs(self, queue: str, jobs: str | Iterable[str] | None = None) -> int:
+        """Runs the jobs with these ids again, or all that have failed. Returns their number."""
+        if jobs is None:
+            return int((await self._call("queue.retry", queue=queue))["count"])
+        return await _count_in_parts(self, "queue.retry", queue, jobs)
+
+    async def cancel_jobs(self, queue: str, jobs: str | Iterable[str]) -> int:
+        """Removes the jobs with these ids. Returns their number."""
+        return await _count_in_parts(self, "queue.cancel", queue, jobs)
+
+    async def purge_queue(self, queue: str, *, state: str | None = None) -> int:
+        """Removes all jobs, or those in this state. Returns their number."""
+        return int((await self._call("queue.purge", queue=queue, state=state))["count"])
+
+
+async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | Iterable[str]) -> int:
+    """No ids make no request, which would mean all jobs."""
+    ids, count = _words(jobs), 0
+    for at in range(0, len(ids), PUBLISH_MAX):
+        count += (await client._call(op, queue=queue, messages=ids[at:at + PUBLISH_MAX]))["count"]
+    return count
+
+
+def _job_keys(delay: float | None, job_id: str | None, copies: int | None) -> dict[str, Any]:
+    """Without `copies`, an older daemon, or one whose queues lack the topic, would deliver at once."""
+    if copies is None and (delay or job_id is not None):
+        copies = 1
+    return {"delay": delay or None, "job_id": job_id, "copies": copies}

@@ -1,0 +1,31 @@
+"""What driver.py and driver_asyncio.py share."""
+
+
+def described(job):
+    return f"{job.topic} {job.attempt} {job.repeat:d} {job.headers.get('traceparent', '-')}"
+
+
+def enqueue(client, topic, delay, job_id, copies):
+    return client.publish(topic, "", delay=int(delay) / 1000, job_id=None if job_id == "-" else job_id,
+                          copies=int(copies) or None)
+
+
+def ok(_):
+    return "ok"
+
+
+def listed(key):
+    return lambda items: " ".join(item[key] for item in items) or "-"
+
+
+# Commands that are one call of either client: the call, and what is said of its result.
+OPERATIONS = {
+    "publish": (lambda client, topic, size: client.publish(topic, bytes(int(size))), ok),
+    "enqueue": (enqueue, ok),
+    "create": (lambda client, queue, pattern: client.create_queue(queue, pattern), ok),
+    "delete": (lambda client, queue: client.delete_queue(queue), ok),
+    "retry": (lambda client, queue: client.retry_jobs(queue), str),
+    "purge": (lambda client, queue: client.purge_queue(queue), str),
+    "jobs": (lambda client, queue: client.queue_jobs(queue), listed("topic")),
+    "queues": (lambda client: client.queues(), listed("name")),
+}
