@@ -46,6 +46,7 @@ class OwnReboot(OrdersCase):
                                 (["sh", "-c", f"{program}; exit"], {}), (["job"], {"script": text.encode()})):
                 runs[new_id()] = words, more, is_own
         runs[new_id()] = [stand_in(self, "replaced", f"{self.fake_reboot}; exec sleep 300")], {}, True
+        self.ask("look", new_id())  # the service subscribes before it answers, and start() asks only once
         for run, (words, more, _) in runs.items():
             self.start(run, words, more)
         self.await_sleeps(len(runs))
