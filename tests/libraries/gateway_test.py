@@ -24,6 +24,12 @@ EXAMPLE = ROOT / "examples/orders"
 
 
 class Gateway(unittest.TestCase):
+    def setUp(self):
+        """The compiler would hardly get a processor beside 100 hosts."""
+        self.service = self.enterContext(tempfile.TemporaryDirectory()) + "/service"
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", self.service], cwd=EXAMPLE, check=True,
+                       env={**os.environ, "GOCACHE": GO_CACHE, "GOPROXY": "off"})
+
     def start(self, host, *command, **options):
         """A program of the example, and the line with which it says that it is ready."""
         program = self.enterContext(subprocess.Popen(
@@ -35,10 +41,7 @@ class Gateway(unittest.TestCase):
 
     def begin_load(self, host, responders):
         """Starts the gateway, and wrk once `host` knows of so many responder hosts."""
-        service = self.enterContext(tempfile.TemporaryDirectory()) + "/service"
-        subprocess.run(["go", "build", "-buildvcs=false", "-o", service], cwd=EXAMPLE, check=True,
-                       env={**os.environ, "GOCACHE": GO_CACHE, "GOPROXY": "off"})
-        url = self.start(host, service)[1].split()[-1].replace("/orders", "/prices?item=tea")
+        url = self.start(host, self.service)[1].split()[-1].replace("/orders", "/prices?item=tea")
         self.await_responders(host, responders)
         self.wrk = self.enterContext(subprocess.Popen(
             ["wrk", "-t", "1", "-c", "500", "-d", "5m", "--timeout", "1m", url], text=True, stdout=subprocess.PIPE))
@@ -103,7 +106,9 @@ class HundredHosts(Gateway):
             api.call("answer", topics=["price"], limit=64)
             threading.Thread(target=respond, args=(name, api), daemon=True).start()
         self.begin_load(gateway, responders=100)
-        is_spread = becomes_true(lambda: all(answered[name] >= 50 for name in names), seconds=30 * SLACK)
+        # Ten times its share of the first 500, so each host is chosen again and again. How soon is up to the machine,
+        # and a host that answers sooner rightly gets more. The simulator checks that equal hosts get equal shares.
+        is_spread = becomes_true(lambda: all(answered[name] >= 50 for name in names), seconds=240)
         print("requests of each host:", sorted(answered[name] for name in names))
         self.end_load()
         self.assertTrue(is_spread, "each host answers 50 requests")
