@@ -20,6 +20,10 @@ constexpr std::size_t kRestrictedKeysMax = 64;
 constexpr std::size_t kRestrictedRecordsMax = 256;
 constexpr Duration kUnsetStays = 1h;
 
+// Of one key; the oldest is forgotten. It is the default of `[api] clients`, and takes 64 MiB if
+// all keys have so many.
+constexpr std::size_t kHoldersMax = 256;
+
 }  // namespace
 
 // hearsay-services holds one key for all its services, and marks their values with its "run".
@@ -37,7 +41,7 @@ const Output* Values::maintainer_of(const std::string& key) const {
         return nullptr;
     }
     const auto found = holders_.find(held);
-    return found == holders_.end() ? nullptr : found->second;
+    return found == holders_.end() ? nullptr : found->second.back().client;
 }
 
 // Another run of the same program takes over by holding the key, as does any contender for a duty.
@@ -95,8 +99,9 @@ void Values::set(const SetRequest& request, Output& client) {
         order.until_ms = now_().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
     }
     const auto refusal = node_.set_value(order);
-    if (!refusal) holders_.erase(request.key);
-    if (!refusal && request.while_connected) holders_[request.key] = &client;
+    if (!refusal) std::erase(released_, request.key);
+    if (!refusal && request.while_connected) note_holder(order, client);
+    if (!refusal && !request.while_connected) holders_.erase(request.key);
     std::vector<std::string> warnings;
     if (api::is_service_key(request.key) && !request.while_connected)
         warnings.push_back(request.key + " is a key of hearsay's own services, and is " +
@@ -104,9 +109,46 @@ void Values::set(const SetRequest& request, Output& client) {
     client.reply_result(request, refusal, warnings);
 }
 
+// Earlier holders stay, as in a deployment whose new process may fail. hearsay's own programs agree
+// among themselves who goes on, so one that was replaced must not come back.
+void Values::note_holder(const gossip::ValueOrder& order, const Output& client) {
+    std::vector<Holder>& holders = holders_[order.key];
+    if (api::is_service_key(order.key) || order.key.starts_with(api::kDutyPrefix)) holders.clear();
+    forget(holders, client);
+    if (holders.size() == kHoldersMax) holders.erase(holders.begin());
+    holders.push_back({&client, order});
+}
+
+bool Values::forget(std::vector<Holder>& holders, const Output& client) {
+    return std::erase_if(holders, [&](const Holder& each) { return each.client == &client; }) > 0;
+}
+
+void Values::pass_on(const std::string& key) {
+    if (const auto found = holders_.find(key); found != holders_.end()) {
+        std::vector<Holder>& holders = found->second;
+        std::erase_if(holders, [&](const Holder& holder) {
+            return holder.order.until_ms != 0 && holder.order.until_ms <= now_().wall.ms;
+        });
+        if (holders.empty())
+            holders_.erase(found);
+        else if (const auto refusal = node_.set_value(holders.back().order); !refusal)
+            return;
+    }
+    node_.unset_value(key);
+}
+
 void Values::unset(const UnsetRequest& request, Output& client) {
     if (const auto error = refuse_key(request.key, false, client))
         return client.reply_error(request, *error);
+    // A holder that unsets its key, as `hearsay set --while-running` does, ends only its own hold.
+    if (const auto found = holders_.find(request.key);
+        found != holders_.end() && found->second.size() > 1) {
+        const bool stands = found->second.back().client == &client;
+        if (forget(found->second, client)) {
+            if (stands) pass_on(request.key);
+            return client.reply_result(request, std::nullopt);
+        }
+    }
     const auto refusal = node_.unset_value(request.key);
     if (!refusal) holders_.erase(request.key);
     client.reply_result(request, refusal);
@@ -144,9 +186,11 @@ void Values::stop_watching(Output& client) {
 
 void Values::remove(Output& client) {
     stop_watching(client);
-    for (const auto& [key, holder] : holders_)
-        if (holder == &client) released_.push_back(key);
-    std::erase_if(holders_, [&](const auto& entry) { return entry.second == &client; });
+    for (auto& [key, holders] : holders_) {
+        if (holders.back().client == &client) released_.push_back(key);
+        forget(holders, client);
+    }
+    std::erase_if(holders_, [](const auto& entry) { return entry.second.empty(); });
 }
 
 bool Values::has_work() const {
@@ -155,7 +199,7 @@ bool Values::has_work() const {
 }
 
 void Values::serve() {
-    for (const std::string& key : std::exchange(released_, {})) node_.unset_value(key);
+    for (const std::string& key : std::exchange(released_, {})) pass_on(key);
     const Instant now = now_().monotonic;
     if (tell_again_at_ && *tell_again_at_ <= now) {
         std::erase_if(behind_, [&](Output* client) {

@@ -37,7 +37,7 @@ public:
     // The patterns and keys that it needs the right for.
     std::vector<std::string> watched_by(Output& client) const;
     void stop_watching(Output& client);
-    // What it held is unset by the next serve().
+    // The next serve() unsets what it held, or restores the value of an earlier holder.
     void remove(Output& client);
 
     void note_change() { has_changed_ = true; }
@@ -47,6 +47,16 @@ public:
     std::optional<Instant> next_deadline() const { return tell_again_at_; }
 
 private:
+    struct Holder {
+        const Output* client;
+        gossip::ValueOrder order;
+    };
+
+    void note_holder(const gossip::ValueOrder& order, const Output& client);
+    // False: it was none of them.
+    static bool forget(std::vector<Holder>& holders, const Output& client);
+    // Sets the value of the newest holder that is left, or unsets the key.
+    void pass_on(const std::string& key);
     // Why it would only be overwritten, or take a service's place.
     std::optional<ApiError> refuse_key(const std::string& key, bool is_held,
                                        const Output& client) const;
@@ -58,8 +68,9 @@ private:
     NodeInspection& node_;
     MemberNames& names_;
     const ApiClock& now_;
-    std::map<std::string, const Output*> holders_;  // of values that end with their connection
-    std::vector<std::string> released_;             // keys whose holder has gone
+    // Of values that end with their connection, oldest first and never none. The last one's stands.
+    std::map<std::string, std::vector<Holder>> holders_;
+    std::vector<std::string> released_;  // keys whose last holder has gone
     // By restricted user: when each key that it has set was last seen to stand.
     std::map<uid_t, std::map<std::string, Instant>> written_;
     std::map<Output*, WatchedValues> watchers_;

@@ -58,7 +58,10 @@ bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& rea
         return reader.hand(line + '\n', {});
     };
     std::map<Place, Told> now;
-    for (const gossip::Value* value : find_values(target, wanted_, reader.caller())) {
+    std::vector<const gossip::Value*> values = find_values(target, wanted_, reader.caller());
+    std::ranges::reverse(values);  // so that a reader ends on the newest of a key
+    std::ranges::stable_sort(values, {}, &gossip::Value::key);
+    for (const gossip::Value* value : values) {
         const Place place{value->host, value->key};
         const auto known = told_.find(place);
         if ((known == told_.end() || known->second != told_of(*value)) && !hand(*value))
