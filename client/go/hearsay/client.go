@@ -11,6 +11,7 @@ import (
 	"log"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -35,8 +36,12 @@ type Client struct {
 	ctx     context.Context // ends with Close
 	close   context.CancelFunc
 	// Backpressure stalls a whole connection, so publishing and asking have their own.
-	publishing, asking, control lane
-	turns                       turns
+	publishing, asking, control, listening lane
+
+	turns   turns
+	sockets chan struct{} // a semaphore of the streams that have their own
+	// When the loss of a connection was last logged, in Unix seconds. Thousands of streams notice it.
+	lossLogged atomic.Int64
 }
 
 // lane holds the current connection of a kind, or nil. Taking it from the channel locks it.
@@ -49,7 +54,9 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 		publishing: make(lane, 1),
 		control:    make(lane, 1),
 		asking:     make(lane, 1),
+		listening:  make(lane, 1),
 		turns:      newTurns(),
+		sockets:    make(chan struct{}, socketsMax),
 	}
 	c.ctx, c.close = context.WithCancel(context.Background())
 	if c.options.Socket == "" {
@@ -65,6 +72,7 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 	if err == nil {
 		c.publishing <- nil
 		c.asking <- nil
+		c.listening <- nil
 		c.control <- newMux(first)
 		err = c.Call(ctx, "ping", nil, nil)
 	}
@@ -99,6 +107,15 @@ type PublishOptions struct {
 	Lifetime time.Duration
 	// NoWait fails with the code "busy" instead of waiting under backpressure.
 	NoWait bool
+
+	// With any of these three, Publish fails with "no_queue" unless a durable queue has the topic.
+
+	// Delay keeps the job from workers for up to 30 days.
+	Delay time.Duration
+	// JobID makes a repeated Publish harmless: a second job with this id within 24 hours is dropped.
+	JobID string
+	// Copies, 1 or 2, fails with "too_few_copies" unless so many hosts have the job on disk.
+	Copies int
 }
 
 // Publish returns the id of the message once the daemon has accepted it, and so blocks under
@@ -108,6 +125,12 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
 	r.setSeconds("lifetime", o.Lifetime)
 	r.setHeaders(o.Headers)
+	r.setSeconds("delay", o.Delay)
+	setNonZero(r, "job_id", o.JobID)
+	if o.Copies == 0 && (o.Delay != 0 || o.JobID != "") {
+		o.Copies = 1 // a daemon without queues refuses this key, but would ignore a delay
+	}
+	setNonZero(r, "copies", o.Copies)
 	if err := r.setRecipients(o.To, o.Sealed); err != nil {
 		return "", err
 	}
@@ -204,7 +227,7 @@ func (c *Client) dial(ctx, life context.Context, wait time.Duration) (*conn, err
 	for life.Err() == nil {
 		socket, err := new(net.Dialer).DialContext(ctx, "unix", c.options.Socket)
 		if err == nil {
-			return newConn(life, socket), nil
+			return newConn(life, socket, 64<<10), nil
 		}
 		if ctx.Err() == nil && !time.Now().Before(deadline) {
 			return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
@@ -222,7 +245,7 @@ func (c *Client) check(reply *frame) error {
 		c.logf("%s", warning)
 	}
 	if reply.Error != nil {
-		return reply.Error
+		return adviseUpgrade(reply.Error)
 	}
 	return nil
 }
@@ -242,10 +265,15 @@ func (c *Client) logf(format string, arguments ...any) {
 	c.options.Logger.Printf("hearsay: "+format, arguments...)
 }
 
-func (r request) setSeconds(key string, duration time.Duration) {
-	if duration != 0 {
-		r[key] = duration.Seconds()
+func setNonZero[T comparable](r request, key string, value T) {
+	var zero T
+	if value != zero {
+		r[key] = value
 	}
+}
+
+func (r request) setSeconds(key string, duration time.Duration) {
+	setNonZero(r, key, duration.Seconds())
 }
 
 func (r request) setHeaders(headers Headers) {

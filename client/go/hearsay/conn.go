@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"unicode/utf8"
 )
@@ -23,7 +22,7 @@ func (r request) encode(payload []byte) ([]byte, error) {
 			return nil, &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
 		}
 	}
-	line, err := json.Marshal(r)
+	line, err := r.marshal()
 	if err != nil {
 		return nil, err
 	}
@@ -31,6 +30,24 @@ func (r request) encode(payload []byte) ([]byte, error) {
 		return nil, &Error{"line_too_long", "a request has at most 64 KiB without its payload"}
 	}
 	return append(append(line, '\n'), payload...), nil
+}
+
+// marshal puts "op" first. A daemon reports the first thing that it does not know, and an older one
+// has to say "unknown_op" of a new operation, not "bad_request" of one of its keys.
+func (r request) marshal() ([]byte, error) {
+	op := r["op"]
+	delete(r, "op")
+	defer func() { r["op"] = op }()
+	head, err := json.Marshal(request{"op": op})
+	if err != nil || len(r) == 0 {
+		return head, err
+	}
+	rest, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	head[len(head)-1] = ','
+	return append(head, rest[1:]...), nil
 }
 
 func isUTF8(value any) bool {
@@ -53,6 +70,7 @@ type frame struct {
 	ID       json.RawMessage // of the request, or of the message
 	Event    string          // empty in a reply
 	Question string
+	Channel  int
 	Error    *Error
 	Warnings []string
 	Size     int
@@ -64,16 +82,17 @@ func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
 
 // conn is one connection. One goroutine may read, and any number may send.
 type conn struct {
-	socket net.Conn
-	reader *bufio.Reader
-	out    chan []byte
-	ctx    context.Context // ends with the connection
-	close  context.CancelFunc
+	socket  io.ReadWriteCloser
+	channel int // its number, if the socket is one
+	reader  *bufio.Reader
+	out     chan []byte
+	ctx     context.Context // ends with the connection
+	close   context.CancelFunc
 }
 
 // newConn takes over the socket, and closes it when ctx ends.
-func newConn(ctx context.Context, socket net.Conn) *conn {
-	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, 64<<10), out: make(chan []byte)}
+func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *conn {
+	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize), out: make(chan []byte)}
 	c.ctx, c.close = context.WithCancel(ctx)
 	go func() {
 		<-c.ctx.Done()
@@ -98,10 +117,15 @@ func (c *conn) write() {
 
 // send blocks while the daemon applies backpressure.
 func (c *conn) send(ctx context.Context, r request, payload []byte) error {
+	setNonZero(r, "channel", c.channel)
 	data, err := r.encode(payload)
 	if err != nil {
 		return err
 	}
+	return c.sendBytes(ctx, data)
+}
+
+func (c *conn) sendBytes(ctx context.Context, data []byte) error {
 	select {
 	case c.out <- data:
 		return nil

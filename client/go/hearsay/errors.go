@@ -1,6 +1,9 @@
 package hearsay
 
-import "errors"
+import (
+	"errors"
+	"regexp"
+)
 
 var (
 	// ErrUnavailable means that no daemon could be reached. Nothing was sent.
@@ -29,6 +32,17 @@ func Retryable(err error) bool {
 	}
 	var answer *AnswerError
 	return errors.Is(err, ErrUnavailable) || errors.As(err, &answer) && answer.Retryable
+}
+
+// lacksQueues matches how a daemon before 0.4.0 refuses the keys and operations of durable queues.
+var lacksQueues = regexp.MustCompile(
+	`^"(queue|copies|job_id)" is not a key|^"queue(s|\.(create|delete|jobs|retry|cancel|purge))" is not an op`)
+
+func adviseUpgrade(refusal *Error) *Error {
+	if lacksQueues.MatchString(refusal.Message) {
+		return &Error{refusal.Code, "this hearsayd has no durable queues: upgrade it to 0.4.0 or later"}
+	}
+	return refusal
 }
 
 func codeOf(err error) string {

@@ -18,6 +18,7 @@ type mux struct {
 	mutex     sync.Mutex
 	lastID    int
 	open      map[string]*exchange
+	channels  map[int]*channel
 	done      chan struct{}
 	err       error // set before done is closed
 }
@@ -32,11 +33,16 @@ type exchange struct {
 }
 
 func newMux(c *conn) *mux {
-	m := &mux{conn: c, open: map[string]*exchange{}, done: make(chan struct{})}
+	m := &mux{conn: c, open: map[string]*exchange{}, channels: map[int]*channel{}, done: make(chan struct{})}
 	go func() {
 		m.err = m.dispatch()
 		m.close()
 		close(m.done)
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		for _, ch := range m.channels {
+			ch.deliver(nil)
+		}
 	}()
 	return m
 }
@@ -47,7 +53,8 @@ func (m *mux) dispatch() error {
 		if err != nil {
 			return err
 		}
-		if f.ID == nil && f.Error != nil { // of the whole connection, such as too_many_clients
+		// A refusal of the whole connection, such as too_many_clients.
+		if f.ID == nil && f.Error != nil && f.Error.Code != "no_such_channel" {
 			return f.Error
 		}
 		m.route(f)
@@ -61,6 +68,11 @@ func (m *mux) route(f *frame) {
 	}
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	if ch := m.channels[f.Channel]; ch != nil && f.Event == "data" {
+		ch.deliver(f.payload)
+	} else if ch != nil && f.Event == "closed" {
+		ch.deliver(nil)
+	}
 	x := m.open[key]
 	if x == nil {
 		return

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 )
 
 // errResume, from a handler, asks for a new connection at once.
 var errResume = errors.New("hearsay: resume")
 
-// stream keeps one request in force on a connection of its own, and repeats it on the next
+// stream keeps one request in force on a socket or channel of its own, and repeats it on the next
 // connection when that one ends. Its two functions are never called concurrently.
 type stream struct {
 	client  *Client
@@ -54,7 +55,9 @@ func (s *stream) run(accepted chan struct{}) error {
 	}
 	for err == nil {
 		if err = s.pump(c, reply); err == ErrDisconnected && s.ctx.Err() == nil {
-			s.client.logf("the daemon has closed the connection; reconnecting")
+			if now := time.Now().Unix(); s.client.lossLogged.Swap(now) != now {
+				s.client.logf("the daemon has closed the connection; reconnecting")
+			}
 		}
 		if err == ErrDisconnected || err == errResume {
 			c, reply, err = s.reconnect()
@@ -70,7 +73,7 @@ func (s *stream) run(accepted chan struct{}) error {
 }
 
 func (s *stream) connect() (*conn, *frame, error) {
-	c, err := s.client.dial(s.ctx, s.ctx, s.client.options.RestartWait)
+	c, err := s.client.connectStream(s.ctx)
 	if err != nil {
 		return nil, nil, err
 	}

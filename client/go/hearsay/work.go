@@ -2,47 +2,17 @@ package hearsay
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 )
 
-const delayMax = 30 * 24 * time.Hour
-
-// Job is a message that a queue group has given to this worker. After a fault another worker may
-// get it too, so doing it twice must be harmless.
-type Job struct {
-	Message     // Repeat means that another worker may have had it
-	Attempt int // 1, 2 and so on
-
-	on      *conn
-	settled sync.Once
-}
-
-// JobHandler does a job. Nil confirms it. An error is logged and counts as a failed attempt. The
-// context ends when the connection does, since the job then goes to another worker.
-type JobHandler func(context.Context, *Job) error
-
-// Extend starts the job's time to confirm again.
-func (j *Job) Extend() { j.send(request{"op": "extend"}, extendID) }
-
-// Release hands the job back, to be offered again after the delay. That is no failed attempt, and
-// the handler's result no longer counts.
-func (j *Job) Release(delay time.Duration) { j.release(delay, false) }
-
-// Confirm marks the job as done before its handler returns, whose result then no longer counts.
-func (j *Job) Confirm() { j.settled.Do(func() { j.send(request{"op": "confirm"}, settleID) }) }
-
-func (j *Job) release(delay time.Duration, failed bool) {
-	r := request{"op": "release", "failed": failed}
-	r.setSeconds("delay", delay)
-	j.settled.Do(func() { j.send(r, settleID) })
-}
-
-// send fails only when the connection has ended. The stream logs that, and the job is repeated.
-func (j *Job) send(r request, id requestID) {
-	r["id"], r["message"] = id, j.ID
-	_ = j.on.send(j.on.ctx, r, nil)
-}
+const (
+	delayMax           = 30 * 24 * time.Hour // the daemon's
+	jobsMax            = 8192                // likewise, of one worker
+	confirmTimeDefault = 30 * time.Second    // likewise
+	runMaxDefault      = time.Hour           // a guess
+)
 
 // requestID says what a reply on a worker's connection answers.
 type requestID string
@@ -50,72 +20,137 @@ type requestID string
 const (
 	settleID requestID = "settle"
 	extendID requestID = "extend"
+	limitID  requestID = "limit"
 	leaveID  requestID = "leave"
 )
 
-// WorkOptions configures Work.
+// WorkOptions configures Work and WorkQueue.
 type WorkOptions struct {
 	// Concurrency is how many jobs the worker takes and runs at a time. The default is 1.
 	Concurrency int
-	// Timeout is the time to confirm, after which another worker gets the job. The default is 30 seconds.
+	// Timeout is the time to confirm or extend, after which another worker gets the job. The
+	// default is 30 seconds.
 	Timeout time.Duration
-	// Attempts is how often a job is tried before it is reported as failed. The default is 5.
+	// RunMax is how long the worker extends a running job. Then the handler's context ends. In a
+	// queue the default is an hour, or Timeout if that is longer. In a group it is not to extend.
+	RunMax time.Duration
+	// Attempts is how often a job is tried before it has failed. The default is 35 in a queue, and
+	// 5 in a group.
 	Attempts int
-	// RetryDelay is the pause after a failed attempt. The default is 1 second.
+	// RetryDelay is the pause after a failed attempt. The default is 1 second, which a queue doubles
+	// with each attempt, up to an hour.
 	RetryDelay time.Duration
-	// Since makes a new group begin with what this host has received in that time.
+	// Since makes a new queue or group begin with what this host has received in that time.
 	Since time.Duration
-	// OnGap must not block. By default gaps are logged.
+	// OnGap must not block. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
 }
 
-// Worker is a member of a queue group. It joins again after a restart of the daemon, and logs the
-// group's jobs that have failed for good or expired.
+// Worker does jobs of a queue or a queue group. It joins again after a restart of the daemon, and
+// logs the jobs that have failed for good or expired.
 type Worker struct {
-	stream  stream
-	group   string
-	handler JobHandler
-	options WorkOptions
-	running chan struct{} // a semaphore
-	leaving context.Context
-	leave   context.CancelFunc
+	stream     stream
+	kind, name string // "queue" or "group", and which
+	topics     []string
+	handler    JobHandler
+	options    WorkOptions
+	places     places
+	leaving    context.Context
+	leave      context.CancelFunc
+
+	mutex       sync.Mutex // guards these two, and keeps a change of them from following `unsubscribe`
+	limit, told int        // the concurrency, and what the daemon was last told of it
 
 	// These are about the current connection, and belong to the goroutine that reads it.
 	unsettled int // jobs whose confirmation or release has no reply yet
 	hasLeft   bool
 }
 
-// Work joins a queue group, in which each message of the topics goes to one worker on any host.
-// It returns once the daemon has registered the worker, and calls the handler in new goroutines.
+// WorkQueue works on a durable queue, which keeps each message of the topics on disk until one
+// worker on any host has done it. It creates the queue if need be, returns once the daemon has
+// registered the worker, and calls the handler in new goroutines.
+func (c *Client) WorkQueue(ctx context.Context, queue string, topics []string, handler JobHandler,
+	options *WorkOptions) (*Worker, error) {
+	o := orZero(options)
+	if o.RunMax == 0 {
+		if o.RunMax = runMaxDefault; o.Timeout > o.RunMax {
+			o.RunMax = o.Timeout
+		}
+	}
+	return c.work(ctx, &Worker{kind: "queue", name: queue, handler: handler, options: o}, topics)
+}
+
+// Work is like WorkQueue for a queue group, whose jobs wait in memory for their message's lifetime.
 func (c *Client) Work(ctx context.Context, group string, topics []string, handler JobHandler,
 	options *WorkOptions) (*Worker, error) {
 	o := orZero(options)
-	if o.Concurrency == 0 {
-		o.Concurrency = 1
-	}
 	if o.RetryDelay == 0 {
 		o.RetryDelay = time.Second
 	}
+	return c.work(ctx, &Worker{kind: "group", name: group, handler: handler, options: o}, topics)
+}
+
+func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker, error) {
+	o := &w.options
 	if o.RetryDelay < 0 || o.RetryDelay > delayMax { // the daemon would say so only when a job has failed
 		return nil, &Error{"bad_request", "RetryDelay is from 0 to 30 days"}
 	}
-	if o.Concurrency < 0 {
-		return nil, &Error{"bad_request", "Concurrency must not be negative"}
+	if o.Concurrency < 0 || o.RunMax < 0 {
+		return nil, &Error{"bad_request", "Concurrency and RunMax must not be negative"}
 	}
-	// The time to confirm also runs while a job waits here, so take no more than can run.
-	r := request{"op": "subscribe", "topics": append([]string{}, topics...), "group": group, "limit": o.Concurrency}
-	r.setSeconds("timeout", o.Timeout)
-	r.setSeconds("since", o.Since)
-	if o.Attempts != 0 {
-		r["attempts"] = o.Attempts
+	if o.Timeout == 0 {
+		o.Timeout = confirmTimeDefault
 	}
-	w := &Worker{group: group, handler: handler, options: o, running: make(chan struct{}, o.Concurrency)}
+	if w.limit = o.Concurrency; w.limit == 0 {
+		w.limit = 1
+	}
+	w.topics = append([]string{}, topics...)
 	w.leaving, w.leave = context.WithCancel(context.Background())
-	w.stream = stream{client: c, request: func() request { return r }, handle: w.handle}
+	w.stream = stream{client: c, handle: w.handle, request: func() request {
+		w.mutex.Lock()
+		defer w.mutex.Unlock()
+		return w.request()
+	}}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}
 	return w, nil
+}
+
+// request needs the mutex. The time to confirm also runs while a job waits here, so the worker takes
+// no more than can run.
+func (w *Worker) request() request {
+	w.told = w.limit
+	r := request{"op": "subscribe", "topics": w.topics, w.kind: w.name, "limit": w.limit}
+	r.setSeconds("timeout", w.options.Timeout)
+	r.setSeconds("since", w.options.Since)
+	setNonZero(r, "attempts", w.options.Attempts)
+	return r
+}
+
+// SetConcurrency changes how many jobs the worker takes at a time. Those that it has run on.
+func (w *Worker) SetConcurrency(jobs int) error {
+	if jobs < 1 || jobs > jobsMax {
+		return &Error{"bad_request", "the concurrency is from 1 to 8,192"}
+	}
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.limit = jobs
+	w.tellLimit()
+	return nil
+}
+
+// tellLimit needs the mutex. A lower limit applies here only with the daemon's reply, since jobs
+// that are on their way must not wait.
+func (w *Worker) tellLimit() {
+	w.places.grow(w.limit)
+	if w.told != w.limit && w.leaving.Err() == nil {
+		r, on := w.request(), w.stream.current.Load()
+		r["id"] = limitID
+		if on.send(on.ctx, r, nil) != nil {
+			w.told = 0 // for the next connection, which may have been asked for already
+		}
+	}
 }
 
 // Wait blocks until ctx ends or the worker does: with ErrClosed, or with a final refusal.
@@ -124,23 +159,18 @@ func (w *Worker) Wait(ctx context.Context) error {
 	return err
 }
 
-// Drain leaves the group without repeating a job: it takes no new ones, and waits for the running
-// handlers and their confirmations. If ctx ends first, it does what Close does.
+// Drain leaves without repeating a job: it takes no new ones, and waits for the running handlers and
+// their confirmations. If ctx ends first, it does what Close does. Like http.Server.Shutdown, it
+// needs a goroutine and a context of its own if a handler calls it.
 func (w *Worker) Drain(ctx context.Context) error {
+	w.mutex.Lock()
 	w.leave()
+	w.mutex.Unlock()
 	if err := w.stream.leave(ctx, request{"op": "unsubscribe", "id": leaveID}); err != nil {
 		return err
 	}
 	// Handlers outlast their job if they have settled it early, or the daemon has gone.
-	for i := 0; i < cap(w.running); i++ {
-		select {
-		case w.running <- struct{}{}:
-			defer func() { <-w.running }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return w.places.awaitIdle(ctx)
 }
 
 // Close ends the worker at once. The jobs that it holds go to others, flagged as repeats.
@@ -166,7 +196,7 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		if err := f.decode(&gap); err != nil {
 			return err
 		}
-		client.reportGap(gap, w.options.OnGap, "jobs of the group "+w.group)
+		client.reportGap(gap, w.options.OnGap, "jobs of the group "+w.name)
 	case "job_failed", "job_expired":
 		report := struct {
 			Message, Text string
@@ -175,8 +205,8 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		if err := f.decode(&report); err != nil {
 			return err
 		}
-		client.logf("%s: the group %s has not done %d job(s), such as %s of %q",
-			f.Event, w.group, report.Count, report.Message, report.Text)
+		client.logf("%s: the %s %s has not done %d job(s), such as %s of %q",
+			f.Event, w.kind, w.name, report.Count, report.Message, report.Text)
 	}
 	if w.hasLeft && w.unsettled == 0 {
 		w.stream.cancel()
@@ -195,19 +225,28 @@ func (w *Worker) noteReply(f *frame) {
 	case "": // of a new connection
 		w.unsettled, w.hasLeft = 0, false
 		w.stream.client.warnOfUncovered(f)
+		fallthrough
+	case limitID:
+		w.mutex.Lock()
+		w.places.resize(w.told)
+		w.tellLimit()
+		w.mutex.Unlock()
 	}
 	if f.Error != nil {
-		w.stream.client.logf("a job of the group %s may be repeated: %s", w.group, f.Error.Message)
+		w.stream.client.logf("a job of the %s %s may be repeated: %s", w.kind, w.name, f.Error.Message)
 	}
 }
 
 // start has to wait only if a handler still runs whose job has timed out or was settled early.
 func (w *Worker) start(job *Job) error {
-	if w.leaving.Err() == nil {
-		select {
-		case w.running <- struct{}{}:
+	for w.leaving.Err() == nil {
+		changed := w.places.take()
+		if changed == nil {
 			go w.run(job)
 			return nil
+		}
+		select {
+		case <-changed:
 		case <-w.stream.ctx.Done():
 			return ErrClosed
 		case <-w.leaving.Done():
@@ -218,10 +257,26 @@ func (w *Worker) start(job *Job) error {
 }
 
 func (w *Worker) run(job *Job) {
-	defer func() { <-w.running }()
-	if err := w.handler(job.on.ctx, job); err != nil {
-		w.stream.client.logf("attempt %d at the job %s of %q has failed: %v", job.Attempt, job.ID, job.Topic, err)
-		job.release(w.options.RetryDelay, true)
+	defer w.places.free()
+	ctx := job.on.ctx
+	if w.options.RunMax > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, w.options.RunMax)
+		defer cancel()
+		go job.keep(ctx, w.options.Timeout)
 	}
-	job.Confirm()
+	err := w.handler(ctx, job)
+	if err == nil {
+		job.Confirm()
+		return
+	}
+	if ctx.Err() == context.DeadlineExceeded {
+		err = fmt.Errorf("it has run longer than %v: %w", w.options.RunMax, err)
+	}
+	w.stream.client.logf("attempt %d at the job %s of %q has failed: %v", job.Attempt, job.ID, job.Topic, err)
+	cause := ""
+	if w.kind == "queue" {
+		cause = err.Error()
+	}
+	job.fail(w.options.RetryDelay, cause)
 }

@@ -1,0 +1,113 @@
+package hearsay
+
+import (
+	"context"
+	"time"
+)
+
+// Queue describes a durable queue. Call with "queues" gives further keys.
+type Queue struct {
+	Name    string
+	Topics  []string
+	Full    bool // publishers are refused
+	Workers int
+	Counts  *QueueCounts // up to two seconds old; nil if no host that stores the queue is alive
+}
+
+// QueueCounts counts the jobs of a queue. Those that workers are doing count as waiting.
+type QueueCounts struct{ Waiting, Delayed, Failed, Done, Bytes int64 }
+
+// Queues lists the durable queues of the network by name.
+func (c *Client) Queues(ctx context.Context) ([]Queue, error) {
+	var reply struct{ Queues []Queue }
+	err := c.Call(ctx, "queues", nil, &reply)
+	return reply.Queues, err
+}
+
+// QueueOptions configures CreateQueue. What is left out stays as it is.
+type QueueOptions struct {
+	// MaxJobs and MaxBytes bound the queue. The defaults are ten million and 10 GiB.
+	MaxJobs, MaxBytes int64
+	// Holders names the hosts that store it. An empty list that is not nil makes the choice automatic.
+	Holders []string
+	// Since makes a new queue begin with the messages of that time.
+	Since time.Duration
+}
+
+// CreateQueue creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics.
+func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string, options *QueueOptions) error {
+	o := orZero(options)
+	r := request{"queue": queue, "topics": topics, "holders": o.Holders} // null counts as left out
+	setNonZero(r, "max_jobs", o.MaxJobs)
+	setNonZero(r, "max_bytes", o.MaxBytes)
+	r.setSeconds("since", o.Since)
+	return c.Call(ctx, "queue.create", r, nil)
+}
+
+// DeleteQueue deletes a queue that has no workers, with its jobs.
+func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
+	return c.Call(ctx, "queue.delete", request{"queue": queue}, nil)
+}
+
+// StoredJob is a job that is not done yet.
+type StoredJob struct {
+	ID, Topic string
+	State     string // "waiting", "delayed" or "failed"
+	Attempts  int
+	Host      string // the label of the host on which it last failed
+	Error     string // of that attempt
+	// Only Client.Job fills these.
+	Headers Headers
+	Payload []byte `json:"payload_base64"`
+}
+
+// JobsOptions configures Jobs.
+type JobsOptions struct {
+	State string // only jobs in this state
+	Limit int    // the default is 100, and the most 1,000
+	After string // the `next` of the previous call
+}
+
+// Jobs lists jobs of a queue. Unless next is empty, there are more.
+func (c *Client) Jobs(ctx context.Context, queue string, options *JobsOptions) (jobs []StoredJob, next string, err error) {
+	o, r := orZero(options), request{"queue": queue}
+	setNonZero(r, "state", o.State)
+	setNonZero(r, "limit", o.Limit)
+	setNonZero(r, "after", o.After)
+	var reply struct {
+		Jobs []StoredJob
+		Next string
+	}
+	err = c.Call(ctx, "queue.jobs", r, &reply)
+	return reply.Jobs, reply.Next, err
+}
+
+// Job returns one job of a queue with its headers and payload.
+func (c *Client) Job(ctx context.Context, queue, id string) (StoredJob, error) {
+	var reply struct{ Jobs [1]StoredJob }
+	err := c.Call(ctx, "queue.jobs", request{"queue": queue, "message": id}, &reply)
+	return reply.Jobs[0], err
+}
+
+// RetryJobs makes these jobs due again, and returns their number. Nil means all that have failed.
+func (c *Client) RetryJobs(ctx context.Context, queue string, ids []string) (int, error) {
+	return c.count(ctx, "queue.retry", request{"queue": queue, "messages": ids})
+}
+
+// CancelJobs removes these jobs, and returns their number.
+func (c *Client) CancelJobs(ctx context.Context, queue string, ids []string) (int, error) {
+	return c.count(ctx, "queue.cancel", request{"queue": queue, "messages": append([]string{}, ids...)})
+}
+
+// PurgeQueue removes the jobs in a state, or with "" all, and returns their number.
+func (c *Client) PurgeQueue(ctx context.Context, queue, state string) (int, error) {
+	r := request{"queue": queue}
+	setNonZero(r, "state", state)
+	return c.count(ctx, "queue.purge", r)
+}
+
+func (c *Client) count(ctx context.Context, op string, r request) (int, error) {
+	var reply struct{ Count int }
+	err := c.Call(ctx, op, r, &reply)
+	return reply.Count, err
+}
