@@ -37,7 +37,7 @@ class Connection {
     }
   }
 
-  /** @param {net.Socket} socket */
+  /** @param {import("node:stream").Duplex} socket */
   constructor(socket) {
     this.socket = socket.on("error", () => {}); // read() reports it
     this.life = new AbortController();
@@ -84,12 +84,18 @@ class Connection {
   async fill(size) {
     const parts = [this.buffer];
     for (let missing = size - this.buffer.length; missing > 0;) {
-      const { value } = await this.chunks.next().catch(() => ({ value: undefined }));
-      if (!value) throw new HearsayError("disconnected", "the daemon has closed the connection");
-      parts.push(value);
-      missing -= value.length;
+      const chunk = await this.nextChunk();
+      parts.push(chunk);
+      missing -= chunk.length;
     }
     this.buffer = Buffer.concat(parts);
+  }
+
+  /** @returns {Promise<Buffer>} */
+  async nextChunk() {
+    const { value } = await this.chunks.next().catch(() => ({ value: undefined }));
+    if (!value) throw new HearsayError("disconnected", "the daemon has closed the connection");
+    return value;
   }
 
   close() {
@@ -108,6 +114,8 @@ class Multiplexer {
     this.error = undefined;
     /** @type {Map<number | string, Waiter>} By the id of a request, or of a question. */
     this.waiting = new Map();
+    /** @type {Map<number, import("node:stream").Readable>} The input of each channel that it carries. */
+    this.channels = new Map();
     this.dispatch().catch((error) => this.close(error));
   }
 
@@ -121,6 +129,8 @@ class Multiplexer {
       const { line } = frame;
       // A refusal of the whole connection, such as too_many_clients.
       if (line.id === undefined && line.error) throw new HearsayError(line.error.code, line.error.message);
+      if (line.event === "data") this.channels.get(line.channel)?.push(frame.payload);
+      if (line.event === "closed") this.channels.get(line.channel)?.push(null);
       this.waiting.get(line.event ? line.question : line.id)?.take(frame);
       this.waiting.delete(line.id);
     }
@@ -172,6 +182,8 @@ class Multiplexer {
     this.connection.close();
     for (const { reject } of this.waiting.values()) reject(error);
     this.waiting.clear();
+    for (const input of this.channels.values()) input.push(null);
+    this.channels.clear();
   }
 }
 

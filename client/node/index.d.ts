@@ -29,6 +29,7 @@ export class HearsayError extends Error {
    * - `unavailable`: no daemon could be reached, and nothing was sent
    * - `disconnected`: the reply never came, and the request may have been carried out
    * - `no_answer`: of askOne(); `answer` says how it ended, and the responder may have started unless it is `retryable`
+   * - `overdue`: the reason of a job's signal after `runMaxMs`
    * - `closed`: close() has been called
    * - `protocol`: the socket does not speak the local API
    */
@@ -63,6 +64,12 @@ export interface PublishOptions extends Addressed {
   lifetimeMs?: number;
   /** false: fail with `busy` instead of waiting under backpressure. */
   wait?: boolean;
+  /** Keeps the job from workers for up to 30 days. Like the next two, it fails unless a durable queue has the topic. */
+  delayMs?: number;
+  /** Makes a repeated publish harmless: a second job with this id within 24 hours is dropped. */
+  jobId?: string;
+  /** Fails with `too_few_copies` unless so many hosts have the job on disk. */
+  copies?: 1 | 2;
 }
 
 export interface SubscribeOptions extends Abortable {
@@ -99,15 +106,20 @@ export interface AnswerOptions extends Abortable {
 export interface WorkOptions extends Abortable {
   /** How many jobs the worker takes and runs at a time. The default is 1. */
   concurrency?: number;
-  /** The time to confirm, after which another worker gets the job. The default is 30,000. */
+  /** The time to confirm or extend, after which another worker gets the job. The default is 30,000. */
   timeoutMs?: number;
-  /** How often a job is tried before it is reported as failed. The default is 5. */
+  /**
+   * How long the worker extends a running job. Then the job's signal aborts. In a queue the default is an hour, or
+   * `timeoutMs` if that is longer. In a group it is not to extend.
+   */
+  runMaxMs?: number;
+  /** How often a job is tried before it has failed. The default is 35 in a queue, and 5 in a group. */
   attempts?: number;
-  /** The pause after a failed attempt. The default is 1,000. */
+  /** The pause after a failed attempt. The default is 1,000, which a queue doubles each time, up to an hour. */
   retryDelayMs?: number;
-  /** A new group begins with what this host has received in that time. */
+  /** A new queue or group begins with what this host has received in that time. */
   sinceMs?: number;
-  /** Called in place of the warning. What it throws ends the worker. */
+  /** Called in place of the warning. What it throws ends the worker. A queue has no gaps. */
   onGap?: (gap: Gap) => void;
 }
 
@@ -144,11 +156,11 @@ export interface Job extends Message {
   attempt: number;
   /** Another worker may have had it. */
   repeat: boolean;
-  /** Aborts when the connection ends, since the job then goes to another worker. */
+  /** Aborts after `runMaxMs`, and when the connection ends, since the job then goes to another worker. */
   signal: AbortSignal;
   /** Marks it as done before the handler returns, whose result then no longer counts. */
   confirm(): void;
-  /** Starts its time to confirm again. */
+  /** Starts its time to confirm again. With `runMaxMs` the worker does that by itself. */
   extend(): void;
   /** Hands it back, to be offered again after the delay. That is no failed attempt; the result no longer counts. */
   release(delayMs?: number): void;
@@ -238,16 +250,93 @@ export interface Registration {
 }
 
 export interface Responder extends Registration {
-  /** Stops without failing a question: takes no new ones, and waits for the running handlers and their replies. */
+  /**
+   * Stops without failing a question: takes no new ones, and waits for the running handlers and their replies.
+   * A handler may call it, as for a worker.
+   */
   drain(): Promise<void>;
 }
 
-/** It warns of the group's jobs that have failed for good or expired. */
+/** It warns of the jobs that have failed for good or expired. */
 export interface Worker extends Registration {
-  /** Leaves without repeating a job: takes no new ones, and waits for the running handlers and their confirmations. */
+  /** Changes how many jobs it takes at a time. Those that it has run on. */
+  setConcurrency(jobs: number): void;
+  /**
+   * Leaves without repeating a job: takes no new ones, and waits for the running handlers and their confirmations.
+   * A handler that calls it is waited for only a second, and its job is settled when it returns.
+   */
   drain(): Promise<void>;
   /** Ends it at once, as its signal does. The jobs that it holds go to others, flagged as repeats. */
   close(): Promise<void>;
+}
+
+export interface Queue {
+  name: string;
+  topics: string[];
+  /** Publishers are refused. */
+  full: boolean;
+  workers: number;
+  /** Up to two seconds old; null if no host that stores the queue is alive. Running jobs count as waiting. */
+  counts: { waiting: number; delayed: number; failed: number; done: number; bytes: number } | null;
+}
+
+/** What is left out stays as it is. */
+export interface QueueOptions extends Abortable {
+  /** The default is ten million. */
+  maxJobs?: number;
+  /** The default is 10 GiB. */
+  maxBytes?: number;
+  /** The hosts that store it. An empty list makes the choice automatic. */
+  holders?: string[];
+  /** A new queue begins with the messages of that time. */
+  sinceMs?: number;
+}
+
+export type JobState = "waiting" | "delayed" | "failed";
+
+/** A job that is not done yet. */
+export interface StoredJob {
+  id: string;
+  topic: string;
+  state: JobState;
+  attempts: number;
+  /** The label of the host on which it last failed, and the error there. */
+  host?: string;
+  error?: string;
+}
+
+export interface JobsOptions extends Abortable {
+  state?: JobState;
+  /** The default is 100, and the most 1,000. */
+  limit?: number;
+  /** The `next` of the previous call. */
+  after?: string;
+}
+
+/** The durable queues of the network, from any host. */
+export interface Queues {
+  /**
+   * Works on a durable queue, which keeps each message of the topics on disk until one worker on any host has done it.
+   * It creates the queue if need be. A job is confirmed when its handler returns. What that throws is a warning and a
+   * failed attempt.
+   */
+  work(queue: string, topics: string | string[], handler: (job: Job) => unknown,
+    options?: WorkOptions): Promise<Worker>;
+  list(options?: Abortable): Promise<Queue[]>;
+  /** Creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics. */
+  create(queue: string, topics?: string | string[], options?: QueueOptions): Promise<void>;
+  /** Deletes a queue that has no workers, with its jobs. */
+  delete(queue: string, options?: Abortable): Promise<void>;
+  /** With `next`, there are more. */
+  jobs(queue: string, options?: JobsOptions): Promise<{ jobs: StoredJob[]; next?: string }>;
+  /** The payload is null if this user may not read it. */
+  job(queue: string, id: string,
+    options?: Abortable): Promise<StoredJob & { headers: Record<string, string>; payload: Buffer | null }>;
+  /** Makes these jobs due again, or all that have failed. Like the next two, it returns their number. */
+  retry(queue: string, ids?: string[], options?: Abortable): Promise<number>;
+  cancel(queue: string, ids: string[], options?: Abortable): Promise<number>;
+  /** Removes the jobs in a state, or all. */
+  purge(queue: string, state?: JobState, options?: Abortable): Promise<number>;
 }
 
 /** It reconnects after a daemon restart, and keeps the process alive until close(). */
@@ -256,10 +345,8 @@ export interface Client {
   publish(topic: string, payload: Payload, options?: PublishOptions): Promise<string>;
   /** In a pattern, * matches any run of characters and ? matches one. The signal also ends the loop. */
   subscribe(topics: string | string[], options?: SubscribeOptions): Promise<Subscription>;
-  /**
-   * Joins a queue group, in which each message of the topics goes to one worker on any host. A job is confirmed
-   * when its handler returns. What that throws is a warning and a failed attempt.
-   */
+  readonly queues: Queues;
+  /** Like queues.work() for a queue group, whose jobs wait in memory for their message's lifetime. */
   work(group: string, topics: string | string[], handler: (job: Job) => unknown,
     options?: WorkOptions): Promise<Worker>;
   /**
@@ -286,8 +373,13 @@ export interface Client {
   /** Any operation that has neither a payload nor events, such as "status". Returns its reply. */
   call(op: string, keys?: Record<string, unknown>, options?: Abortable): Promise<Record<string, any>>;
   /**
+   * Waits until the daemon has answered all that has been published, set or called so far, and saved all
+   * confirmations. It throws the first failure among them.
+   */
+  flush(options?: Abortable): Promise<void>;
+  /**
    * Closes its subscriptions, watches and registrations, and fails calls that are under way. Drain workers and
-   * responders first.
+   * responders first, and flush(). In a handler that has called drain(), it takes effect when the handler has returned.
    */
   close(): Promise<void>;
 }

@@ -3,9 +3,12 @@
 
 const { setMaxListeners } = require("node:events");
 const { Asker } = require("./asker");
+const { Connector } = require("./channel");
 const { Connection, Multiplexer, abortable } = require("./connection");
 const { HearsayError } = require("./errors");
+const { drainOfCaller } = require("./handlers");
 const { bytesOf, checkOptions, headersOf } = require("./options");
+const { queuesOf } = require("./queues");
 const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
 const { Stream, check, seconds } = require("./stream");
@@ -37,28 +40,36 @@ class Client {
   /** @type {import("./stream").Context} */
   #context;
   /** @type {Record<string, {open?: Multiplexer, opening?: Promise<Multiplexer>}>} */
-  #lanes = { control: {}, publishing: {}, asking: {} }; // backpressure stalls a whole connection
+  #lanes = { control: {}, publishing: {}, asking: {}, listening: {} }; // backpressure stalls a whole connection
   /** @type {Set<import("./index").Subscription>} */
   #subscriptions = new Set();
+  /** @type {Set<Promise<unknown>>} Calls that have no reply yet. */
+  #underWay = new Set();
   #asker;
 
   /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
   constructor({ socket, restartWaitMs = 30000, onWarning }, first) {
     const warn = onWarning ?? ((/** @type {string} */ text) => process.emitWarning(text, "HearsayWarning"));
-    this.#context = { socket, restartWaitMs, warn, closed: this.#closing.signal };
+    const connect = (/** @type {AbortSignal} */ signal) => connector.open(signal);
+    this.#context = { socket, restartWaitMs, warn, closed: this.#closing.signal, connect, lossWarnedAt: -Infinity };
+    /** @type {Connector} */
+    const connector = new Connector(this.#context, () => this.#multiplexer("listening"));
     this.#lanes.control.open = new Multiplexer(first);
     this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
+    this.queues = queuesOf(this, this.#context);
     setMaxListeners(0, this.#closing.signal);
   }
 
   /** @type {Api["publish"]} */
   async publish(topic, payload, options = {}) {
-    checkOptions(options, "to", "sealed", "headers", "lifetimeMs", "wait", "signal");
-    const { to, sealed, headers, lifetimeMs, wait, signal } = options;
+    checkOptions(options, "to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "copies", "signal");
+    const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId, signal } = options;
+    // A daemon without queues refuses `copies`, but would ignore a delay.
+    const { copies = delayMs === undefined && jobId === undefined ? undefined : 1 } = options;
     const bytes = bytesOf(payload);
     const request = {
       op: sealed ? "publish.sealed" : "publish", topic, size: bytes.length, headers: headersOf(headers),
-      lifetime: seconds(lifetimeMs), wait, ...selection(to, sealed),
+      lifetime: seconds(lifetimeMs), wait, delay: seconds(delayMs), job_id: jobId, copies, ...selection(to, sealed),
     };
     const reply = await this.#call("publishing", request, bytes, signal);
     if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
@@ -76,7 +87,7 @@ class Client {
 
   /** @type {Api["work"]} */
   async work(group, topics, handler, options = {}) {
-    return new Worker(this.#context, group, [topics].flat(), handler, options).start();
+    return new Worker(this.#context, "group", group, [topics].flat(), handler, options).start();
   }
 
   /** @type {Api["ask"]} */
@@ -149,7 +160,21 @@ class Client {
     return this.#call("control", { ...keys, op }, undefined, signal);
   }
 
+  /** @type {Api["flush"]} */
+  flush = async (options = {}) => {
+    checkOptions(options, "signal");
+    const all = [...this.#underWay, ...[...this.#subscriptions].map((subscription) => subscription.flush())];
+    await abortable(Promise.allSettled(all).then(() => Promise.all(all)), options.signal);
+  };
+
   async close() {
+    // The job or question of a handler that has drained its own worker or responder is still to be settled.
+    const drained = drainOfCaller();
+    if (drained) drained.then(() => this.#close());
+    else await this.#close();
+  }
+
+  async #close() {
     const results = await Promise.allSettled([...this.#subscriptions].map((subscription) => subscription.close()));
     this.#closing.abort(new HearsayError("closed", "the client has been closed"));
     for (const lane of Object.values(this.#lanes)) lane.open?.close(this.#closing.signal.reason);
@@ -160,6 +185,17 @@ class Client {
 
   /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
   async #call(kind, request, payload, signal) {
+    const reply = this.#send(kind, request, payload, signal);
+    this.#underWay.add(reply);
+    try {
+      return await reply;
+    } finally {
+      this.#underWay.delete(reply);
+    }
+  }
+
+  /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
+  async #send(kind, request, payload, signal) {
     const lane = this.#lanes[kind];
     const open = lane.open?.isOpen && !lane.opening ? lane.open : await abortable(this.#multiplexer(kind), signal);
     signal?.throwIfAborted();

@@ -4,6 +4,7 @@ const { inspect } = require("node:util");
 const { OPEN_MAX } = require("./asker");
 const { onAbort } = require("./connection");
 const { HearsayError } = require("./errors");
+const { Handlers } = require("./handlers");
 const { PAYLOAD_MAX, bytesOf, checkOptions, headersOf } = require("./options");
 const { Stream } = require("./stream");
 const { Turns } = require("./turns");
@@ -22,8 +23,7 @@ class Responder {
   #stream;
   #handler;
   #turns; // only with a concurrency
-  /** @type {Set<Promise<unknown>>} */
-  #running = new Set();
+  #handlers = new Handlers();
   // These two are about the current connection.
   /** @type {Map<string, AbortController>} Questions whose reply the daemon has not taken yet. */
   #open = new Map();
@@ -55,8 +55,7 @@ class Responder {
   }
 
   async #drain() {
-    await this.#stream.leave({ op: "answer", topics: [], id: "leave" });
-    await Promise.all(this.#running); // they outlast their question if they are overdue, or the daemon has gone
+    await this.#handlers.drain(this.#stream.leave({ op: "answer", topics: [], id: "leave" }));
   }
 
   /** @param {Frame} frame */
@@ -64,8 +63,7 @@ class Responder {
     const connection = /** @type {Connection} */ (this.#stream.connection);
     const { event, question } = frame.line;
     if (event === "question") {
-      const running = this.#respond(connection, frame).finally(() => this.#running.delete(running));
-      this.#running.add(running);
+      this.#handlers.start(() => this.#respond(connection, frame));
     } else if (event === "cancelled") {
       this.#open.get(question)?.abort();
     } else if (!event) {

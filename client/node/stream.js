@@ -2,9 +2,10 @@
 
 const { once } = require("node:events");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { Connection, RETRY_PAUSE_MS, onAbort } = require("./connection");
+const { RETRY_PAUSE_MS, onAbort } = require("./connection");
 const { HearsayError } = require("./errors");
 
+/** @typedef {import("./connection").Connection} Connection */
 /** @typedef {import("./connection").Line} Line */
 /** @typedef {import("./connection").Frame} Frame */
 /**
@@ -14,7 +15,14 @@ const { HearsayError } = require("./errors");
  * @property {number} restartWaitMs
  * @property {AbortSignal} closed
  * @property {(text: string) => void} warn
+ * @property {(signal: AbortSignal) => Promise<Connection>} connect gives a stream its connection
+ * @property {number} lossWarnedAt when it last warned of a lost connection, which thousands of streams notice
  */
+
+// How a daemon before 0.4.0 refuses the keys and operations of durable queues.
+const LACKS_QUEUES =
+  /^"(queue|copies|job_id)" is not a key|^"queue(s|\.(create|delete|jobs|retry|cancel|purge))" is not an op/;
+const UPGRADE = "this hearsayd has no durable queues: upgrade it to 0.4.0 or later";
 
 /**
  * Reports the warnings of a reply, and throws its refusal.
@@ -23,8 +31,8 @@ const { HearsayError } = require("./errors");
 function check(context, reply) {
   for (const warning of reply.warnings ?? []) context.warn(warning);
   if (reply.uncovered?.length) context.warn(`this host is a leaf, and flood.topics does not cover ${reply.uncovered}`);
-  if (!reply.ok) throw new HearsayError(reply.error.code, reply.error.message);
-  return reply;
+  if (reply.ok) return reply;
+  throw new HearsayError(reply.error.code, LACKS_QUEUES.test(reply.error.message) ? UPGRADE : reply.error.message);
 }
 
 /** @param {number} [milliseconds] */
@@ -32,7 +40,7 @@ function seconds(milliseconds) {
   return milliseconds === undefined ? undefined : milliseconds / 1000;
 }
 
-/** One request on a connection of its own, and the events that follow it. */
+/** One request on a socket or channel of its own, and the events that follow it. */
 class Stream {
   /**
    * @param {Context} context
@@ -63,7 +71,7 @@ class Stream {
 
   async connect() {
     this.connection?.close();
-    this.connection = await Connection.open(this.context.socket, this.context.restartWaitMs, this.life.signal);
+    this.connection = await this.context.connect(this.life.signal);
     this.life.signal.throwIfAborted();
     const request = this.request();
     this.connection.send(request);
@@ -93,7 +101,10 @@ class Stream {
         yield frame;
         frame = await this.read().catch((error) => {
           if (error.code !== "disconnected" || this.life.signal.aborted) throw error;
-          this.context.warn(`${error.message}; reconnecting`);
+          if (performance.now() - this.context.lossWarnedAt > 1000) {
+            this.context.lossWarnedAt = performance.now();
+            this.context.warn(`${error.message}; reconnecting`);
+          }
           return this.reconnect();
         });
         if (frame.line.event === "lagged") frame = await this.reconnect();

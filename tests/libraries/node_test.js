@@ -153,6 +153,43 @@ withHosts("handlers run up to the concurrency, and drain waits for them", 1, asy
   assert.deepEqual(done.sort(), ids.sort());
 });
 
+withHosts("handlers drain their own worker or responder", 1, async (client, alpha) => {
+  const [own, steps] = [await alpha.connect(), []];
+  const worker = await own.work("workers", "t", async ({ payload }) => {
+    steps.push("start");
+    while (steps.length < 3) await sleep(1);
+    if (`${payload}` === "slow") return steps.push(await sleep(200, "slow"));
+    await worker.drain();
+    await own.close();
+    steps.push("drained");
+  }, { concurrency: 3 });
+  for (const payload of ["drain", "slow", "drain"]) await client.publish("t", payload);
+  await worker.closed;
+  assert.deepEqual(steps.slice(3), ["slow", "drained", "drained"]);
+  assert.equal((await client.call("groups")).groups[0].confirmed, 3);
+
+  const responder = await client.answer("q", () => responder.drain().then(() => "last"));
+  assert.equal(`${(await client.askOne("q")).payload}`, "last");
+  await responder.closed;
+});
+
+withHosts("a drain that a handler does not await ends after that handler", 1, async (client) => {
+  await client.publish("t", "");
+  let hasReturned = false;
+  assert.ok(await new Promise((resolve) => {
+    const worker = client.work("workers", "t", async () => {
+      (await worker).drain().then(() => resolve(hasReturned));
+      hasReturned = await sleep(10, true);
+    }, { sinceMs: 60000 });
+  }));
+});
+
+withHosts("flush throws what has failed", 1, async (client) => {
+  client.publish("", "").catch(() => {});
+  await assert.rejects(client.flush(), { code: "bad_topic" });
+  await client.flush();
+});
+
 withHosts("a released job has not failed, and an aborted worker loses its job", 1, async (client) => {
   const cancel = new AbortController();
   const seen = [];
@@ -194,6 +231,11 @@ withHosts("an option is honoured or refused", 1, async (client, alpha) => {
     watch: (options) => client.watch("*", options),
     members: (options) => client.members(options),
     call: (options) => client.call("ping", {}, options),
+    flush: (options) => client.flush(options),
+    ...Object.fromEntries(Object.entries({
+      work: ["q", "t", () => {}], list: [], create: ["q", "t"], delete: ["q"], jobs: ["q"], job: ["q", "id"],
+      retry: ["q", []], cancel: ["q", []], purge: ["q", "failed"],
+    }).map(([name, words]) => [`queues.${name}`, (options) => client.queues[name](...words, options)])),
   };
   const methods = Object.getOwnPropertyNames(Object.getPrototypeOf(client));
   assert.deepEqual(methods.filter((name) => !Object.hasOwn(calls, name)), ["constructor", "close"]);
@@ -204,7 +246,7 @@ withHosts("an option is honoured or refused", 1, async (client, alpha) => {
   }
   const numbers = {
     publish: ["lifetimeMs"], subscribe: ["sinceMs"], ask: ["timeoutMs"], askOne: ["timeoutMs"], set: ["lifetimeMs"],
-    answer: ["concurrency"], work: ["concurrency", "timeoutMs", "attempts", "retryDelayMs", "sinceMs"],
+    answer: ["concurrency"], work: ["concurrency", "timeoutMs", "runMaxMs", "attempts", "retryDelayMs", "sinceMs"],
   };
   for (const [name, option] of Object.entries(numbers).flatMap(([call, all]) => all.map((one) => [call, one]))) {
     for (const value of [Infinity, -Infinity, -1]) {
