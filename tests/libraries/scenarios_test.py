@@ -1,6 +1,6 @@
 """One list of scenarios for the libraries of all languages, against real daemons.
 
-Usage: scenarios_test.py c|python|go|node. The language's program in drivers/ uses its library with default
+Usage: scenarios_test.py c|python|asyncio|go|node. The language's program in drivers/ uses its library with default
 options, and answers each of these lines with one: `ok`, `refused CODE`, `cancelled`, or `TOPIC SIZE` of a message.
 
     subscribe PATTERN [NAME]    NAME makes it durable
@@ -19,6 +19,22 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     abandon TOPIC               cancels those, and keeps the client open
     answer TOPIC LIMIT          responds in the background, with so many handlers at once
     leave                       drains that responder
+    queue PATTERN NAME          works on a durable queue; the error of `fail` is `as told`
+    extend queue|group NAME MS  works on t/* with 1 s to confirm, which the library extends for so long
+    overdue                     waits until the library has cancelled the job's handler, which then fails
+    limit N                     changes how many jobs the worker takes; `done` is for the last one given
+    last                        the job's handler drains its own worker and returns; waits until the worker has ended
+    enqueue TOPIC MS ID COPIES  publishes with a delay, a job id and copies; 0, - and 0 for none
+    create NAME PATTERN, delete NAME
+    retry NAME, purge NAME      the number of jobs
+    revoke NAME                 cancels the first job, likewise
+    jobs NAME, queues           their topics or names; - for none
+    crowd COUNT                 so many subscriptions, to u/0, u/1 and so on
+    hear N                      waits for a message of one of them: its topic
+    hold KEY VALUE, watch KEY
+    change                      waits for the watch's next value; - if it is deleted
+    spawn                       starts a child as a process pool would, which lives for a minute: its pid
+    post TOPIC COUNT            publishes without waiting for each, flushes, and closes the client
 
 The payload of a request tells the handler of `answer` what to do:
 
@@ -30,71 +46,30 @@ The payload of a request tells the handler of `answer` what to do:
 import contextlib
 import json
 import os
-import pathlib
+import re
 import select
 import signal
 import socket
 import socketserver
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 
 from support.api import Api
-from support.documents import ROOT
+from support.drivers import Program, build_driver
 from support.harness import HEARSAYD
-from support.host import BUILD
-from support.installed import GO_CACHE
 from support.python_client import hearsay
 from support.waiting import PATIENCE, SLACK, eventually
 
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
 
-DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 LANGUAGE = sys.argv.pop(1)
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
 HOUR_MS = 3_600_000
-
-
-def build_driver(folder):
-    program = f"{folder}/driver"
-    if LANGUAGE == "c":
-        library = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
-        subprocess.run(["gcc", "-o", program, f"-I{ROOT}/client", DRIVERS / "driver.c", library,
-                        f"-Wl,-rpath,{library.parent}"], check=True)
-    if LANGUAGE == "go":
-        subprocess.run(["go", "build", "-buildvcs=false", "-o", program], cwd=DRIVERS / "go", check=True,
-                       env={**os.environ, "GOCACHE": GO_CACHE, "GOPATH": f"{folder}/go", "GOPROXY": "off"})
-    return {"python": [sys.executable, DRIVERS / "driver.py"],
-            "node": ["node", DRIVERS / "driver.js"]}.get(LANGUAGE, [program])
-
-
-class Program:
-    def __init__(self, case, host):
-        self.errors = case.enterContext(tempfile.TemporaryFile("a+"))
-        self.process = case.enterContext(subprocess.Popen(
-            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, text=True,
-            env={**os.environ, "HEARSAY_SOCKET": host.path, "PYTHONPATH": str(ROOT / "client/python")}))
-        case.addCleanup(self.process.kill)
-
-    def __call__(self, line):
-        print(line, file=self.process.stdin, flush=True)
-        assert select.select([self.process.stdout], [], [], PATIENCE)[0], f"no answer to `{line}`: {self.log}"
-        return self.process.stdout.readline().strip() or f"it has ended: {self.log}"
-
-    def topics(self, count):
-        return [self("next").split()[0] for _ in range(count)]
-
-    @property
-    def log(self):
-        self.errors.seek(0)
-        return self.errors.read()
-
-    def has_reported_loss(self):
-        return "may be missing" in self.log
+# Classes that a driver has no commands for yet.
+LACKING = {"c": {"Faults"}}
 
 
 class Peer(Api):
@@ -122,7 +97,7 @@ class Peer(Api):
 
 
 class OldDaemon(socketserver.ThreadingUnixStreamServer):
-    """Stands before a host's daemon, and makes it refuse `cancel` and `limit` as that of 0.2.0 does."""
+    """Stands before a host's daemon, and makes it refuse `cancel`, `limit`, channels and queues as 0.2.0 does."""
     daemon_threads = True
     request_queue_size = 128
 
@@ -138,16 +113,33 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
             while ready := select.select([program, daemon], [], [])[0]:
                 if not (data := ready[0].recv(1 << 16)):
                     break
-                data = data.replace(b'"cancel"', b'"unknown"').replace(b'"limit"', b'"unknown"')
+                if ready[0] is program:
+                    data = re.sub(rb'"(cancel|limit|channel(?:.open)?|queues?|copies)"', rb'"\1_"', data)
+                else:
+                    data = re.sub(rb'_(\\" is not)', rb"\1", data)
                 (daemon if ready[0] is program else program).sendall(data)
         self.connections.remove(program)
 
 
 def setUpModule():
-    Program.command = build_driver(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    build_driver(LANGUAGE)
 
 
-class Scenarios(unittest.TestCase):
+class Hosts(unittest.TestCase):
+    def setUp(self):
+        if type(self).__name__ in LACKING.get(LANGUAGE, ()):
+            self.skipTest("its driver lacks the commands")
+
+    def obeying(self, host, *lines):
+        program = Program(self, host)
+        self.assertEqual([program(line) for line in lines], ["ok"] * len(lines))
+        return program
+
+    def old_daemon(self):
+        old = self.enterContext(OldDaemon(self.host))
+        self.addCleanup(old.shutdown)
+        return old
+
     def start_hosts(self, hosts, config=""):
         """Programs run on `self.host`. Messages are published on `self.last`."""
         network = self.enterContext(testing.Network(hosts, config=config))
@@ -155,9 +147,7 @@ class Scenarios(unittest.TestCase):
         self.publisher = self.enterContext(hearsay.Client(self.last.path))
 
     def worker(self, host):
-        program = Program(self, host)
-        self.assertEqual(program("work t/* workers"), "ok")
-        return program
+        return self.obeying(host, "work t/* workers")
 
     def begin(self, subscription, hosts=1, config=""):
         self.start_hosts(hosts, config)
@@ -167,9 +157,7 @@ class Scenarios(unittest.TestCase):
         return self.subscribed(subscription)
 
     def subscribed(self, subscription):
-        program = Program(self, self.host)
-        self.assertEqual(program(f"subscribe {subscription}"), "ok")
-        return program
+        return self.obeying(self.host, f"subscribe {subscription}")
 
     def publish(self, *topics, size=1):
         for topic in topics:
@@ -186,6 +174,8 @@ class Scenarios(unittest.TestCase):
             self.assertTrue(witness.receive(PATIENCE))
         program.process.send_signal(signal.SIGCONT)
 
+
+class Scenarios(Hosts):
     def test_restart_before_the_first_message(self):
         program = self.begin("t/*", hosts=2)
         self.restart_unnoticed(program, self.host.stop, "t/during")
@@ -335,6 +325,141 @@ class Scenarios(unittest.TestCase):
         threading.Thread(target=respond).start()
         self.assertEqual(program("request price trace"), "3.50 trace-back")
         self.assertRegex(program(f"request price {'x' * 2048}"), "refused bad_headers|at most 16 headers")  # C checks
+
+
+@unittest.skipIf(LANGUAGE == "c", "a handle is one connection")
+class Crowds(Hosts):
+    """Programs with so many subscriptions that they share a connection."""
+
+    def connections(self):
+        with Api(self.host.path) as api:
+            return api.call("status")["api"]["clients"]
+
+    def test_10000_subscriptions_leave_room_for_others_and_outlast_a_restart(self):
+        self.start_hosts(2)
+        program = self.obeying(self.host, "crowd 10000", "publish u/9999 1")
+        self.assertEqual(program("hear 9999"), "u/9999")
+        self.assertLess(self.connections(), 20)
+        self.restart_unnoticed(program, self.host.stop, "u/0", "u/5000", "u/9999")
+        self.assertEqual([program(f"hear {number}") for number in (0, 5000, 9999)], ["u/0", "u/5000", "u/9999"])
+        self.assertLess(len(program.log.splitlines()), 100, "a warning for each subscription")
+
+    def test_slow_reader_holds_up_no_other_and_loses_nothing(self):
+        self.start_hosts(1)
+        program = self.obeying(self.host, "crowd 50", "subscribe t/*")
+        burst = self.publish(*(f"t/{number}" for number in range(30)), size=LARGE)
+        self.assertEqual(self.publish("u/49"), [program("hear 49")])
+        self.assertEqual([program("next") for _ in burst], [f"{topic} {LARGE}" for topic in burst])
+
+    def test_durable_reader_and_worker_share_the_connection(self):
+        self.start_hosts(2)
+        for lines, first in ((("subscribe t/* durable", "next", "confirm"), "t/0 1"),
+                             (("work t/* workers", "job", "done"), "t/0 1 0 -")):
+            with self.subTest(lines[0]):
+                program = self.obeying(self.host, "crowd 50", lines[0])
+                self.publish("t/0")
+                self.assertEqual((program(lines[1]), program(lines[2])), (first, "ok"))
+                self.restart_unnoticed(program, self.host.stop, "t/1")
+                topic = program(lines[1]).split()[0]
+                if topic == "t/0" and lines[1] == "job":  # `done` does not wait for the daemon
+                    topic = program("done") and program("job").split()[0]
+                self.assertEqual(topic, "t/1")
+                program.kill()
+
+    def test_old_daemon_gets_a_connection_for_each(self):
+        self.start_hosts(1)
+        program = self.obeying(self.old_daemon(), "crowd 50")
+        self.assertEqual(self.publish("u/49"), [program("hear 49")])
+
+
+class Faults(Hosts):
+    """Situations that client libraries are known to get wrong."""
+
+    def values(self, key):
+        return [value.value for value in self.publisher.values(key)]
+
+    def test_request_waits_for_a_restart(self):
+        self.start_hosts(1)
+        program = Program(self, self.host)
+        self.assertEqual(program("request price trace"), "refused no_responders")
+        self.host.stop()
+        program.tell("request price trace")
+        self.assertFalse(program.has_answer(0.5))
+        self.host.start()
+        self.assertEqual(program.answer(), "refused no_responders")
+
+    def test_watch_ends_on_the_newer_of_two_values(self):
+        self.start_hosts(2)
+        for hosts in ((self.host, self.last), (self.last, self.host)):
+            key = hosts[0].name
+            for host, value in zip(hosts, ("older", "newer")):
+                self.obeying(host, f"hold {key} {value}")
+                eventually(lambda k=key, v=value: v in self.values(k), "the value")
+                time.sleep(0.01)  # times have milliseconds
+            program = self.obeying(self.last, f"watch {key}")
+            self.assertEqual([program("change"), program("change")], ["older", "newer"])
+
+    def test_child_that_outlives_the_program_keeps_nothing(self):
+        self.start_hosts(1)
+        reader = self.obeying(self.host, "hold key value", "subscribe t/* durable")
+        worker = self.worker(self.host)
+        self.publish("t/1")
+        self.assertEqual(worker("job"), "t/1 1 0 -")
+        for program in (reader, worker):
+            self.addCleanup(os.kill, int(program("spawn")), signal.SIGKILL)
+            program.kill()
+        eventually(lambda: not self.values("key"), "the value to end")
+        self.assertEqual(self.subscribed("t/* durable").topics(1), ["t/1"])
+        self.assertRegex(self.worker(self.host)("job"), "^t/1 . 1 -$")
+
+    def test_reader_with_a_backlog_repeats_nothing_after_a_restart(self):
+        self.start_hosts(2)
+        program = self.subscribed("t/* durable")
+        backlog = self.publish(*(f"t/{number}" for number in range(400)))
+        got = program.topics(100)
+        self.host.stop()
+        self.host.start()
+        got += program.topics(300)
+        self.assertEqual(sorted(got), sorted(backlog))
+        self.assertEqual(self.publish("t/after"), program.topics(1))
+
+    @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
+    def test_handler_drains_its_own_worker(self):
+        self.start_hosts(1)
+        first = self.worker(self.host)
+        self.publish("t/1")
+        self.assertEqual([first("job"), first("last")], ["t/1 1 0 -", "ok"])
+        first.kill()
+        self.publish("t/2")
+        self.assertEqual((self.worker(self.host)("job"), first.log), ("t/2 1 0 -", ""))
+
+    @unittest.skipUnless(LANGUAGE == "node", "elsewhere a publish is awaited")
+    def test_flush_before_close_loses_nothing(self):
+        self.start_hosts(1)
+        reader = self.subscribed("t/*")
+        self.obeying(self.host, "post t/posted 3000").kill()
+        self.assertEqual(reader.topics(3000), ["t/posted"] * 3000)
+
+    @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
+    def test_group_extends_a_running_job_if_asked_to(self):
+        self.start_hosts(1)
+        worker = self.obeying(self.host, f"extend group workers {HOUR_MS}")
+        self.publish("t/long")
+        self.assertEqual(worker("job"), "t/long 1 0 -")
+        other = self.worker(self.host)
+        other.tell("job")
+        self.assertFalse(other.has_answer(2.5))
+
+    def test_limit_is_changed_and_outlasts_a_restart(self):
+        self.start_hosts(2)
+        worker = self.obeying(self.host, "work t/* workers", "limit 3")
+        self.restart_unnoticed(worker, self.host.stop, "t/0", "t/1", "t/2")
+        self.assertEqual(sorted(worker("job").split()[0] for _ in range(3)), ["t/0", "t/1", "t/2"])
+        self.assertEqual((worker("limit 1"), worker("done")), ("ok", "ok"))
+        with Api(self.host.path) as api:
+            eventually(lambda: api.call("groups")["groups"][0]["confirmed"] == 1, "the confirmation")
+        self.publish("t/3")  # it still has two
+        self.assertEqual(self.worker(self.host)("job"), "t/3 1 0 -")
 
 
 class Requests(unittest.TestCase):

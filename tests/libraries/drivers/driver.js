@@ -1,6 +1,7 @@
 "use strict";
 // The commands of scenarios_test.py with the library for Node.js.
 
+const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const readline = require("node:readline");
 const { PassThrough } = require("node:stream");
@@ -12,7 +13,11 @@ async function main() {
   const cancel = new AbortController();
   const jobs = new PassThrough({ objectMode: true });
   const nextJob = jobs[Symbol.asyncIterator]();
-  let subscription, last, worker, atHand, responder;
+  let subscription, last, worker, atHand, responder, crowd, watch;
+  const handler = (job) => new Promise((done, fail) => jobs.write({ job, done, fail })).then((then) => then?.());
+  const next = async (feed) => (await feed[Symbol.asyncIterator]().next()).value;
+  const listed = (words) => words.join(" ") || "-";
+  const { queues } = client;
   const sent = new Map();
 
   async function respond({ payload, deadline, signal }) {
@@ -30,8 +35,58 @@ async function main() {
     sent.set(topic, { abandon, outcomes: Promise.all(Array.from({ length }, ask)) });
   }
 
-  async function obey(verb, topic, word, milliseconds) {
-    if (verb === "subscribe") {
+  /** Each gives its answer, or nothing for `ok`. */
+  const commands = {
+    queue: async (topic, name) => void (worker = await queues.work(name, topic, handler)),
+    async extend(kind, name, runMaxMs) {
+      const options = { timeoutMs: 1000, runMaxMs: Number(runMaxMs) };
+      worker = await (kind === "queue" ? queues : client).work(name, "t/*", handler, options);
+    },
+    async overdue() {
+      if (!atHand.job.signal.aborted) await once(atHand.job.signal, "abort");
+      atHand.fail(atHand.job.signal.reason);
+    },
+    limit: (count) => worker.setConcurrency(Number(count)),
+    last() {
+      atHand.done(() => worker.drain().then(() => client.close()));
+      return worker.closed;
+    },
+    async enqueue(topic, delayMs, id, copies) {
+      const jobId = id === "-" ? undefined : id;
+      await client.publish(topic, "", { delayMs: Number(delayMs) || undefined, jobId, copies: +copies || undefined });
+    },
+    create: queues.create,
+    delete: queues.delete,
+    retry: queues.retry,
+    purge: queues.purge,
+    revoke: async (name) => queues.cancel(name, [(await queues.jobs(name, { limit: 1 })).jobs[0].id]),
+    jobs: async (name) => listed((await queues.jobs(name)).jobs.map((job) => job.topic)),
+    queues: async () => listed((await queues.list()).map((queue) => queue.name)),
+    async crowd(length) {
+      crowd = await Promise.all(Array.from({ length }, (_, number) => client.subscribe(`u/${number}`)));
+      crowd = crowd.map((each) => ({ each, first: next(each) })); // as a gateway does, it waits on all
+    },
+    async hear(number) {
+      const { each, first } = crowd[number];
+      crowd[number].first = undefined;
+      return (await (first ?? next(each))).topic;
+    },
+    hold: async (key, value) => void await client.hold(key, value),
+    watch: async (key) => void (watch = await client.watch(key)),
+    change: async () => (await next(watch)).value ?? "-",
+    spawn: () => spawn("sleep", ["60"], { stdio: "ignore" }).pid,
+    async post(topic, count) {
+      for (let number = 0; number < count; number++) client.publish(topic, "");
+      await client.flush();
+      await client.close();
+    },
+  };
+
+  async function obey(verb, ...words) {
+    const [topic, word, milliseconds] = words;
+    if (verb in commands) {
+      return `${await commands[verb](...words) ?? "ok"}`;
+    } else if (verb === "subscribe") {
       subscription = await client.subscribe(topic, { name: word, signal: cancel.signal });
     } else if (verb === "publish") {
       await client.publish(topic, Buffer.alloc(Number(word)));
@@ -39,15 +94,16 @@ async function main() {
       last.confirm();
       await subscription.flush();
     } else if (verb === "work" || verb === "hurry") {
-      const handler = (job) => new Promise((done, fail) => jobs.write({ job, done, fail }));
       const timeoutMs = verb === "hurry" ? 100 : undefined;
       worker = await client.work(word, topic, handler, { timeoutMs, attempts: 2, retryDelayMs: 10 });
     } else if (verb === "job") {
       atHand = (await nextJob.next()).value;
       const { job } = atHand;
       return `${job.topic} ${job.attempt} ${Number(job.repeat)} ${job.headers.traceparent ?? "-"}`;
-    } else if (verb === "done" || verb === "fail") {
-      atHand[verb]();
+    } else if (verb === "done") {
+      atHand.done();
+    } else if (verb === "fail") {
+      atHand.fail(new Error("as told"));
     } else if (verb === "drain") {
       await worker.drain();
     } else if (verb === "request") {
@@ -67,7 +123,7 @@ async function main() {
       await responder.drain();
     } else {
       if (verb === "cancel") setTimeout(() => cancel.abort(), 50);
-      last = (await subscription[Symbol.asyncIterator]().next()).value;
+      last = await next(subscription);
       return `${last.topic} ${last.payload.length}`;
     }
     return "ok";

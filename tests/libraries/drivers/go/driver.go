@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -20,10 +21,18 @@ type driver struct {
 	subscription *hearsay.Subscription
 	last         *hearsay.Message
 	worker       *hearsay.Worker
-	jobs         chan *hearsay.Job
-	results      chan error
+	jobs         chan *running
+	atHand       *running
+	crowd        []*hearsay.Subscription
+	watch        *hearsay.Watch
 	responder    *hearsay.Responder
 	sent         map[string]*batch
+}
+
+// running is a handler, which returns the result of the function that it is sent.
+type running struct {
+	job  *hearsay.Job
+	then chan func(context.Context) error
 }
 
 // batch is the requests of one `send`.
@@ -80,9 +89,10 @@ func milliseconds(word string) time.Duration {
 	return duration
 }
 
-func (d *driver) work(_ context.Context, job *hearsay.Job) error {
-	d.jobs <- job
-	return <-d.results
+func (d *driver) work(ctx context.Context, job *hearsay.Job) error {
+	r := &running{job, make(chan func(context.Context) error)}
+	d.jobs <- r
+	return (<-r.then)(ctx)
 }
 
 func describe(job *hearsay.Job) string {
@@ -96,15 +106,56 @@ func describe(job *hearsay.Job) string {
 	return fmt.Sprintf("%s %d %d %s", job.Topic, job.Attempt, repeat, trace)
 }
 
-func (d *driver) obey(verb, topic, word, last string) (said string, err error) {
+func number(word string) int {
+	value, _ := strconv.Atoi(word)
+	return value
+}
+
+func listed(words []string) string {
+	if line := strings.Join(words, " "); line != "" {
+		return line
+	}
+	return "-"
+}
+
+func (d *driver) manage(ctx context.Context, verb, queue, pattern string) (string, error) {
+	counted := func(count int, err error) (string, error) { return fmt.Sprint(count), err }
+	var words []string
+	switch verb {
+	case "create":
+		return "ok", d.client.CreateQueue(ctx, queue, []string{pattern}, nil)
+	case "delete":
+		return "ok", d.client.DeleteQueue(ctx, queue)
+	case "retry":
+		return counted(d.client.RetryJobs(ctx, queue, nil))
+	case "purge":
+		return counted(d.client.PurgeQueue(ctx, queue, ""))
+	case "queues":
+		queues, err := d.client.Queues(ctx)
+		for _, each := range queues {
+			words = append(words, each.Name)
+		}
+		return listed(words), err
+	}
+	jobs, _, err := d.client.Jobs(ctx, queue, nil)
+	for _, job := range jobs {
+		if verb == "revoke" {
+			return counted(d.client.CancelJobs(ctx, queue, []string{job.ID}))
+		}
+		words = append(words, job.Topic)
+	}
+	return listed(words), err
+}
+
+func (d *driver) obey(words []string) (said string, err error) {
+	verb, topic, word, last := words[0], words[1], words[2], words[3]
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	switch verb {
 	case "subscribe":
 		d.subscription, err = d.client.Subscribe(ctx, []string{topic}, &hearsay.SubscribeOptions{Name: word})
 	case "publish":
-		size, _ := strconv.Atoi(word)
-		_, err = d.client.Publish(ctx, topic, make([]byte, size), nil)
+		_, err = d.client.Publish(ctx, topic, make([]byte, number(word)), nil)
 	case "confirm":
 		d.last.Confirm()
 		err = d.subscription.Flush(ctx)
@@ -115,11 +166,63 @@ func (d *driver) obey(verb, topic, word, last string) (said string, err error) {
 		}
 		d.worker, err = d.client.Work(ctx, word, []string{topic}, d.work, options)
 	case "job":
-		return describe(<-d.jobs), nil
+		d.atHand = <-d.jobs
+		return describe(d.atHand.job), nil
 	case "done":
-		d.results <- nil
+		d.atHand.then <- func(context.Context) error { return nil }
 	case "fail":
-		d.results <- errors.New("as told")
+		d.atHand.then <- func(context.Context) error { return errors.New("as told") }
+	case "overdue":
+		d.atHand.then <- func(job context.Context) error {
+			<-job.Done()
+			cancel()
+			return job.Err()
+		}
+		<-ctx.Done()
+	case "last":
+		drained := make(chan error)
+		d.atHand.then <- func(context.Context) error {
+			go func() { drained <- d.worker.Drain(ctx) }()
+			return nil
+		}
+		err = <-drained
+	case "queue":
+		d.worker, err = d.client.WorkQueue(ctx, word, []string{topic}, d.work, nil)
+	case "extend":
+		work := d.client.Work
+		if topic == "queue" {
+			work = d.client.WorkQueue
+		}
+		options := &hearsay.WorkOptions{Timeout: time.Second, RunMax: milliseconds(last)}
+		d.worker, err = work(ctx, word, []string{"t/*"}, d.work, options)
+	case "limit":
+		err = d.worker.SetConcurrency(number(topic))
+	case "enqueue":
+		options := &hearsay.PublishOptions{Delay: milliseconds(word), JobID: strings.Trim(last, "-"), Copies: number(words[4])}
+		_, err = d.client.Publish(ctx, topic, nil, options)
+	case "create", "delete", "retry", "purge", "revoke", "jobs", "queues":
+		return d.manage(ctx, verb, topic, word)
+	case "crowd":
+		d.crowd = make([]*hearsay.Subscription, number(topic))
+		for i := 0; i < len(d.crowd) && err == nil; i++ {
+			d.crowd[i], err = d.client.Subscribe(ctx, []string{fmt.Sprint("u/", i)}, nil)
+		}
+	case "hear":
+		if d.last, err = d.crowd[number(topic)].Next(ctx); err == nil {
+			return d.last.Topic, nil
+		}
+	case "hold":
+		_, err = d.client.Hold(ctx, topic, word)
+	case "watch":
+		d.watch, err = d.client.Watch(ctx, topic)
+	case "change":
+		value, err := d.watch.Next(ctx)
+		return listed([]string{value.Value}), err
+	case "spawn":
+		child := exec.Command("sleep", "60")
+		if err = child.Start(); err == nil {
+			return fmt.Sprint(child.Process.Pid), nil
+		}
 	case "drain":
 		err = d.worker.Drain(ctx)
 	case "request":
@@ -127,15 +230,13 @@ func (d *driver) obey(verb, topic, word, last string) (said string, err error) {
 		answer, err := d.client.AskOne(ctx, topic, nil, options)
 		return fmt.Sprintf("%s %s", answer.Payload, answer.Headers["traceparent"]), err
 	case "send":
-		count, _ := strconv.Atoi(word)
-		d.send(topic, count, milliseconds(last))
+		d.send(topic, number(word), milliseconds(last))
 	case "collect":
 		return d.sent[topic].collect(), nil
 	case "abandon":
 		d.sent[topic].abandon()
 	case "answer":
-		limit, _ := strconv.Atoi(word)
-		d.responder, err = d.client.Answer(ctx, []string{topic}, d.respond, &hearsay.AnswerOptions{Concurrency: limit})
+		d.responder, err = d.client.Answer(ctx, []string{topic}, d.respond, &hearsay.AnswerOptions{Concurrency: number(word)})
 	case "leave":
 		err = d.responder.Drain(ctx)
 	default:
@@ -155,10 +256,9 @@ func main() {
 		log.Fatal(err)
 	}
 	defer client.Close()
-	d := driver{client: client, jobs: make(chan *hearsay.Job), results: make(chan error), sent: map[string]*batch{}}
+	d := driver{client: client, jobs: make(chan *running), sent: map[string]*batch{}}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		words := append(strings.Fields(lines.Text()), "", "", "")
-		said, err := d.obey(words[0], words[1], words[2], words[3])
+		said, err := d.obey(append(strings.Fields(lines.Text()), "", "", "", ""))
 		var refusal *hearsay.Error
 		switch {
 		case errors.As(err, &refusal):
