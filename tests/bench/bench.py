@@ -58,6 +58,7 @@ import sealing  # noqa: E402
 import share  # noqa: E402
 import slow_links  # noqa: E402
 import small_machine  # noqa: E402
+import socket_io  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
 import values  # noqa: E402
@@ -75,10 +76,12 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
-              "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
+              "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
+              "socket_io": socket_io}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
-WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
+LONG = {"groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
+        "socket_io"}
+WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",
                "large_message"}

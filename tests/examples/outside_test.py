@@ -3,16 +3,18 @@
 folder, and then publish and receive through a real daemon. CC, CXX and HEARSAY_PYTHON may name those of another
 architecture.
 """
+import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
 
-from support.documents import printed
+from support.documents import ROOT, printed
 from support.harness import Case
-from support.installed import commit_checkout
+from support.installed import SOCKET_IO, commit_checkout, npm_modules
 
 HANDED_ON = ("PATH", "CC", "CXX", "QEMU_CPU", "HEARSAY_PYTHON")
 C = r"""
@@ -51,6 +53,21 @@ with hearsay.subscribe("greetings") as messages, hearsay.Client() as client:
     client.publish("greetings", "hello")
     message = messages.receive(10)
     print(message.name, "says", message.text())
+"""
+NODE = """
+import { createServer } from "node:http";
+import { connect } from "hearsay";
+import { createAdapter } from "hearsay/socket.io";
+import { Server } from "socket.io";
+
+const client = await connect();
+const [first, second] = [1, 2].map(() => new Server(createServer(), { adapter: createAdapter(client) }));
+const heard = new Promise((resolve) => second.on("greetings", resolve));
+while (await first.sockets.adapter.serverCount() < 2) await new Promise((resolve) => setTimeout(resolve, 10));
+first.serverSideEmit("greetings", "hello");
+console.log((await client.members())[0].name, "says", await heard);
+await Promise.all([first.close(), second.close()]);
+await client.close();
 """
 
 
@@ -115,6 +132,21 @@ class Outside(Case):
     def test_installed_by_pip_from_a_wheel(self):
         self.listen_after_pip("/usr/bin/python3 -m pip wheel git+file:///path/to/hearsay",
                               "env/bin/python -m pip install hearsay-*-py3-none-any.whl")
+
+    @unittest.skipUnless(shutil.which("npm"), "needs npm")
+    def test_installed_by_npm_with_socket_io(self):
+        version = (ROOT / "config/version.txt").read_text().strip()
+        self.typed("npm pack /path/to/hearsay")
+        for number, source in enumerate(("git+file:///path/to/hearsay", f"~/hearsay-{version}.tgz")):
+            with self.subTest(source):
+                (app := pathlib.Path(self.folder) / f"app{number}").mkdir()
+                (app / "package.json").write_text('{"name": "app", "version": "1.0.0"}')
+                (app / "listen.mjs").write_text(NODE)
+                listed = json.loads(self.typed(f"cd {app}; npm install --silent --offline {source}; npm ls --json"))
+                self.assertEqual(listed["dependencies"]["hearsay"]["version"], version)
+                self.assertEqual([each.name for each in (app / "node_modules").glob("[!.]*")], ["hearsay"])
+                shutil.copytree(npm_modules(*SOCKET_IO), app / "node_modules", dirs_exist_ok=True)
+                self.assertEqual(self.typed(f"node {app}/listen.mjs"), "alpha says hello\n")
 
 
 if __name__ == "__main__":

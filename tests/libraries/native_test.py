@@ -1,5 +1,6 @@
 """The libraries with their languages' own tools: their tests, and programs outside this checkout that get them
 from a git URL as docs/API.md says."""
+import json
 import os
 import pathlib
 import socket
@@ -79,6 +80,8 @@ class Native(unittest.TestCase):
         installed = self.home / "node_modules/hearsay"
         self.assertTrue((installed / "client/node/index.d.ts").exists())
         self.assertFalse((installed / "daemon").exists())
+        self.assertEqual(json.loads((installed / "package.json").read_text())["version"],
+                         (ROOT / "config/version.txt").read_text().strip())
 
     def test_mypy_sees_the_types_of_the_installed_module(self):
         (self.home / "app.py").write_text("import hearsay.testing\nhearsay.Client().publish('t', 7)\n")

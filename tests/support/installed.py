@@ -1,4 +1,5 @@
 """The libraries as a package would install them, for programs from outside this tree."""
+import hashlib
 import os
 import pathlib
 import shutil
@@ -7,6 +8,16 @@ import subprocess
 from support.documents import ROOT
 
 GO_CACHE = str(ROOT / "build/go-cache")  # shared, since each test would compile the same again
+SOCKET_IO = ("socket.io@4.8.1", "socket.io-adapter@2.5.5", "socket.io-client@4.8.1")
+
+
+def npm_modules(*packages):
+    """For NODE_PATH: a folder with these packages of the npm registry, which is fetched once."""
+    prefix = ROOT / "build/npm" / hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
+    if not (prefix / "package-lock.json").exists():  # npm writes it last
+        subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--prefix", prefix, *packages],
+                       check=True)
+    return str(prefix / "node_modules")
 
 
 def install(folder, *parts):

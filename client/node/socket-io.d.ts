@@ -1,0 +1,16 @@
+import { Client } from "./index";
+
+export interface AdapterOptions {
+  /** The start of the topics, which the namespace's name follows. The default is "socket.io". */
+  topic?: string;
+  /** Milliseconds between the heartbeats of a server: 5,000. */
+  heartbeatInterval?: number;
+  /** After so many without one, the other servers stop waiting for it: 10,000. */
+  heartbeatTimeout?: number;
+}
+
+/**
+ * For `new Server({ adapter })` of Socket.IO 4.7.5 or later. Close the server before the client.
+ * docs/SOCKET-IO.md has the limits.
+ */
+export function createAdapter(client: Client, options?: AdapterOptions): (namespace: any) => any;

@@ -1,0 +1,21 @@
+"""The adapter for Socket.IO, with npm's socket.io: socket_io/chat_test.js."""
+import os
+import subprocess
+import unittest
+
+from support.documents import ROOT
+from support.harness import HEARSAYD
+from support.installed import SOCKET_IO, npm_modules
+
+
+class SocketIo(unittest.TestCase):
+    def test_the_chat(self):
+        done = subprocess.run(["node", ROOT / "tests/libraries/socket_io/chat_test.js"],
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300,
+                              env={**os.environ, "HEARSAYD": HEARSAYD, "NODE_PATH": npm_modules(*SOCKET_IO)})
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertRegex(done.stdout, r"[#ℹ] pass 2\n")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
