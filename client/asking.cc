@@ -151,6 +151,30 @@ hearsay_code hearsay::client::ask_sealing(hearsay_client* handle, std::string_vi
     return code;
 }
 
+hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given) {
+    if (given == nullptr) return {};
+    const hearsay_job_options options = whole_of(given, "hearsay_job_options");
+    if (options.job_id != nullptr && !is_text(options.job_id))
+        throw Error(HEARSAY_BAD_ARGUMENT, "a job's id has 1 to 200 bytes of UTF-8", "");
+    return options;
+}
+
+hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, const void* payload,
+                                 std::size_t size, const hearsay_job_options* options,
+                                 char* message_id) {
+    return guarded(handle, [&] {
+        if (!is_safe_topic(topic)) return refuse_topic(handle);
+        const hearsay_job_options job = hearsay::client::whole_job_options(options);
+        const Secrecy secrecy = job.sealed != 0 ? Secrecy::sealed : Secrecy::plain;
+        const hearsay_code code =
+            send_to(handle,
+                    hearsay::client::publish_request(topic, &job.options, secrecy) +
+                        hearsay::client::job_members(job),
+                    job.to, job.to_count, payload, size, secrecy);
+        return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
+    });
+}
+
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, std::size_t count,
                                 const char* topic, const void* payload, std::size_t size,
                                 const hearsay_publish_options* options, char* message_id) {

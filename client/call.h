@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <new>
 #include <optional>
 #include <stdexcept>
@@ -55,6 +56,21 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
     }
 }
 
+// A struct that begins with its `size`. A later header may have more members, and one that is set
+// must not be ignored. `what` names it for people. Throws Error.
+template <typename Sized>
+Sized whole_of(const Sized* given, const std::string& what) {
+    if (given == nullptr || given->size < sizeof *given)
+        throw Error(HEARSAY_BAD_ARGUMENT,
+                    ("a " + what + " is needed, with its sizeof in `size`").c_str(), "");
+    const auto* const bytes = reinterpret_cast<const unsigned char*>(given);
+    if (std::any_of(bytes + sizeof *given, bytes + given->size,
+                    [](auto byte) { return byte != 0; }))
+        throw Error(HEARSAY_BAD_ARGUMENT, ("this libhearsay is too old for that " + what).c_str(),
+                    "");
+    return *given;
+}
+
 // The daemon checks topics. Here only what could make it lose its place in what is sent: then it
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
@@ -67,6 +83,8 @@ std::optional<std::string> recipients_member(hearsay_client* handle, const char*
 // ask() for an operation of sealing, which a daemon may be too old for.
 hearsay_code ask_sealing(hearsay_client* handle, std::string_view members,
                          std::string_view payload = {});
+// With the defaults for null. Throws Error.
+hearsay_job_options whole_job_options(const hearsay_job_options* given);
 hearsay_code confirm_job(hearsay_client* handle, const char* id);
 // Keeps what the reply says of the hosts that are meant, if it does.
 void note_reach(hearsay_client* handle);

@@ -64,9 +64,10 @@ void Following::note_finished(Received& message) {
         ++finished_in_row_;
 }
 
-void Following::finish_all() {
-    for (Received& message : received_) note_finished(message);
-    for (auto& [id, given] : given_before_) given.is_finished = true;
+void Following::finish_all(const std::set<std::string_view>& except) {
+    for (Received& message : received_)
+        if (!except.contains(message.id)) note_finished(message);
+    for (auto& [id, given] : given_before_) given.is_finished |= !except.contains(id);
 }
 
 bool Following::has_finished(std::size_t at_least) const {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +36,7 @@ public:
     bool receive(const std::string& id);
     // In any order.
     void finish(const std::string& id);
-    void finish_all();
+    void finish_all(const std::set<std::string_view>& except = {});
     struct Finished {
         std::string id;
         bool is_alone = false;  // else all before it are finished too

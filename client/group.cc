@@ -1,4 +1,4 @@
-// Queue groups: the C side. The daemon keeps all state; a handle only remembers how to join again.
+// Workers of groups and queues. The daemon keeps all state; a handle remembers how to join again.
 #include <algorithm>
 #include <cstring>
 
@@ -10,10 +10,13 @@
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
 using hearsay::client::seconds_text;
+using hearsay::client::with_limit;
 
 namespace {
 
 constexpr std::size_t kIdsPerRequest = 1024;  // the daemon's most
+// More than the daemon keeps, so that a character which is cut here is not among that.
+constexpr std::size_t kErrorSizeMax = 256;
 
 hearsay_code ask_about_job(hearsay_client* handle, const char* op, const char* id,
                            const std::string& more = "") {
@@ -22,6 +25,37 @@ hearsay_code ask_about_job(hearsay_client* handle, const char* op, const char* i
     if (!is_safe_topic(id)) return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a job is needed");
     return handle->ask(R"("op":)" + hearsay::json_of(op) + R"(,"message":)" + hearsay::json_of(id) +
                        more);
+}
+
+hearsay_code join_as_worker(hearsay_client* handle, bool is_queue, const char* name,
+                            const char* const* topics, std::size_t count,
+                            const hearsay_group_options* options) {
+    if (topics == nullptr || count == 0 || !std::all_of(topics, topics + count, is_safe_topic))
+        return hearsay::client::refuse_topic(handle);
+    if (!is_safe_topic(name))
+        return handle->fail(HEARSAY_BAD_ARGUMENT, "a name has 1 to 64 characters");
+    if (handle->listening.has_topics() || handle->following.is_on() || handle->is_worker)
+        return handle->fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
+    const hearsay_group_options chosen = options == nullptr ? hearsay_group_options{} : *options;
+    std::string request = hearsay::client::topics_request("subscribe", topics, count) +
+                          (is_queue ? R"(,"queue":)" : R"(,"group":)") + hearsay::json_of(name);
+    if (chosen.timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(chosen.timeout_ms);
+    if (chosen.attempts > 0) request += R"(,"attempts":)" + std::to_string(chosen.attempts);
+    if (chosen.since_ms > 0) request += R"(,"since":)" + seconds_text(chosen.since_ms);
+    handle->reconnects = true;
+    const hearsay_code code = handle->ask_newer(with_limit(request, chosen.limit));
+    if (code != HEARSAY_OK) return code;
+    handle->is_worker = true;
+    handle->is_in_queue = is_queue;
+    handle->group_request = std::move(request);
+    handle->job_limit = chosen.limit;
+    return code;
+}
+
+std::string release_members(std::uint32_t delay_ms, bool has_failed) {
+    std::string members = has_failed ? R"(,"failed":true)" : R"(,"failed":false)";
+    if (delay_ms > 0) members += R"(,"delay":)" + seconds_text(delay_ms);
+    return members;
 }
 
 }  // namespace
@@ -33,26 +67,23 @@ hearsay_code hearsay::client::confirm_job(hearsay_client* handle, const char* id
 hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
                                 const char* const* topics, std::size_t count,
                                 const hearsay_group_options* options) {
+    return guarded(handle,
+                   [&] { return join_as_worker(handle, false, group, topics, count, options); });
+}
+
+hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
+                                const char* const* topics, std::size_t count,
+                                const hearsay_group_options* options) {
+    return guarded(handle,
+                   [&] { return join_as_worker(handle, true, queue, topics, count, options); });
+}
+
+hearsay_code hearsay_set_job_limit(hearsay_client* handle, std::uint32_t limit) {
     return guarded(handle, [&] {
-        if (topics == nullptr || count == 0 || !std::all_of(topics, topics + count, is_safe_topic))
-            return hearsay::client::refuse_topic(handle);
-        if (!is_safe_topic(group))
-            return handle->fail(HEARSAY_BAD_ARGUMENT, "a name has 1 to 64 characters");
-        if (handle->listening.has_topics() || handle->following.is_on() || handle->is_worker)
-            return handle->fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
-        const hearsay_group_options chosen =
-            options == nullptr ? hearsay_group_options{} : *options;
-        std::string request = hearsay::client::topics_request("subscribe", topics, count) +
-                              R"(,"group":)" + hearsay::json_of(group) + R"(,"limit":)" +
-                              std::to_string(std::max(chosen.limit, 1U));
-        if (chosen.timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(chosen.timeout_ms);
-        if (chosen.attempts > 0) request += R"(,"attempts":)" + std::to_string(chosen.attempts);
-        if (chosen.since_ms > 0) request += R"(,"since":)" + seconds_text(chosen.since_ms);
-        handle->reconnects = true;
-        const hearsay_code code = handle->ask_newer(request);
-        if (code != HEARSAY_OK) return code;
-        handle->is_worker = true;
-        handle->group_request = std::move(request);
+        if (handle->group_request.empty())
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "this handle is no worker, or has left");
+        const hearsay_code code = handle->ask(with_limit(handle->group_request, limit));
+        if (code == HEARSAY_OK) handle->job_limit = limit;
         return code;
     });
 }
@@ -60,9 +91,18 @@ hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
 hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, std::uint32_t delay_ms,
                              int failed) {
     return guarded(handle, [&] {
-        std::string more = failed != 0 ? R"(,"failed":true)" : R"(,"failed":false)";
-        if (delay_ms > 0) more += R"(,"delay":)" + seconds_text(delay_ms);
-        return ask_about_job(handle, "release", job_id, more);
+        return ask_about_job(handle, "release", job_id, release_members(delay_ms, failed != 0));
+    });
+}
+
+hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, std::uint32_t delay_ms,
+                              const char* error) {
+    return guarded(handle, [&] {
+        std::string members = release_members(delay_ms, true);
+        // A daemon before 0.4.0, which has only groups, refuses the key.
+        if (handle->is_in_queue && error != nullptr)
+            members += R"(,"error":)" + hearsay::json_of({error, strnlen(error, kErrorSizeMax)});
+        return ask_about_job(handle, "release", job_id, members);
     });
 }
 

@@ -23,6 +23,9 @@ constexpr std::size_t kFinishedToldAtOnce = 256;
 // Fewer are told after this time. It bounds the work that a crash of the program repeats.
 constexpr auto kFinishedToldAfter = std::chrono::milliseconds(10);
 
+// Twice what the daemon sends unconfirmed. Only events can get there.
+constexpr std::size_t kAheadMax = 16384;
+
 constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
 
 using Clock = std::chrono::steady_clock;
@@ -74,6 +77,7 @@ hearsay_code hearsay_client::fail(Failure failure) {
 }
 
 void hearsay_client::forget() {
+    ahead.clear();
     inbox.clear();
     inbox_size = 0;
     dropped = 0;
@@ -297,6 +301,13 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     const bool is_due = following.is_on() && Clock::now() - finished_told_at >= kFinishedToldAfter;
     tell_finished(is_interrupted || is_due ? 1 : kFinishedToldAtOnce);
     if (is_interrupted) return fail(HEARSAY_TIMEOUT, "the wait was interrupted");
+    if (!ahead.empty() || (is_due && !connection.has_room())) read_ahead();
+    if (!ahead.empty()) {
+        item = std::move(ahead.front());
+        ahead.pop_front();
+        item.point();
+        return give_out(out);
+    }
     while (true) {
         if (next_of_batch()) {
             if (is_news()) return give_out(out);
@@ -322,6 +333,26 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
         if (code == HEARSAY_TIMEOUT || (code == HEARSAY_OK && !is_news())) continue;
         return code == HEARSAY_OK ? give_out(out) : code;
     }
+}
+
+// A daemon that has restarted takes a confirmation only for what it has sent again. So a reader
+// with a backlog cannot wait until it has worked its way to the end of the old connection: all that
+// it finished meanwhile would come again if it ended. It keeps that backlog, which the new daemon
+// may not have, and reads the new connection beside it, where `following` recognises each message.
+void hearsay_client::read_ahead() {
+    if (!following.is_on() || !reconnects || has_answer_limit || !connection.is_ours() ||
+        ahead.size() >= kAheadMax)
+        return;
+    const bool has_ended = take_in().code == HEARSAY_CLOSED;
+    for (Frame frame;;) {
+        if (!next_of_batch()) {
+            if (!take_kept(frame)) break;
+            if (next_of_frame(std::exchange(frame, {})) != HEARSAY_OK) continue;
+        }
+        if (is_news()) ahead.push_back(item);
+    }
+    if (has_ended) come_back(deadline_in(0), false);
+    tell_finished(1);
 }
 
 bool hearsay_client::check_deadline() {
@@ -366,7 +397,16 @@ void hearsay_client::tell_finished(std::size_t at_least) {
 }
 
 hearsay_code hearsay_client::confirm_all() {
-    following.finish_all();
+    std::set<std::string_view> not_given;
+    for (const hearsay::client::Item& later : ahead)
+        if (later.view.kind == HEARSAY_MESSAGE) not_given.insert(later.id);
+    following.finish_all(not_given);
+    while (!ahead.empty()) {  // then they need not be in a row
+        tell_finished(1);
+        const bool is_under_way = following.unanswered() && connection.fd() >= 0;
+        const hearsay_code code = await_confirmations();
+        if (code != HEARSAY_OK || !is_under_way || !following.has_finished(1)) return code;
+    }
     const auto finished = following.take_finished(last_id + 1, 1);
     if (!finished) return await_confirmations();
     const hearsay_code code = ask(hearsay::client::confirm_request(finished->id, false));
@@ -419,7 +459,10 @@ Failure hearsay_client::make_ready(const Deadline& deadline) {
 }
 
 Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrupted) {
-    if (!connection.is_ours()) listening.let_go_of_values();
+    if (!connection.is_ours()) {
+        listening.let_go_of_values();
+        ahead.clear();
+    }
     lose_questions();
     Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
     const auto attempt = [&] {
@@ -458,7 +501,8 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
     } else if (!group_request.empty()) {
         drop_messages();  // they were jobs of the old connection
         listening_request = ++last_id;
-        requests = request_line(listening_request, group_request);
+        requests =
+            request_line(listening_request, hearsay::client::with_limit(group_request, job_limit));
     } else if (listening.has_topics()) {
         listening_request = ++last_id;
         requests = request_line(listening_request, listening.request_after(newest_id()));

@@ -50,12 +50,13 @@ struct Item {
     // What this library itself has dropped.
     void make_lagged(std::uint64_t missed);
     void make_signal();
+    // After it has been copied or moved.
+    void point();
 
 private:
     bool read_members(std::string_view object);
     // What an event about a question or a value has beside that. True: it may have a payload.
     bool read_talk();
-    void point();
 
     bool is_gone = false;  // a value
 };
@@ -79,8 +80,10 @@ struct hearsay_client {
     bool has_answer_limit = false;  // also after it has stopped answering
     bool cancels_on_close = false;
     bool is_retryable = false;  // of the last failure or item
-    bool is_worker = false;     // of a queue group, also after it has left
+    bool is_worker = false;     // of a group or a queue, also after it has left
+    bool is_in_queue = false;   // the latter
     std::string group_request;  // by which each connection joins; empty: none does
+    std::uint32_t job_limit = 0;  // which that request lacks
     std::string headers;        // the member for all that is sent, with its comma; empty: none
     std::string path;
     int timeout_ms = 5000;
@@ -123,6 +126,7 @@ struct hearsay_client {
     std::size_t entry_index = 0;                  // of the next entry
     std::uint64_t run_left = 0;                   // payloads that the entry before it is for
     hearsay::client::Item item;
+    std::deque<hearsay::client::Item> ahead;  // see read_ahead(); they come before all others
 
     // To `path`; forgets what was before.
     hearsay_code connect();
@@ -134,6 +138,7 @@ struct hearsay_client {
     hearsay_code ask(std::string_view members, std::string_view payload = {});
     // The same for what a daemon before 0.2.0 may not know.
     hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
+    void explain_age(hearsay_code code);
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);
     // `kept_since`: so many frames have entered the inbox since it was asked.
@@ -153,7 +158,6 @@ struct hearsay_client {
 private:
     void note_reply(std::string_view members, hearsay_code code);
     void note_warnings(std::string_view answer);
-    void explain_age(hearsay_code code);
     static std::string request_line(std::uint64_t id, std::string_view members);
     hearsay_code fail_refused(std::string_view answer);
 
@@ -178,6 +182,7 @@ private:
     void tell_finished(std::size_t at_least);
     // Until the daemon has answered the last that it was told over this connection.
     hearsay_code await_confirmations();
+    void read_ahead();
     // Whether the item is to be given out.
     bool is_news();
     // False: nobody waits for the item any more, and its place is freed.

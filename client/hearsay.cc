@@ -63,6 +63,35 @@ hearsay_code publish_some(hearsay_client* handle, const std::string& head,
     return handle->ask(members + "]", bytes);
 }
 
+// `more` are further members of each request.
+hearsay_code publish_all(hearsay_client* handle, const char* topic, const hearsay_bytes* payloads,
+                         std::size_t count, const hearsay_publish_options* options,
+                         const std::string& more, std::size_t* accepted) {
+    if (accepted != nullptr) *accepted = 0;
+    if (!is_safe_topic(topic)) return refuse_topic(handle);
+    const auto is_missing = [](const hearsay_bytes& payload) {
+        return payload.data == nullptr && payload.size > 0;
+    };
+    if (count > 0 && (payloads == nullptr || std::any_of(payloads, payloads + count, is_missing)))
+        return handle->fail(HEARSAY_BAD_ARGUMENT, "payloads are needed");
+    const std::string head = publish_request(topic, options) + more;
+    hearsay_code result = HEARSAY_OK;
+    while (count > 0) {
+        const std::size_t taken = request_size(payloads, count);
+        const hearsay_code code = publish_some(handle, head, payloads, taken);
+        if (code == HEARSAY_OK && options != nullptr &&
+            options->lifetime_ms > HEARSAY_KEPT_ABOVE_MS)
+            hearsay::client::note_reach(handle);
+        if (code != HEARSAY_OK && code != HEARSAY_REFUSED) return code;
+        if (code == HEARSAY_REFUSED) result = code;
+        if (accepted != nullptr)
+            *accepted += json_number(json_member(handle->reply, "accepted")).value_or(0);
+        payloads += taken;
+        count -= taken;
+    }
+    return result;
+}
+
 }  // namespace
 
 bool hearsay::client::is_safe_topic(const char* topic) {
@@ -172,32 +201,28 @@ hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const vo
 hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, std::size_t count,
                                   const hearsay_publish_options* options, std::size_t* accepted) {
+    return guarded(
+        handle, [&] { return publish_all(handle, topic, payloads, count, options, "", accepted); });
+}
+
+hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
+                                  const hearsay_bytes* payloads, std::size_t count,
+                                  const hearsay_job_options* options, std::size_t* accepted) {
     return guarded(handle, [&] {
         if (accepted != nullptr) *accepted = 0;
-        if (!is_safe_topic(topic)) return refuse_topic(handle);
-        const auto is_missing = [](const hearsay_bytes& payload) {
-            return payload.data == nullptr && payload.size > 0;
-        };
-        if (count > 0 &&
-            (payloads == nullptr || std::any_of(payloads, payloads + count, is_missing)))
-            return handle->fail(HEARSAY_BAD_ARGUMENT, "payloads are needed");
-        const std::string head = publish_request(topic, options);
-        hearsay_code result = HEARSAY_OK;
-        while (count > 0) {
-            const std::size_t taken = request_size(payloads, count);
-            const hearsay_code code = publish_some(handle, head, payloads, taken);
-            if (code == HEARSAY_OK && options != nullptr &&
-                options->lifetime_ms > HEARSAY_KEPT_ABOVE_MS)
-                hearsay::client::note_reach(handle);
-            if (code != HEARSAY_OK && code != HEARSAY_REFUSED) return code;
-            if (code == HEARSAY_REFUSED) result = code;
-            if (accepted != nullptr)
-                *accepted += json_number(json_member(handle->reply, "accepted")).value_or(0);
-            payloads += taken;
-            count -= taken;
-        }
-        return result;
+        const hearsay_job_options job = hearsay::client::whole_job_options(options);
+        if (job.job_id != nullptr || job.to_count != 0 || job.sealed != 0)
+            return handle->fail(HEARSAY_BAD_ARGUMENT,
+                                "job_id, to and sealed are for hearsay_publish_job()");
+        const hearsay_code code = publish_all(handle, topic, payloads, count, &job.options,
+                                              hearsay::client::job_members(job), accepted);
+        handle->explain_age(code);
+        return code;
     });
+}
+
+int hearsay_copies(const hearsay_client* handle) {
+    return static_cast<int>(json_number(json_member(handle->reply, "copies")).value_or(0));
 }
 
 const char* hearsay_slowed(const hearsay_client* handle) { return handle->slowed.c_str(); }

@@ -133,6 +133,29 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_publish_options* options, size_t* accepted);
 
+/* For a topic that a durable queue has. Zero it, set `size`, then what you need. */
+typedef struct hearsay_job_options {
+    size_t size;                     /* sizeof(hearsay_job_options), so that members can be added */
+    hearsay_publish_options options; /* without a lifetime the job never expires */
+    uint32_t delay_ms;               /* before a worker gets it; at most 30 days */
+    uint32_t copies;                 /* disks that must have it: 1 or 2; 0: one */
+    const char* job_id;    /* 1 to 200 bytes; a second job with it in 24 hours is dropped */
+    const char* const* to; /* as of hearsay_publish_to(), if `to_count` is not 0 */
+    size_t to_count;
+    int sealed; /* as hearsay_publish_sealed() */
+} hearsay_job_options;
+
+/* Any publish on a queue's topic makes a job. These two have the options of jobs, and are refused
+ * unless the job is stored: with "no_queue", "queue_full" or "too_few_copies". `options` may be
+ * NULL. The second is as hearsay_publish_many(), and takes no `job_id`, `to` or `sealed`. */
+hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, const void* payload,
+                                 size_t size, const hearsay_job_options* options, char* message_id);
+hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
+                                  const hearsay_bytes* payloads, size_t count,
+                                  const hearsay_job_options* options, size_t* accepted);
+/* Right after any publish that was accepted: how many disks have the job. 0: no queue has it. */
+int hearsay_copies(const hearsay_client* handle);
+
 /* Of the last publish, accepted or "busy": a sentence that names the host whose bandwidth has
  * slowed it; "": none has. */
 const char* hearsay_slowed(const hearsay_client* handle);
@@ -436,14 +459,14 @@ hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, s
  * in a backlog with the first one that comes 10 ms or more after it last heard. That never waits.
  * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it,
  * unless the connection had ended before the call.
- * A worker of a group confirms each job by its id, and the daemon has noted it on return. */
+ * A worker confirms each job by its id, and the daemon has noted it on return. */
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);
 
 typedef struct hearsay_group_options {
     uint32_t limit;      /* of unconfirmed jobs, up to 8192; 0: one at a time */
     uint32_t timeout_ms; /* to confirm a job, from when the daemon sends it; 0: 30 seconds */
-    uint32_t attempts;   /* then a job is given up; 0: five */
-    uint32_t since_ms;   /* a new group begins with what came in so many milliseconds; 0: now */
+    uint32_t attempts;   /* then a job has failed; 0: five, in a queue 35 */
+    uint32_t since_ms;   /* a new one begins with what came in so many milliseconds; 0: now */
 } hearsay_group_options;
 
 /* Makes this handle a worker of a queue group: each message of these topics is a job for one of the
@@ -462,11 +485,25 @@ typedef struct hearsay_group_options {
 hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
                                 const char* const* topics, size_t count,
                                 const hearsay_group_options* options);
-/* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt.
- * This and the next are refused with "no_such_message" if the job is no longer this worker's. */
+/* The same for a durable queue, whose jobs stay on disk until they are done. It creates the queue,
+ * or adds the topics to it, if need be. A job that has run out of attempts is kept as failed, and
+ * none expires unless its publisher says so. All that follows is for both kinds of worker. */
+hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
+                                const char* const* topics, size_t count,
+                                const hearsay_group_options* options);
+/* Changes `limit`. The worker keeps the jobs that it has. */
+hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
+/* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt,
+ * and without a delay a queue backs off: a second, doubling up to an hour.
+ * This and the next two are refused with "no_such_message" if the job is no longer this worker's.
+ */
 hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
                              int failed);
-/* Its time to confirm starts again. */
+/* hearsay_release() of a job that has failed, with the cause, which may be NULL. A queue keeps its
+ * first 200 bytes for `hearsay queue show`, where others may read it; a group keeps none. */
+hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
+                              const char* error);
+/* Its time to confirm starts again. Call it now and then during long work. */
 hearsay_code hearsay_extend(hearsay_client* handle, const char* job_id);
 /* No more jobs come, and those that hearsay_next() has not given out go back. Confirm or release
  * the others, before or after this; then closing the handle repeats nothing. */

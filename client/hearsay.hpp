@@ -67,15 +67,29 @@ public:
     // payloads.size(), last_error() says why.
     std::size_t publish_many(const std::string& topic, const std::vector<std::string>& payloads,
                              const hearsay_publish_options& options = {}) {
-        std::vector<hearsay_bytes> views;
-        for (const std::string& payload : payloads)
-            views.push_back({payload.data(), payload.size()});
-        std::size_t accepted = 0;
-        const hearsay_code code = hearsay_publish_many(get(), topic.c_str(), views.data(),
-                                                       views.size(), &options, &accepted);
-        if (code != HEARSAY_REFUSED) check(code);
-        return accepted;
+        return publish_with(hearsay_publish_many, topic, payloads, options);
     }
+    // Both set `options.size`: see hearsay_publish_job(), and publish_many() for the second.
+    std::string publish_job(const std::string& topic, std::string_view payload,
+                            hearsay_job_options options = {},
+                            const std::vector<std::string>& to = {}) {
+        const std::vector<const char*> words = views_of(to);
+        options.size = sizeof options;
+        if (!to.empty()) {
+            options.to = words.data();
+            options.to_count = words.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_publish_job(get(), topic.c_str(), payload.data(), payload.size(), &options,
+                                  id));
+        return id;
+    }
+    std::size_t publish_jobs(const std::string& topic, const std::vector<std::string>& payloads,
+                             hearsay_job_options options = {}) {
+        options.size = sizeof options;
+        return publish_with(hearsay_publish_jobs, topic, payloads, options);
+    }
+    int copies() const { return hearsay_copies(handle_.get()); }
     // Which host has slowed the last publish: see hearsay_slowed().
     std::string slowed() const { return hearsay_slowed(handle_.get()); }
     // To some hosts only: see hearsay_publish_to().
@@ -306,7 +320,17 @@ public:
         const std::vector<const char*> views = views_of(topics);
         check(hearsay_join_group(get(), group.c_str(), views.data(), views.size(), &options));
     }
-    // Both return false if the job is no longer this worker's.
+    // Likewise for a durable queue: see hearsay_join_queue().
+    void join_queue(const std::string& queue, const std::vector<std::string>& topics,
+                    const hearsay_group_options& options = {}) {
+        const std::vector<const char*> views = views_of(topics);
+        check(hearsay_join_queue(get(), queue.c_str(), views.data(), views.size(), &options));
+    }
+    void set_job_limit(std::uint32_t limit) { check(hearsay_set_job_limit(get(), limit)); }
+    // These three return false if the job is no longer this worker's.
+    bool fail_job(const std::string& job, const std::string& error, std::uint32_t delay_ms = 0) {
+        return check_held(hearsay_fail_job(get(), job.c_str(), delay_ms, error.c_str()));
+    }
     bool release(const std::string& job, std::uint32_t delay_ms = 0, bool has_failed = false) {
         return check_held(hearsay_release(get(), job.c_str(), delay_ms, has_failed ? 1 : 0));
     }
@@ -339,6 +363,19 @@ private:
         std::vector<const char*> views;
         for (const std::string& text : texts) views.push_back(text.c_str());
         return views;
+    }
+
+    template <typename Publish, typename Options>
+    std::size_t publish_with(Publish publish_all, const std::string& topic,
+                             const std::vector<std::string>& payloads, const Options& options) {
+        std::vector<hearsay_bytes> views;
+        for (const std::string& payload : payloads)
+            views.push_back({payload.data(), payload.size()});
+        std::size_t accepted = 0;
+        const hearsay_code code =
+            publish_all(get(), topic.c_str(), views.data(), views.size(), &options, &accepted);
+        if (code != HEARSAY_REFUSED) check(code);
+        return accepted;
     }
 
     std::string run_with(decltype(&hearsay_run) start, const std::vector<std::string>& command,

@@ -1,5 +1,6 @@
 #include "client/requests.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <vector>
@@ -26,6 +27,17 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
         request += R"(,"lifetime":)" + seconds_text(options->lifetime_ms);
     if (options != nullptr && options->no_wait != 0) request += R"(,"wait":false)";
     return request;
+}
+
+std::string job_members(const hearsay_job_options& options) {
+    std::string members = R"(,"copies":)" + std::to_string(std::max(options.copies, 1U));
+    if (options.delay_ms > 0) members += R"(,"delay":)" + seconds_text(options.delay_ms);
+    if (options.job_id != nullptr) members += R"(,"job_id":)" + json_of(options.job_id);
+    return members;
+}
+
+std::string with_limit(const std::string& request, std::uint32_t limit) {
+    return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U));
 }
 
 std::string topics_request(const char* op, const char* const* topics, std::size_t count) {

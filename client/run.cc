@@ -50,17 +50,6 @@ hearsay_run_plan plan_with(const hearsay_run_options* options, Secrecy secrecy) 
     return plan;
 }
 
-// A later header may have more members. One that is set must not be ignored.
-hearsay_run_plan whole_plan(const hearsay_run_plan* given) {
-    if (given == nullptr || given->size < sizeof *given)
-        throw Error(HEARSAY_BAD_ARGUMENT, "a plan is needed, with its sizeof in `size`", "");
-    const auto* const bytes = reinterpret_cast<const unsigned char*>(given);
-    if (std::any_of(bytes + sizeof *given, bytes + given->size,
-                    [](auto byte) { return byte != 0; }))
-        throw Error(HEARSAY_BAD_ARGUMENT, "this libhearsay is too old for that plan", "");
-    return *given;
-}
-
 RunOrder order_of(const hearsay_run_plan& given) {
     RunOrder order{RunStep::start, "", (std::uint64_t{given.options.timeout_ms} + 999) / 1000};
     order.input = copy_of(given.input);
@@ -111,7 +100,7 @@ hearsay_code begin_run(hearsay_client* handle, const char* const* words, std::si
                        const std::optional<std::span<const char* const>>& files = std::nullopt) {
     return with_run(handle, true, [&] {
         if (count == 0) return handle->fail(HEARSAY_BAD_ARGUMENT, "a command is needed");
-        runs::Plan plan = plan_of(whole_plan(given));
+        runs::Plan plan = plan_of(hearsay::client::whole_of(given, "plan"));
         plan.order.words = words_of(words, count, "a command is needed");
         if (files) plan.needs = words_of(files->data(), files->size(), "`files` lacks a name");
         auto course = new_course(*handle, std::move(plan));

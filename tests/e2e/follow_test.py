@@ -238,6 +238,43 @@ class Follow(ReaderCase):
             self.assertEqual(ran.read_text().split(), expected)
         self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "20\n")
 
+    def test_a_backlog_is_confirmed_while_it_is_worked_off_after_a_restart_of_the_daemon(self):
+        a, b = self.network_of("alpha", "beta")
+        b.call("subscribe", topics=["t"], name="jobs")
+        subprocess.run(a.command_line("publish", "t", "--lines", "--lifetime", "10min"), check=True,
+                       input=b"".join(b"%03d\n" % n for n in range(500)))
+        ran, pause = b.folder / "ran", b.folder / "pause"
+        job = f"sh -c 'n=$(cat); echo $n >> {ran}; while [ $n = 001 -a -e {pause} ]; do sleep 0.05; done; sleep 0.02'"
+        pause.touch()
+        words = ["subscribe", "t", "--follow=jobs"]
+        with subprocess.Popen(b.command_line(*words, "--exec", job, "--exec-jobs", "1")) as reader:
+            self.addCleanup(reader.kill)
+            eventually(lambda: ran.exists() and "001" in ran.read_text(), "the second command")
+            b.stop()
+            b.start()
+            self.assertEqual(b.command("subscribe", "t", "--since", "1h", "--count", "500").returncode, 0)
+            pause.unlink()
+            eventually(lambda: "030" in ran.read_text(), "thirty commands")
+            reader.terminate()
+        done = list(map(int, ran.read_text().split()))
+        self.assertEqual(done, list(range(len(done))))
+        self.assertIn(int(b.command(*words, "--lines", "--count", "1").stdout), (done[-1], done[-1] + 1))
+
+    def test_a_backlog_that_a_restarted_daemon_has_lost_is_still_worked_off(self):
+        a, lines = self.backlog(20)
+        ran, pause = a.folder / "ran", a.folder / "pause"
+        job = f"sh -c 'echo $(cat) >> {ran}; while [ -e {pause} ]; do sleep 0.05; done; sleep 0.02'"
+        pause.touch()
+        words = ["subscribe", "t", "--follow=jobs", "--exec", job, "--exec-jobs", "1", "--count", "20"]
+        with subprocess.Popen(a.command_line(*words), stderr=subprocess.DEVNULL) as reader:
+            self.addCleanup(reader.kill)
+            eventually(ran.exists, "the first command")
+            a.stop()
+            a.start()
+            pause.unlink()
+            self.assertEqual(reader.wait(20), 0)
+        self.assertEqual(ran.read_text(), lines)
+
     def test_what_a_command_has_not_finished_runs_again_when_the_reader_was_killed(self):
         a = self.daemon("alpha").start()
         a.call("network.create", name="office")
