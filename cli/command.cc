@@ -38,7 +38,7 @@ void group_verbs(CLI::App& app) {
     constexpr std::pair<const char*, const char*> kGroups[] = {
         {"Monitoring", "status top doctor metrics check"},
         {"Membership", "members links ping tags events network connect disconnect forget wait"},
-        {"Messaging", "publish subscribe groups kept withdraw ask answer"},
+        {"Messaging", "publish subscribe queue queues groups kept withdraw ask answer"},
         {"Remote execution", "run handlers"},
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},
@@ -72,6 +72,7 @@ void build(CLI::App& app, Globals& globals) {
     add_top(app, globals);
     add_publish(app, globals);
     add_subscribe(app, globals);
+    add_queue(app, globals);
     add_groups(app, globals);
     add_kept(app, globals);
     add_ask(app, globals);

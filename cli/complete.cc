@@ -6,6 +6,7 @@
 #include "api/kept.h"
 #include "api/links.h"
 #include "api/members.h"
+#include "api/queues.h"
 #include "api/rules.h"
 #include "api/topics.h"
 #include "api/values.h"
@@ -55,6 +56,8 @@ void complete(const Globals& globals, const CompleteOptions& options) {
         if (options.what == "kept")
             for (const auto& kept : visit.ask<api::Kept>({{"brief", true}}).messages)
                 print_word(kept.id);
+        if (options.what == "queues")
+            for (const auto& queue : visit.ask<api::Queues>().queues) print_word(queue.name);
         if (options.what == "neighbours")
             for (const auto& link : visit.ask<api::Links>().links) print_word(label_of(link));
         if (options.what == "hosts")

@@ -19,6 +19,7 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/handle.h"
 #include "client/reconnect.h"
 #include "client/requests.h"
 
@@ -37,11 +38,16 @@ struct PublishOptions {
     std::vector<std::string> to;
     std::vector<std::string> headers;
     std::string lifetime;
+    std::string delay;
+    std::optional<std::string> job_id;
+    std::uint32_t copies = 0;
     bool is_sealed = false;
     bool is_lines = false;
     bool is_no_wait = false;
     bool is_json = false;
     bool is_dry_run = false;
+
+    bool needs_queue() const { return !delay.empty() || job_id || copies != 0; }
 };
 
 // Not a terminal, and not the nothing that cron gives.
@@ -72,6 +78,21 @@ hearsay_publish_options publish_options(const PublishOptions& options) {
     return chosen;
 }
 
+// Views into `options`.
+hearsay_job_options job_options(const PublishOptions& options) {
+    hearsay_job_options chosen{};
+    chosen.options = publish_options(options);
+    chosen.copies = options.copies;
+    chosen.job_id = options.job_id ? options.job_id->c_str() : nullptr;
+    chosen.sealed = options.is_sealed ? 1 : 0;
+    if (options.delay.empty()) return chosen;
+    const Milliseconds delay = duration_argument("--delay", options.delay);
+    if (delay > std::chrono::days(30))
+        throw CLI::ValidationError("--delay", options.delay + " is out of range; at most 30d");
+    chosen.delay_ms = static_cast<std::uint32_t>(delay.count());
+    return chosen;
+}
+
 void tell_away(const Client& client, Json& sent) {
     std::vector<std::string> away;
     std::istringstream labels(client.away());
@@ -85,13 +106,19 @@ bool is_to_be_kept(const PublishOptions& options) {
     return publish_options(options).lifetime_ms > HEARSAY_KEPT_ABOVE_MS;
 }
 
-void tell_reach(const Client& client, const PublishOptions& options, Json& sent) {
-    if (options.to.empty() && !is_to_be_kept(options)) return;
+void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
+    const bool is_job = client.copies() > 0;
+    if (is_job) {
+        sent["queues"] = texts_in(json_member(client.get()->reply, "queues"));
+        sent["copies"] = client.copies();
+    }
+    const bool is_kept = is_to_be_kept(options) && !is_job;
+    if (options.to.empty() && !is_kept) return;
     const Reach reach = reach_of(client);
     sent["hosts"] = reach.hosts;
     sent["too_old"] = reach.too_old;
     tell_too_old(reach);
-    if (is_to_be_kept(options)) tell_away(client, sent);
+    if (is_kept) tell_away(client, sent);
     if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty() &&
         !options.is_sealed)
         std::fprintf(
@@ -101,8 +128,11 @@ void tell_reach(const Client& client, const PublishOptions& options, Json& sent)
 }
 
 // Returns the id of the message.
-std::string publish_to_some(Client& client, const PublishOptions& options, const std::string& topic,
-                            std::string_view payload) {
+std::string publish_alone(Client& client, const PublishOptions& options, const std::string& topic,
+                          std::string_view payload) {
+    if (options.needs_queue())
+        return client.publish_job(topic, payload, job_options(options), options.to);
+    if (options.to.empty()) return client.publish(topic, payload, publish_options(options));
     return options.is_sealed
                ? client.publish_sealed(options.to, topic, payload, publish_options(options))
                : client.publish_to(options.to, topic, payload, publish_options(options));
@@ -140,9 +170,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
         const std::string topic = typed_text(options.topic);
         while (true) {
             try {
-                if (options.to.empty())
-                    return client.publish(topic, payload, publish_options(options));
-                return publish_to_some(client, options, topic, payload);
+                return publish_alone(client, options, topic, payload);
             } catch (const Error&) {
                 if (!is_worth_retry(client, options)) throw;
             }
@@ -177,10 +205,12 @@ private:
 // Returns how many were accepted.
 std::size_t publish_together(Client& client, const PublishOptions& options,
                              const std::vector<std::string>& lines) {
+    if (options.to.empty() && options.needs_queue())
+        return client.publish_jobs(options.topic, lines, job_options(options));
     if (options.to.empty())
         return client.publish_many(options.topic, lines, publish_options(options));
     try {
-        publish_to_some(client, options, options.topic, lines.front());
+        publish_alone(client, options, options.topic, lines.front());
         return 1;
     } catch (const Error& error) {
         if (error.code() != HEARSAY_REFUSED) throw;
@@ -227,7 +257,7 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
 bool ends_lines(const std::string& code) {
     return code == "no_network" || code == "no_such_member" || code == "kept_share_full" ||
            code == "kept_full" || code == "bad_recipient" || code == "unknown_op" ||
-           code == "bad_headers" || is_denial(code);
+           code == "bad_headers" || code == "no_queue" || is_denial(code);
 }
 
 // Lines go out as they come, those that came together in one request.
@@ -300,10 +330,21 @@ void add_publish(CLI::App& app, Globals& globals) {
     add_header_option(verb, options->headers);
     add_duration(verb, "--lifetime", options->lifetime,
                  "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
+    add_duration(verb, "--delay", options->delay,
+                 "For a durable queue: no worker gets the job before this time has passed");
+    verb.add_option("--job-id", options->job_id,
+                    "For a durable queue: a second job with this id within 24 hours is dropped")
+        ->type_name("ID")
+        ->transform(typed_text)
+        ->excludes("--lines");
+    verb.add_option("--copies", options->copies,
+                    "Fail unless a durable queue stores the job on so many disks")
+        ->check(CLI::Range(1, 2))
+        ->type_name("N");
     verb.add_flag("--no-wait", options->is_no_wait, "Fail at once when the queue is full");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
-        publish_options(chosen);  // says what is wrong with them before the daemon is needed
+        job_options(chosen);  // says what is wrong with them before the daemon is needed
         check_recipients(chosen.is_sealed, chosen.to);
         warn_of_host_as_payload(globals, chosen.payload, chosen.to);
         if (chosen.is_dry_run) return print_audience(globals, chosen);

@@ -49,11 +49,14 @@ struct SubscribeOptions {
     bool is_durable() const { return follows() && follow != "true"; }
     std::optional<std::string> exec;
     std::size_t exec_jobs = 4;
-    std::string exec_timeout = "30s";
+    std::string exec_timeout;  // empty: the default
     std::string once;  // as `follow`
     std::optional<std::string> group;
+    std::optional<std::string> queue;
     std::uint32_t attempts = 0;  // 0: the daemon's default
-    std::string confirm_timeout = "30s";
+    std::string confirm_timeout;  // empty: the default
+
+    bool is_worker() const { return group || queue; }
 };
 
 std::string_view payload_of(const hearsay_item& item) {
@@ -120,12 +123,19 @@ void print_event(const hearsay_item& item, const SubscribeOptions& options, cons
     std::printf("%s\n", line.c_str());
 }
 
+// A queue would start and kill a job that is too long again and again for a day, so its limit is
+// only for commands that hang.
 ExecOptions exec_options(const SubscribeOptions& options) {
-    return {split_words("--exec", *options.exec), options.exec_jobs,
-            duration_argument("--exec-timeout", options.exec_timeout)};
+    ExecOptions chosen{split_words("--exec", *options.exec), options.exec_jobs};
+    if (!options.exec_timeout.empty())
+        chosen.timeout = duration_argument("--exec-timeout", options.exec_timeout);
+    else if (options.queue)
+        chosen.timeout = std::chrono::hours(1);
+    return chosen;
 }
 
 Milliseconds confirm_timeout(const SubscribeOptions& options) {
+    if (options.confirm_timeout.empty()) return std::chrono::seconds(30);
     const Milliseconds timeout = duration_argument("--confirm-timeout", options.confirm_timeout);
     if (timeout < std::chrono::seconds(1) || timeout > std::chrono::hours(1))
         throw CLI::ValidationError(
@@ -195,9 +205,9 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
     if (!options.timeout.empty())
         end = Clock::now() + duration_argument("--timeout", options.timeout);
     const ListenLimits limits{options.count, end, options.timeout};
-    if (options.group && options.exec)
+    if (options.is_worker() && options.exec)
         return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options));
-    if (options.group)
+    if (options.is_worker())
         return show_jobs(visit, limits, [&](const hearsay_item& job) {
             print_message(job, options, globals.paint);
         });
@@ -282,34 +292,46 @@ hearsay_group_options group_options(const SubscribeOptions& options) {
     const hearsay_subscribe_options how = subscribe_options(options);
     if (how.since_id != nullptr)
         throw CLI::ValidationError(
-            "--group",
-            "remembers its position; with it, --since takes a time, at which a new group starts");
+            options.queue ? "--queue" : "--group",
+            std::string("remembers its position; with it, --since takes a time, at which a new ") +
+                (options.queue ? "queue" : "group") + " starts");
     return {static_cast<std::uint32_t>(options.exec ? options.exec_jobs : 1),
             static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
             how.since_ms};
 }
 
 void add_group_options(CLI::App& verb, SubscribeOptions& options) {
-    CLI::Option* const group =
-        verb.add_option("--group", options.group,
-                        "Join this queue group: each message goes to one of its workers")
+    const auto add_kind = [&](const char* name, auto& value, const char* help) {
+        return verb.add_option(name, value, help)
             ->type_name("NAME")
             ->excludes("--follow")
             ->excludes("--ordered");
-    verb.add_option("--attempts", options.attempts, "Give up on a job after this many attempts (5)")
+    };
+    add_kind(
+        "--queue", options.queue,
+        "Work on this durable queue: each message is a job, kept until one worker has done it");
+    add_kind("--group", options.group,
+             "Join this queue group: likewise, but in memory and for the message's lifetime")
+        ->excludes("--queue");
+    verb.get_option("--exec-timeout")
+        ->description("Stop a command that takes longer (30s; with --queue 1h)");
+    verb.add_option("--attempts", options.attempts,
+                    "Give up on a job after this many attempts (5; with --queue 35, about a day)")
         ->check(CLI::Range(1, 1000))
-        ->type_name("N")
-        ->needs(group);
+        ->type_name("N");
     add_duration(verb, "--confirm-timeout", options.confirm_timeout,
-                 "Redeliver the jobs of a hung worker after this time (30s)")
-        ->needs(group);
+                 "Redeliver the jobs of a hung worker after this time (30s)");
 }
 
 void check(const SubscribeOptions& options) {
     if (!options.timeout.empty()) duration_argument("--timeout", options.timeout);
     if (!options.once.empty() && !duties::is_duty_name(options.once))
         throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
-    if (options.group) group_options(options);
+    if (options.is_worker())
+        group_options(options);
+    else if (options.attempts != 0 || !options.confirm_timeout.empty())
+        throw CLI::RequiresError(options.attempts != 0 ? "--attempts" : "--confirm-timeout",
+                                 "--group or --queue");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())
@@ -351,7 +373,9 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         std::vector<std::string> topics;
         for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
         visit.use([&](Client& client) {
-            if (chosen.group)
+            if (chosen.queue)
+                client.join_queue(*chosen.queue, topics, group_options(chosen));
+            else if (chosen.group)
                 client.join_group(*chosen.group, topics, group_options(chosen));
             else if (chosen.follows())
                 client.follow(topics, follow_options(chosen));

@@ -17,6 +17,7 @@ void add_members(CLI::App& app, Globals& globals);  // members, links
 void add_publish(CLI::App& app, Globals& globals);
 void add_subscribe(CLI::App& app, Globals& globals);  // subscribe, events
 void add_groups(CLI::App& app, Globals& globals);
+void add_queue(CLI::App& app, Globals& globals);  // queue, queues
 void add_ask(CLI::App& app, Globals& globals);
 void add_answer(CLI::App& app, Globals& globals);
 void add_run(CLI::App& app, Globals& globals);

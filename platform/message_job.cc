@@ -50,6 +50,7 @@ os::Job job_for_message(const hearsay_item& item) {
     job.environment.emplace_back("HEARSAY_SEALED", flag_at(item.line, "sealed") ? "1" : "0");
     job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
     job.environment.emplace_back("HEARSAY_GROUP", text_at(item.line, "group"));
+    job.environment.emplace_back("HEARSAY_QUEUE", text_at(item.line, "queue"));
     const std::int64_t attempt = std::max<std::int64_t>(number_at(item.line, "attempt"), 1);
     job.environment.emplace_back("HEARSAY_ATTEMPT", std::to_string(attempt));
     add_headers(json_member(item.line, "headers"), job.environment);

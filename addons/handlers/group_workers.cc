@@ -19,6 +19,7 @@ constexpr std::uint64_t kGroupSinceMaxMs = 3'600'000;
 GroupWorkers::Worker::Worker(Rule& its_rule)
     : rule(&its_rule),
       group(its_rule.handler.group),
+      queue(its_rule.handler.queue),
       topic(its_rule.handler.topic),
       held(client, kConfirmTimeout, os::log_warning) {
     client.set_timeout(kWorkerTimeoutMs);
@@ -26,12 +27,13 @@ GroupWorkers::Worker::Worker(Rule& its_rule)
 
 void GroupWorkers::advance(std::list<Rule>& rules, bool may_take, const Take& take) {
     const auto takes_jobs = [&](const Rule& rule) {
-        return may_take && !rule.handler.group.empty() && !rule.is_removed && !rule.is_held;
+        return may_take && rule.handler.is_worker() && !rule.is_removed && !rule.is_held;
     };
     for (Worker& worker : workers_)
         if (std::ranges::none_of(rules, [&](const Rule& rule) {
                 return &rule == worker.rule && takes_jobs(rule) &&
-                       rule.handler.group == worker.group && rule.handler.topic == worker.topic;
+                       rule.handler.group == worker.group && rule.handler.queue == worker.queue &&
+                       rule.handler.topic == worker.topic;
             }))
             leave(worker);
     workers_.remove_if([](const Worker& worker) { return !worker.rule && worker.held.empty(); });
@@ -48,21 +50,26 @@ void GroupWorkers::advance(std::list<Rule>& rules, bool may_take, const Take& ta
             hearsay_close(worker.client.get());
             worker.join_at = Clock::now() + kJoinPause;
             if (worker.rule == nullptr) continue;
-            os::log_new_warning(worker.rule->group_problem, worker.rule->handler.name +
-                                                                ": cannot join the group " +
-                                                                worker.group + ": " + error.what());
+            const std::string what =
+                worker.queue.empty() ? "group " + worker.group : "queue " + worker.queue;
+            os::log_new_warning(
+                worker.rule->group_problem,
+                worker.rule->handler.name + ": cannot join the " + what + ": " + error.what());
         }
     }
 }
 
-// A new group begins with the messages since the handler's file was written, as any handler does.
+// A new one begins with the messages since the handler's file was written, as any handler does.
 void GroupWorkers::join(Worker& worker) const {
     hearsay_group_options options{1, static_cast<std::uint32_t>(kConfirmTimeout.count()), 0, 0};
     if (const std::uint64_t since_ms = worker.rule->since_ms; since_ms != 0)
         options.since_ms = static_cast<std::uint32_t>(
             std::min(std::max(unix_ms(), since_ms) - since_ms + 1, kGroupSinceMaxMs));
     worker.client.connect(socket_);
-    worker.client.join_group(worker.group, {worker.topic}, options);
+    if (worker.queue.empty())
+        worker.client.join_group(worker.group, {worker.topic}, options);
+    else
+        worker.client.join_queue(worker.queue, {worker.topic}, options);
     worker.join_at.reset();
     worker.rule->group_problem.clear();
     if (const std::string text = platform::uncovered_text(worker.client); !text.empty())

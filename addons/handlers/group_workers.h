@@ -10,8 +10,8 @@
 
 namespace hearsay::handlers {
 
-// A handler with `group` is a worker of that queue group, on a connection of its own, and takes one
-// job at a time. The group remembers what is done, so the journal has no part in it.
+// A handler with `group` or `queue` is a worker, on a connection of its own, and takes one job at a
+// time. The daemon remembers what is done, so the journal has no part in it.
 class GroupWorkers {
 public:
     using Take = std::function<void(const std::shared_ptr<Event>&, Rule&)>;
@@ -30,6 +30,7 @@ private:
 
         Rule* rule;  // null: it has left, and stays until its job has ended
         std::string group;
+        std::string queue;  // one of the two is empty
         std::string topic;
         client::Client client;
         platform::HeldJobs held;

@@ -54,10 +54,10 @@ struct Event {
     bool is_cancelled = false;   // a question, by its asker
     bool is_echo = false;            // see LoopWatch
     bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
-    // Of a job of a queue group, which is for one handler. It has failed unless this says
-    // otherwise.
+    // Of a job, which is for one handler. It has failed unless this says otherwise.
     platform::HeldJobs* held_by = nullptr;
     platform::HeldJobs::Outcome outcome = platform::HeldJobs::Outcome::failed;
+    std::string error = "the handler has not run it";
 };
 
 // How the last run of a handler went, for people.
@@ -101,7 +101,7 @@ struct Rule {
     std::uint64_t denied = 0;
     std::string last_denial;
     std::string unavailable;  // why permission for the next one cannot be checked; empty: it can
-    std::string group_problem;  // why it is not in its group; empty: it is
+    std::string group_problem;  // why it is not in its group or queue; empty: it is
     LastRun last;
     std::set<std::string> warned_words;  // of `from`, for being ambiguous
 

@@ -110,12 +110,13 @@ void Runner::update(Rule& rule, const Listed& listed) {
     const bool takes_others =
         std::exchange(rule.is_removed, false) || rule.handler.topic != listed.handler.topic ||
         rule.handler.file != listed.handler.file || rule.handler.from != listed.handler.from ||
-        rule.handler.sealed != listed.handler.sealed || rule.handler.group != listed.handler.group;
+        rule.handler.sealed != listed.handler.sealed ||
+        rule.handler.group != listed.handler.group || rule.handler.queue != listed.handler.queue;
     rule.handler = listed.handler;
     rule.is_held = listed.is_missing;
     if (!takes_others) return;
     rule.since_ms = listed.since_ms;
-    rule.has_missed = listed.since_ms != 0 && rule.handler.group.empty();
+    rule.has_missed = listed.since_ms != 0 && !rule.handler.is_worker();
     rule.group_problem.clear();
     rule.loop = {};
     next_word_check_ = {};
@@ -199,7 +200,7 @@ void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_m
     std::vector<Undecided::Entry> entries;
     for (Rule& rule : rules_) {
         if (rule.is_removed || (since_ms != 0 && since_ms != rule.since_ms) ||
-            !rule.handler.group.empty() || !is_for(rule.handler, *event))
+            rule.handler.is_worker() || !is_for(rule.handler, *event))
             continue;
         if (rule.handler.takes_orders) {
             if (!std::exchange(event->is_open_order, true)) entries.push_back({event});
@@ -298,6 +299,7 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
     } else {
         journal_.refuse(event.id, entry.rule->handler.name, unix_ms(),
                         event.is_kept() ? event.remembered_ms() : event.lifetime_ms);
+        event.error = "denied: " + why;
         finish(event, entry.rule);
     }
     if (choice.rule == nullptr) return true;
@@ -550,6 +552,7 @@ void Runner::end(Run& run, const os::JobEnd& how) {
     if (failure.empty()) run.event->outcome = platform::HeldJobs::Outcome::done;
     if (!failure.empty()) {
         ++rule.failed;
+        run.event->error = platform::job_error_text(failure, run.output.last_line());
         os::log_warning(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
                         config::printable(run.event->label));
     }
@@ -559,7 +562,7 @@ void Runner::end(Run& run, const os::JobEnd& how) {
 
 // One handler less.
 void Runner::finish(Event& event, const Rule* rule) {
-    if (event.held_by != nullptr) return event.held_by->end(event.id, event.outcome);
+    if (event.held_by != nullptr) return event.held_by->end(event.id, event.outcome, event.error);
     event.owed.erase(rule);
     if (!event.owed.empty() || event.is_open_order) return;
     // It fails while the connection is made anew: then the message comes again, and is known.

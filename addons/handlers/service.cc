@@ -152,7 +152,7 @@ void Service::look_around() {
 void Service::listen_to_topics() {
     std::vector<std::string> added;
     for (const Listed& listed : folder_.handlers())
-        if (listed.handler.group.empty() && !topics_.contains(listed.handler.topic))
+        if (!listed.handler.is_worker() && !topics_.contains(listed.handler.topic))
             added.push_back(listed.handler.topic);
     if (added.empty()) return;
     try {

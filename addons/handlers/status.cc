@@ -55,6 +55,7 @@ Json json_of(const Rule& rule, const Undecided& undecided) {
     for (const auto& [why, count] : counts) waiting += count;
     json["waiting"] = waiting;
     json["group"] = rule.handler.group;
+    json["queue"] = rule.handler.queue;
     if (!rule.unavailable.empty() && !rule.waiting.empty())
         counts[rule.unavailable] += rule.waiting.size();
     json["undecided"] = Json::array();

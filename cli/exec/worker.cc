@@ -2,7 +2,9 @@
 
 #include <csignal>
 #include <cstdio>
+#include <memory>
 
+#include "api/json/reader.h"
 #include "cli/shared/waiting.h"
 #include "os/process/program.h"
 #include "platform/connection.h"
@@ -37,6 +39,48 @@ void leave_group(Visit& visit) {
     visit.use([](Client& client) { client.leave_group(); });
 }
 
+// The last line of a stream that is not blank, or how it begins.
+class LastLine {
+public:
+    void take(std::string_view text) {
+        for (const char letter : text) {
+            if (letter == '\n' || letter == '\r') {
+                is_ended_ = true;
+                continue;
+            }
+            if (is_ended_ && (letter == ' ' || letter == '\t')) continue;
+            if (std::exchange(is_ended_, false)) line_.clear();
+            if (line_.size() < kSizeMax) line_ += letter;
+        }
+    }
+    const std::string& text() const { return line_; }
+
+private:
+    static constexpr std::size_t kSizeMax = 256;  // more than a queue keeps
+
+    std::string line_;
+    bool is_ended_ = true;
+};
+
+// A queue keeps why a job has failed. What a command says of a sealed job may repeat its text, and
+// stays on this host.
+os::Job command_for(const hearsay_item& item, HeldJobs& held) {
+    os::Job job = platform::job_for_message(item);
+    const auto said = std::make_shared<LastLine>();
+    if (!text_at(item.line, "queue").empty() && !flag_at(item.line, "sealed"))
+        job.on_errors = [said](std::string_view text) {
+            std::fwrite(text.data(), 1, text.size(), stderr);
+            said->take(text);
+            return true;
+        };
+    job.on_end = [&held, id = std::string(item.id), said](const os::JobEnd& end) {
+        using enum HeldJobs::Outcome;
+        held.end(id, end.failure.empty() ? done : failed,
+                 platform::job_error_text(end.failure, printable(said->text())));
+    };
+    return job;
+}
+
 }  // namespace
 
 void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
@@ -64,12 +108,7 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
             if (!held.add(*item)) continue;
             ++seen;
             const std::string id = item->id;
-            os::Job job = platform::job_for_message(*item);
-            job.on_end = [&held, id](const os::JobEnd& end) {
-                using enum HeldJobs::Outcome;
-                held.end(id, end.failure.empty() ? done : failed);
-            };
-            if (!pool.add(std::move(job))) held.end(id, HeldJobs::Outcome::not_started);
+            if (!pool.add(command_for(*item, held))) held.end(id, HeldJobs::Outcome::not_started);
             continue;
         }
         wait_beside(pool, client, earlier(held.wait_ms(), has_left ? -1 : wait_ms(limits.end)));

@@ -4,7 +4,7 @@
 
 #include "cli/exec/exec.h"
 
-// `subscribe --group`: the command as a worker of a queue group that it has joined.
+// `subscribe --group` and `--queue`: the command as a worker of what it has joined.
 namespace hearsay::client {
 
 // Runs the command for each job, and confirms it on exit code 0. At its limits or a termination

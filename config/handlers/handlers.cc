@@ -21,9 +21,9 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 11> kHandlerKeys{"topic",   "from",   "run",   "user",
+constexpr std::array<std::string_view, 12> kHandlerKeys{"topic",   "from",   "run",   "user",
                                                         "timeout", "answer", "again", "once",
-                                                        "file",    "sealed", "group"};
+                                                        "file",    "sealed", "group", "queue"};
 constexpr std::size_t kTopicMax = 255;
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
 
@@ -166,9 +166,12 @@ private:
         const std::size_t before = result_.problems.size();
         Handler handler = begin_table(table, "on");
         for (const Value& value : table.items) take(value, handler);
-        if (!handler.group.empty() && (!handler.file.empty() || handler.answer || handler.once))
+        if (handler.is_worker() && (!handler.file.empty() || handler.answer || handler.once))
             report(table.line, table.column, "on",
-                   "group cannot be combined with file, answer or once");
+                   std::string(handler.group.empty() ? "queue" : "group") +
+                       " cannot be combined with file, answer or once");
+        if (!handler.group.empty() && !handler.queue.empty())
+            report(table.line, table.column, "on", "queue cannot be combined with group");
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
                 report(table.line, table.column, "on",
@@ -209,10 +212,11 @@ private:
             take_text(value, handler.file);
             if (handler.file.find('/') != std::string::npos)
                 refuse(value, "this is the name that it is shared under, without a directory");
-        } else if (key == "group") {
-            take_text(value, handler.group);
-            if (!is_group_name(handler.group))
-                refuse(value, "a group's name has 1 to 64 letters, digits and . _ - @");
+        } else if (key == "group" || key == "queue") {
+            std::string& name = key == "group" ? handler.group : handler.queue;
+            take_text(value, name);
+            if (!is_group_name(name))
+                refuse(value, "a " + key + "'s name has 1 to 64 letters, digits and . _ - @");
         } else if (key == "user") {
             take_text(value, handler.user);
         } else if (key == "from") {

@@ -27,7 +27,9 @@ struct Handler {
     std::string file = {};      // a pattern: it runs for shared files of such names, when whole
     bool sealed = false;        // it refuses what was sent in plain text
     std::string group = {};     // it is a worker of this queue group
+    std::string queue = {};     // or of this durable queue
 
+    bool is_worker() const { return !group.empty() || !queue.empty(); }
     bool operator==(const Handler&) const = default;
 };
 

@@ -6,7 +6,7 @@ _hearsay()
     _init_completion -n := || return
 
     local verbs="status doctor members links ping tags connect disconnect forget publish subscribe events ask
-        groups kept withdraw share files run
+        queue queues groups kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     local selection="--to --to-file --where --except --except-exactly"
@@ -30,7 +30,7 @@ _hearsay()
             return
             ;;
         --timeout | --interval | --exec-timeout | --confirm-timeout | --drain-timeout | --since | --for | \
-            --pause | --wait-timeout)
+            --pause | --wait-timeout | --delay)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -53,6 +53,11 @@ _hearsay()
         --create | --tag | --allow-run | --allow-files) return ;;
         --at-once | --max-failures | --wait-healthy | --chdir | --env | --needs | --results | --stop) return ;;
         --count | --members | --exec-jobs | --group | --attempts | --header)
+            return
+            ;;
+        --job-id | --copies | --limit | --max-jobs | --max-bytes) return ;;
+        --state)
+            mapfile -t COMPREPLY < <(compgen -W "waiting delayed failed" -- "$cur")
             return
             ;;
     esac
@@ -86,7 +91,7 @@ _hearsay()
     local choices=""
     case $verb in
         "") choices="$verbs --socket --color --version --help" ;;
-        status | doctor | handlers | reload | version) choices="--json" ;;
+        status | doctor | handlers | queues | reload | version) choices="--json" ;;
         links) choices="--json" ;;
         members) choices="$selection --json --watch --reconnect" ;;
         top) choices="--reconnect --interval --count --json" ;;
@@ -115,12 +120,14 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="$selection --dry-run --sealed --header --lines --lifetime --ttl --no-wait --json"
+            choices="$selection --dry-run --sealed --header --lines --lifetime --ttl --delay --job-id --copies
+                --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         subscribe)
-            choices="$streams --raw --lines --since --ordered --follow --group --attempts --confirm-timeout
+            choices="$streams --raw --lines --since --ordered --follow --queue --group --attempts --confirm-timeout
                 $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
+            [[ $prev != --queue ]] || choices=$(hearsay complete queues "${socket[@]}" 2>/dev/null)
             ;;
         events) choices="$streams --once" ;;
         ask)
@@ -145,6 +152,22 @@ _hearsay()
             ;;
         get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
         rights) choices="--group --topic --json $(compgen -u)" ;;
+        queue)
+            case $sub in
+                "") choices="list show create delete retry cancel purge retire" ;;
+                show) choices="--state --limit --raw --json" ;;
+                create) choices="--since --max-jobs --max-bytes --holder --auto-holders --json" ;;
+                delete) choices="--yes --json" ;;
+                purge) choices="--state --yes --json" ;;
+                retire) choices="--timeout --undo --json" ;;
+                *) choices="--json" ;;
+            esac
+            case $prev in
+                --holder) choices=$(hearsay complete members "${socket[@]}" 2>/dev/null) ;;
+                list | retire) ;;
+                "$sub") choices+=" $(hearsay complete queues "${socket[@]}" 2>/dev/null)" ;;
+            esac
+            ;;
         groups) choices="--leave --json" ;;
         kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
         withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;
@@ -185,7 +208,7 @@ _hearsay()
             choices="--create --join --token-file --seed --tag --allow-run --run-as --allow-files --add --enable
                 --no-start --dry-run --json"
             ;;
-        prepare-image) choices="--dry-run --keep-token --delete-keeper-key --user --config" ;;
+        prepare-image) choices="--dry-run --keep-token --delete-keeper-key --delete-jobs --user --config" ;;
         wait) choices="--members --timeout" ;;
         check) choices="--members --json" ;;
     esac

@@ -54,6 +54,8 @@ complete -c hearsay -n __hearsay_verb_is -a connect -d 'Connect to a host by its
 complete -c hearsay -n __hearsay_verb_is -a disconnect -d 'Close the link to a member'
 complete -c hearsay -n __hearsay_verb_is -a forget -d 'Take a member that is gone out of the lists'
 complete -c hearsay -n __hearsay_verb_is -a publish -d 'Send a message to every member, or to some'
+complete -c hearsay -n __hearsay_verb_is -a queue -d 'Manage durable queues and their jobs'
+complete -c hearsay -n __hearsay_verb_is -a queues -d 'List durable queues, their workers and their backlog'
 complete -c hearsay -n __hearsay_verb_is -a groups -d 'List queue groups, their workers and their jobs'
 complete -c hearsay -n __hearsay_verb_is -a kept -d 'List durable messages that wait for offline hosts'
 complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'Cancel a durable message before it expires'
@@ -86,7 +88,7 @@ complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration 
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Show the versions of this command and the daemon'
 
-for verb in setup status share files doctor handlers members links ping tags publish groups kept withdraw subscribe events ask set get unset top key reload version check
+for verb in setup status share files doctor handlers members links ping tags publish queue queues groups kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep the list updated'
@@ -116,6 +118,24 @@ complete -c hearsay -n '__hearsay_verb_is publish' -a '(__hearsay_ask topics)' -
 complete -c hearsay -n '__hearsay_verb_is publish' -l lines -d 'One message for each line of input'
 complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -l ttl -x -a '10s 1min 1h 1d 7d 30d'
 complete -c hearsay -n '__hearsay_verb_is publish' -l no-wait -d 'Be refused at once without room'
+complete -c hearsay -n '__hearsay_verb_is publish' -l delay -x -a '1min 1h 1d' -d 'No worker gets the job before'
+complete -c hearsay -n '__hearsay_verb_is publish' -l job-id -x -d 'Drop a second job with this id'
+complete -c hearsay -n '__hearsay_verb_is publish' -l copies -x -a '1 2' -d 'Fail unless so many disks have the job'
+complete -c hearsay -n '__hearsay_is_behind queue' -a 'list show create delete retry cancel purge retire'
+for verb in show create delete retry cancel purge
+    complete -c hearsay -n "__hearsay_is_behind queue $verb" -a '(__hearsay_ask queues)' -d Queue
+end
+complete -c hearsay -n '__hearsay_verb_is queue show; or __hearsay_verb_is queue purge' -l state -x -a 'waiting delayed failed' -d 'Only such jobs'
+complete -c hearsay -n '__hearsay_verb_is queue delete; or __hearsay_verb_is queue purge' -l yes -d 'Confirm deleting jobs'
+complete -c hearsay -n '__hearsay_verb_is queue show' -l limit -x -d 'List so many jobs'
+complete -c hearsay -n '__hearsay_verb_is queue show' -l raw -d 'The payload as it is'
+complete -c hearsay -n '__hearsay_verb_is queue create' -l since -x -a '1min 1h' -d 'Also take stored messages'
+complete -c hearsay -n '__hearsay_verb_is queue create' -l max-jobs -x -d 'Refuse publishers at so many'
+complete -c hearsay -n '__hearsay_verb_is queue create' -l max-bytes -x -d 'Refuse publishers at this size'
+complete -c hearsay -n '__hearsay_verb_is queue create' -l holder -x -a '(__hearsay_ask members)' -d 'Store the jobs on this host'
+complete -c hearsay -n '__hearsay_verb_is queue create' -l auto-holders -d 'Choose holders automatically'
+complete -c hearsay -n '__hearsay_verb_is queue retire' -l timeout -x -a '1min 10min'
+complete -c hearsay -n '__hearsay_verb_is queue retire' -l undo -d 'Hold queues again'
 complete -c hearsay -n '__hearsay_verb_is kept' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is withdraw' -a '(__hearsay_ask kept)' -d 'Kept message'
 complete -c hearsay -n '__hearsay_verb_is withdraw' -l topic -x -a '(__hearsay_ask topics)' -d 'All of this host there'
@@ -125,6 +145,7 @@ complete -c hearsay -n '__hearsay_verb_is subscribe' -l lines -d 'Payloads, each
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l since -x -a '30s 5min 1h' -d 'First what came since'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l ordered -d 'Each publisher in its order'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l follow -d 'Outlive the daemon, miss and repeat nothing'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l queue -x -a '(__hearsay_ask queues)' -d 'Work on this durable queue'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l group -x -d 'Each message goes to one worker of this queue group'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l attempts -x -d 'Give up on a job after this many attempts'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l confirm-timeout -x -a '5s 30s 5min' -d 'The jobs of a worker that hangs go to others then'
@@ -264,6 +285,7 @@ complete -c hearsay -n '__hearsay_verb_is rights' -l group -x -a '(__fish_comple
 complete -c hearsay -n '__hearsay_verb_is rights' -l topic -x -a '(__hearsay_ask topics)' -d 'Only for this topic'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l dry-run -d 'Only print what would be deleted'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l keep-token -d 'Clones join the network'
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l delete-jobs -d 'Confirm deleting the only copy of jobs'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l delete-keeper-key -d 'Confirm deleting the admin key'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l user -d 'The state of hearsayd --user'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l config -r -F -d 'The file of the daemon'

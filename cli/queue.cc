@@ -1,0 +1,253 @@
+// `queue`: its verbs, and those of them that change something.
+#include <algorithm>
+#include <cstdio>
+#include <thread>
+
+#include "api/queues.h"
+#include "cli/queue_views.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::size_t kJobIdsPerRequest = 1000;  // of 43 bytes, in a line of 64 KiB
+constexpr Milliseconds kRetirePause{200};
+
+struct QueueOptions : QueueView {
+    std::vector<std::string> topics;
+    std::vector<std::string> jobs;
+    std::vector<std::string> holders;
+    bool has_automatic_holders = false;
+    std::string since;
+    std::uint64_t max_jobs = 0;
+    std::optional<std::string> max_bytes;
+    bool is_sure = false;
+    bool is_undo = false;
+    std::string timeout;
+};
+
+std::string jobs_text(std::uint64_t count) {
+    return std::to_string(count) + (count == 1 ? " job" : " jobs");
+}
+
+void tell_count(const QueueOptions& options, std::uint64_t count, const char* done) {
+    if (options.is_json) return print_json({{"count", count}});
+    std::printf("%s %s.\n", done, jobs_text(count).c_str());
+}
+
+void create_queue(const Globals& globals, const QueueOptions& options) {
+    Json request{{"queue", options.queue}};
+    if (!options.topics.empty()) request["topics"] = options.topics;
+    if (!options.since.empty())
+        request["since"] = seconds_in(ago_argument("--since", options.since));
+    if (options.max_jobs != 0) request["max_jobs"] = options.max_jobs;
+    if (options.max_bytes) {
+        const auto bytes = config::parse_size(*options.max_bytes);
+        if (!bytes)
+            throw CLI::ValidationError(
+                "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
+        request["max_bytes"] = *bytes;
+    }
+    if (!options.holders.empty() || options.has_automatic_holders)
+        request["holders"] = options.holders;
+    const Json reply = Visit(globals).ask("queue.create", request);
+    if (options.is_json) print_json(reply);
+}
+
+// A holder is asked, as the counts of `queues` are up to two seconds old. If none answers, nobody
+// knows that the queue is empty.
+void refuse_unless_empty(Visit& visit, const QueueOptions& options) {
+    const std::string again = "; to delete the queue with its jobs, run this again with --yes";
+    const std::string name = printable(options.queue);
+    try {
+        if (visit.ask<api::QueueJobs>({{"queue", options.queue}, {"limit", 1}}).jobs.empty())
+            return;
+    } catch (const Stop& stop) {
+        if (visit.client().last_code() != "no_holder") throw;
+        throw Stop{kExitRefused, stop.text + again};
+    }
+    throw Stop{kExitRefused, name + " has jobs that are not done, which `hearsay queue show " +
+                                 name + "` lists" + again};
+}
+
+void delete_queue(const Globals& globals, const QueueOptions& options) {
+    Visit visit(globals);
+    if (!options.is_sure) refuse_unless_empty(visit, options);
+    const Json reply = visit.ask("queue.delete", {{"queue", options.queue}});
+    if (options.is_json) print_json(reply);
+}
+
+// Without ids the operation is for all jobs that it applies to.
+void change_jobs(const Globals& globals, const QueueOptions& options, const char* op,
+                 const char* done) {
+    std::vector<std::string> ids = options.jobs;
+    std::ranges::sort(ids);
+    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+    Visit visit(globals);
+    Json request{{"queue", options.queue}};
+    std::uint64_t count = 0;
+    auto next = ids.begin();
+    do {
+        const auto first = next;
+        next += std::min<std::ptrdiff_t>(kJobIdsPerRequest, ids.end() - next);
+        if (!ids.empty()) request["messages"] = std::vector(first, next);
+        count += visit.ask(op, request).value("count", std::uint64_t{0});
+    } while (next != ids.end());
+    tell_count(options, count, done);
+    if (count < ids.size())
+        throw Stop{kExitRefused, "nothing was changed for " + jobs_text(ids.size() - count) +
+                                     "; see `hearsay queue show " + printable(options.queue) + "`"};
+}
+
+void retry_jobs(const Globals& globals, const QueueOptions& options) {
+    change_jobs(globals, options, "queue.retry", "Retrying");
+}
+
+void cancel_jobs(const Globals& globals, const QueueOptions& options) {
+    change_jobs(globals, options, "queue.cancel", "Cancelled");
+}
+
+void purge_queue(const Globals& globals, const QueueOptions& options) {
+    if (!options.is_sure)
+        throw Stop{kExitRefused, "this deletes all " +
+                                     (options.state.empty() ? "" : options.state + " ") +
+                                     "jobs of " + printable(options.queue) +
+                                     " for good; to confirm, run it again with --yes"};
+    Json request{{"queue", options.queue}};
+    if (!options.state.empty()) request["state"] = options.state;
+    tell_count(options, Visit(globals).ask("queue.purge", request).value("count", std::uint64_t{0}),
+               "Deleted");
+}
+
+void retire_host(const Globals& globals, const QueueOptions& options) {
+    const auto end = options.timeout.empty()
+                         ? Clock::time_point::max()
+                         : Clock::now() + duration_argument("--timeout", options.timeout);
+    Visit visit(globals);
+    for (auto tell_at = Clock::now();; std::this_thread::sleep_for(kRetirePause)) {
+        const auto left =
+            visit.ask("queue.retire", {{"on", !options.is_undo}}).at("jobs").get<std::uint64_t>();
+        if (left == 0 || options.is_undo) break;
+        if (Clock::now() >= end)
+            throw Stop{kExitRefused, "this host may not go yet: it is still handing over " +
+                                         jobs_text(left) + "; run this again"};
+        if (Clock::now() < tell_at) continue;
+        advise("Handing over " + jobs_text(left) + "...\n");
+        tell_at = Clock::now() + std::chrono::seconds(5);
+    }
+    if (options.is_json) return print_json({{"retired", !options.is_undo}});
+    std::puts(options.is_undo ? "This host can hold queues again."
+                              : "Other hosts have all jobs. This host may go once its workers and "
+                                "publishers have stopped.");
+}
+
+void show_queue_or_job(const Globals& globals, const QueueOptions& options) {
+    options.job.empty() ? show_queue(globals, options) : show_job(globals, options);
+}
+
+void list_all_queues(const Globals& globals, const QueueOptions& options) {
+    list_queues(globals, options.is_json);
+}
+
+struct QueueVerb {
+    CLI::App& app;
+    QueueOptions& options;
+
+    QueueVerb& named() {
+        app.add_option("NAME", options.queue, "The queue")->required();
+        return *this;
+    }
+    CLI::Option* add_state(const char* help) const {
+        return app.add_option("--state", options.state, help)
+            ->check(CLI::IsMember({"waiting", "delayed", "failed"}))
+            ->type_name("STATE");
+    }
+    // An unset variable of the shell must not turn one job into all.
+    template <typename Ids>
+    CLI::Option* add_ids(Ids& ids, const char* help) const {
+        return app.add_option("ID", ids, help)->check([](const std::string& id) {
+            return id.empty() ? "it is empty; give an id that `hearsay queue show` lists" : "";
+        });
+    }
+};
+
+QueueVerb add_queue_verb(CLI::App& parent, Globals& globals, const char* name, const char* help,
+                         void (*run)(const Globals&, const QueueOptions&)) {
+    auto options = std::make_shared<QueueOptions>();
+    CLI::App& verb = *parent.add_subcommand(name, help);
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals, run](const QueueOptions& chosen) { run(globals, chosen); });
+    return {verb, *options};
+}
+
+void add_show_options(const QueueVerb& verb) {
+    CLI::Option* const id = verb.add_ids(verb.options.job, "Show only this job, with its payload");
+    verb.add_state("List only the jobs in this state")->excludes(id);
+    verb.app.add_option("--limit", verb.options.limit, "List at most so many jobs (20)")
+        ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 53))
+        ->type_name("N")
+        ->excludes(id);
+    verb.app.add_flag("--raw", verb.options.is_raw, "Print only the job's payload, unchanged")
+        ->needs(id)
+        ->excludes("--json");
+}
+
+void add_create_options(const QueueVerb& verb) {
+    auto& [app, options] = verb;
+    app.add_option("TOPIC", options.topics, "Patterns to add; * matches any characters (quote it)")
+        ->transform(typed_text);
+    add_duration(app, "--since", options.since, "A new queue also takes stored messages since then")
+        ->type_name("DURATION|TIME");
+    app.add_option("--max-jobs", options.max_jobs, "Refuse publishers at so many jobs (10000000)")
+        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
+        ->type_name("N");
+    app.add_option("--max-bytes", options.max_bytes, "Refuse publishers at this size (10GiB)")
+        ->type_name("SIZE");
+    app.add_option("--holder", options.holders,
+                   "Store the jobs on this host; give it up to 5 times")
+        ->type_name("HOST")
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    app.add_flag("--auto-holders", options.has_automatic_holders,
+                 "Choose the holders automatically again")
+        ->excludes("--holder");
+}
+
+}  // namespace
+
+void add_queue(CLI::App& app, Globals& globals) {
+    CLI::App& parent = *app.add_subcommand("queue", "Manage durable queues and their jobs");
+    parent.require_subcommand(1);
+    const char* const listing = "List durable queues, their workers and their backlog";
+    add_queue_verb(app, globals, "queues", listing, list_all_queues);
+    const auto add = [&](const char* name, const char* help, auto run) {
+        return add_queue_verb(parent, globals, name, help, run);
+    };
+    add("list", listing, list_all_queues);
+    add_show_options(
+        add("show", "Show a queue and its jobs, or one job", show_queue_or_job).named());
+    add_create_options(
+        add("create", "Create a queue, or change its topics, limits or holders", create_queue)
+            .named());
+    const QueueVerb deleting = add("delete", "Delete a queue on all hosts", delete_queue).named();
+    deleting.app.add_flag("--yes", deleting.options.is_sure, "Confirm deleting its jobs too");
+    const QueueVerb retrying = add("retry", "Run failed jobs again", retry_jobs).named();
+    retrying.add_ids(retrying.options.jobs, "Only these jobs; by default all that have failed");
+    const QueueVerb cancelling = add("cancel", "Delete jobs by id", cancel_jobs).named();
+    cancelling.add_ids(cancelling.options.jobs, "The ids that `hearsay queue show` lists")
+        ->required();
+    const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();
+    purging.add_state("Only the jobs in this state");
+    purging.app.add_flag("--yes", purging.options.is_sure, "Confirm deleting them");
+    const QueueVerb retiring =
+        add("retire", "Hand this host's jobs to others, and wait until it may go", retire_host);
+    add_duration(retiring.app, "--timeout", retiring.options.timeout,
+                 "Exit with 1 if that takes longer");
+    retiring.app.add_flag("--undo", retiring.options.is_undo, "Let this host hold queues again");
+}
+
+}  // namespace hearsay::client

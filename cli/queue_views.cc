@@ -1,0 +1,174 @@
+#include "cli/queue_views.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "api/queues.h"
+#include "cli/shared/sending.h"
+#include "config/text/timestamp.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr std::uint64_t kJobsPerPage = 1000;  // the daemon's most
+
+void print_detail(const char* name, const std::string& value) {
+    if (!value.empty()) std::printf("%-10s %s\n", name, value.c_str());
+}
+
+std::string job_time_text(std::uint64_t unix_ms) {
+    return unix_ms == 0
+               ? ""
+               : clock_text(config::time_text(static_cast<std::int64_t>(unix_ms)), "%F %T");
+}
+
+std::string holders_text(const api::Queue& queue) {
+    std::vector<std::string> names;
+    for (const api::QueueHolder& holder : queue.holders)
+        names.push_back(holder.label + (holder.state == "ok" ? "" : " (" + holder.state + ")"));
+    return all_of(names);
+}
+
+std::string workers_text(const api::Queue& queue) {
+    std::vector<std::string> hosts;
+    for (const api::GroupHost& host : queue.hosts)
+        hosts.push_back(std::to_string(host.workers) + " on " + host.label);
+    return hosts.empty() ? "none" : some_of(hosts);
+}
+
+void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts) {
+    print_detail(
+        "Waiting",
+        std::to_string(counts.waiting) +
+            (queue.oldest_age ? ", the oldest for " + age_text(*queue.oldest_age) : std::string()));
+    print_detail("Delayed", std::to_string(counts.delayed));
+    print_detail("Failed", std::to_string(counts.failed));
+    print_detail("Done", std::to_string(counts.done));
+    print_detail("Size", std::to_string(counts.jobs()) + " of " + std::to_string(queue.max_jobs) +
+                             " jobs, " + size_text(counts.bytes) + " of " +
+                             size_text(queue.max_bytes));
+    for (const auto& [cause, count] : counts.causes)
+        print_detail("Cause", printable(cause) + " (" + std::to_string(count) + ")");
+}
+
+void print_queue(const api::Queue& queue) {
+    print_detail("Queue", printable(queue.name));
+    print_detail("Topics", all_of(queue.topics));
+    print_detail("Workers", workers_text(queue));
+    print_detail("Holders",
+                 holders_text(queue) + (queue.has_named_holders ? "; chosen by name" : ""));
+    if (queue.counts) print_queue_counts(queue, *queue.counts);
+    if (queue.is_full) print_detail("Problem", "it is full, so publishers are refused");
+    for (const api::QueueHolder& holder : queue.holders)
+        if (!holder.problem.empty())
+            print_detail("Problem", printable(holder.label + ": " + holder.problem));
+    if (!queue.problem.empty() &&
+        std::ranges::count(queue.holders, queue.problem, &api::QueueHolder::problem) == 0)
+        print_detail("Problem", "this host: " + printable(queue.problem));
+    if (queue.only_here > 0)
+        print_detail("Only here",
+                     std::to_string(queue.only_here) + ", with no copy on another host");
+}
+
+// `next` of the result says whether there are more than the limit.
+api::QueueJobs jobs_of(Visit& visit, const QueueView& view) {
+    api::QueueJobs all;
+    Json request{{"queue", view.queue}};
+    if (!view.state.empty()) request["state"] = view.state;
+    while (all.jobs.size() < view.limit) {
+        request["limit"] = std::min<std::uint64_t>(view.limit - all.jobs.size(), kJobsPerPage);
+        const auto page = visit.ask<api::QueueJobs>(request);
+        all.jobs.insert(all.jobs.end(), page.jobs.begin(), page.jobs.end());
+        request["after"] = all.next = page.next;
+        if (page.next.empty()) break;
+    }
+    return all;
+}
+
+void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
+    Table table({"ID", "TOPIC", "STATE", "ATTEMPTS", "PUBLISHED", "LAST ERROR"});
+    table.right_align(3);
+    for (const api::QueueJob& job : listed.jobs)
+        table.row({printable(job.id), printable(job.topic), printable(job.state),
+                   std::to_string(job.attempts), job_time_text(job.created_ms),
+                   printable(job.host.empty() ? job.error : job.host + ": " + job.error)});
+    if (!table.empty()) std::printf("\n%s", table.text(paint).c_str());
+    std::fflush(stdout);
+    if (!listed.next.empty()) advise("There are more jobs: see --limit and --state.\n");
+}
+
+}  // namespace
+
+void list_queues(const Globals& globals, bool is_json) {
+    const auto reply = Visit(globals).ask<api::Queues>();
+    if (is_json) return print_json(Json::parse(reply.json));
+    Table table(
+        {"QUEUE", "TOPICS", "WORKERS", "WAITING", "DELAYED", "FAILED", "OLDEST", "HOLDERS"});
+    for (std::size_t column = 2; column < 7; ++column) table.right_align(column);
+    for (const api::Queue& queue : reply.queues) {
+        const auto count = [&](std::uint64_t api::QueueCounts::*which) {
+            return queue.counts ? std::to_string(*queue.counts.*which) : "?";
+        };
+        table.row({printable(queue.name) + (queue.is_full ? " (full)" : ""), some_of(queue.topics),
+                   std::to_string(queue.workers), count(&api::QueueCounts::waiting),
+                   count(&api::QueueCounts::delayed), count(&api::QueueCounts::failed),
+                   queue.oldest_age ? age_text(*queue.oldest_age) : "-", holders_text(queue)});
+    }
+    std::fputs(table.empty() ? "" : table.text(globals.paint).c_str(), stdout);
+    std::fflush(stdout);
+    if (table.empty()) advise("There is no queue; `hearsay queue create NAME TOPIC` makes one.\n");
+    if (reply.is_retired)
+        advise(
+            "This host is retired, and holds no queue; `hearsay queue retire --undo` ends that.\n");
+}
+
+void show_queue(const Globals& globals, const QueueView& view) {
+    Visit visit(globals);
+    const std::vector<api::Queue> queues = visit.ask<api::Queues>().queues;
+    const auto queue = std::ranges::find(queues, view.queue, &api::Queue::name);
+    if (queue == queues.end())
+        throw Stop{kExitRefused,
+                   "there is no queue " + printable(view.queue) + "; see `hearsay queues`"};
+    // First, so that it says who the holders are if none of them answers.
+    if (!view.is_json) print_queue(*queue);
+    const api::QueueJobs listed = jobs_of(visit, view);
+    if (!view.is_json) return print_jobs(listed, globals.paint);
+    Json all = Json::parse(queue->json);
+    all["jobs"] = sources_of(listed.jobs);
+    all["more"] = !listed.next.empty();
+    print_json(all);
+}
+
+void show_job(const Globals& globals, const QueueView& view) {
+    const auto found =
+        Visit(globals).ask<api::QueueJobs>({{"queue", view.queue}, {"message", view.job}}).jobs;
+    if (found.empty()) throw Stop{kExitRefused, "there is no job " + printable(view.job)};
+    const api::QueueJob& job = found.front();
+    const bool is_readable = job.payload_base64 && *job.payload_base64;
+    const std::string payload = api::decoded(job.payload_base64);
+    const char* const withheld = "this user or host may not read the payload";
+    if (view.is_raw) {
+        if (!is_readable) throw Stop{kExitRefused, withheld};
+        std::fwrite(payload.data(), 1, payload.size(), stdout);
+        return;
+    }
+    if (view.is_json) {
+        Json object = Json::parse(job.json);
+        if (is_readable) object.erase("payload_base64");
+        if (is_readable) add_payload(object, payload);
+        return print_json({{"job", object}});
+    }
+    print_detail("Job", printable(job.id));
+    print_detail("Topic", printable(job.topic));
+    print_detail("Published", job_time_text(job.created_ms) + " on " + printable(job.publisher));
+    print_detail("State", printable(job.state));
+    print_detail("Due", job_time_text(job.due_ms));
+    print_detail("Attempts", std::to_string(job.attempts));
+    print_detail("Failed on", printable(job.host));
+    print_detail("Error", printable(job.error));
+    for (const auto& [name, value] : job.headers)
+        print_detail("Header", printable(name) + "=" + printable(value));
+    print_detail(is_readable ? "Payload" : "Note", is_readable ? printable(payload) : withheld);
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "cli/shared/visit.h"
+
+// `queue list` and `queue show`: durable queues and their jobs, from any host.
+namespace hearsay::client {
+
+struct QueueView {
+    std::string queue;
+    std::string job;    // its id; empty: all
+    std::string state;  // of the jobs to list; empty: any
+    std::uint64_t limit = 20;
+    bool is_json = false;
+    bool is_raw = false;
+};
+
+void list_queues(const Globals& globals, bool is_json);
+void show_queue(const Globals& globals, const QueueView& view);
+void show_job(const Globals& globals, const QueueView& view);
+
+}  // namespace hearsay::client
