@@ -70,6 +70,31 @@ struct Groups {
     }
 };
 
+// The value under a group's key and kStateSuffix, in which its coordinator tells the other hosts.
+struct GroupState {
+    std::uint64_t waiting = 0;
+    std::uint64_t held = 0;
+    std::uint64_t oldest_ms = 0;  // Unix time; 0: there is no job
+    std::uint64_t confirmed = 0;
+    std::uint64_t repeats = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t expired = 0;
+    std::uint64_t recently_lost = 0;
+    std::uint64_t left_behind = 0;
+
+    static void fields(auto& field, auto& self) {
+        field.required("waiting", self.waiting);
+        field.required("held", self.held);
+        field.sparse("oldest_ms", self.oldest_ms);
+        field.sparse("confirmed", self.confirmed);
+        field.sparse("repeats", self.repeats);
+        field.sparse("failed", self.failed);
+        field.sparse("expired", self.expired);
+        field.sparse("recently_lost", self.recently_lost);
+        field.sparse("left_behind", self.left_behind);
+    }
+};
+
 // The value under kGroupPrefix and a group's name, by which a host belongs to that group.
 struct GroupRecord {
     std::uint64_t epoch = 0;  // of the daemon that has set it

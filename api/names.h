@@ -22,6 +22,14 @@ inline constexpr const char* kLinksTopic = "hearsay/links";
 inline constexpr std::string_view kGroupPrefix = "hearsay/group/";
 // The same for a durable queue.
 inline constexpr std::string_view kQueuePrefix = "hearsay/queue/";
+// Behind the key of a group or queue: the value in which a host tells its counts.
+inline constexpr std::string_view kStateSuffix = "/state";
+// The value of a host that holds no queue any more. No queue can have that name.
+inline constexpr const char* kRetiredKey = "hearsay/queue/!retired";
+// The headers that say more about a job. The first two are seconds after its publishing.
+inline constexpr const char* kDelayHeader = "hearsay-delay";
+inline constexpr const char* kExpiresHeader = "hearsay-expires";
+inline constexpr const char* kJobIdHeader = "hearsay-job-id";
 inline constexpr const char* kOwnTopics = "hearsay/*";
 
 // Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.

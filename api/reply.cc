@@ -5,7 +5,7 @@
 #include "api/kept.h"
 #include "api/links.h"
 #include "api/members.h"
-#include "api/queues.h"
+#include "api/queue_record.h"
 #include "api/rights.h"
 #include "api/rules.h"
 #include "api/runs.h"
@@ -40,8 +40,10 @@ void write_fields(JsonWriter& json, const Struct& from) {
 HEARSAY_API_STRUCT(CheckerRecord);
 HEARSAY_API_STRUCT(Finding);
 HEARSAY_API_STRUCT(GroupRecord);
+HEARSAY_API_STRUCT(GroupState);
 HEARSAY_API_STRUCT(Groups);
 HEARSAY_API_STRUCT(Health);
+HEARSAY_API_STRUCT(HolderState);
 HEARSAY_API_STRUCT(Keeper);
 HEARSAY_API_STRUCT(Kept);
 HEARSAY_API_STRUCT(Links);
@@ -49,6 +51,8 @@ HEARSAY_API_STRUCT(Members);
 HEARSAY_API_STRUCT(Network);
 HEARSAY_API_STRUCT(NetworkState);
 HEARSAY_API_STRUCT(QueueJobs);
+HEARSAY_API_STRUCT(QueueRecord);
+HEARSAY_API_STRUCT(QueueValue);
 HEARSAY_API_STRUCT(Queues);
 HEARSAY_API_STRUCT(Rates);
 HEARSAY_API_STRUCT(Recipients);

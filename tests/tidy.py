@@ -32,7 +32,7 @@ def messaging(names):
 
 
 def with_messaging(names):
-    return rooms(names) | messaging("port hosts durable groups requests") | {"daemon/messaging"}
+    return rooms(names) | messaging("port hosts durable groups queues requests") | {"daemon/messaging"}
 
 
 def connection_part(names):
@@ -71,8 +71,10 @@ MAY_INCLUDE = {
     "daemon/messaging/hosts": messaging("port"),
     "daemon/messaging/durable": messaging("port"),
     "daemon/messaging/groups": messaging("port hosts durable"),
+    "daemon/messaging/queues": messaging("port hosts durable groups"),
+    "daemon/job_store": rooms("") | messaging("port groups queues"),
     "daemon/messaging/requests": messaging("port hosts"),
-    "daemon/messaging": messaging("port hosts durable groups requests"),
+    "daemon/messaging": messaging("port hosts durable groups queues requests"),
     "daemon/node": rooms("net net/udp state loop gossip/engine") | messaging("port hosts"),
     "daemon/health": rooms("node"),
     "daemon/api/lines": rooms("") | messaging("port"),
@@ -83,7 +85,7 @@ MAY_INCLUDE = {
     "daemon/api/runs": connection_part("loop state"),
     "daemon/api/programs": connection_part("api/runs"),
     "daemon/api/publishing": connection_part("api/programs api/runs loop"),
-    "daemon/api": connection_part("api/values api/runs api/programs api/publishing loop state"),
+    "daemon/api": connection_part("api/values api/runs api/programs api/publishing job_store loop state"),
     "daemon": rooms("api node loop"),
     "client": {"base", "api", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},
@@ -114,6 +116,7 @@ ONLY_IN = {
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},
     "sodium": {"crypto"},
+    "sqlite3.h": {"daemon/job_store"},
     "openssl/": {"addons/files/store", "addons/files/transfer"},
     "utf8proc.h": {"addons/files/store"},
     "flatbuffers/": {"wire"},

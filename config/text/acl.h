@@ -25,9 +25,16 @@ inline constexpr std::string_view kAclRespondersKey = "hearsay/answers";
 inline constexpr std::string_view kAclFilesKey = "hearsay/files";
 inline constexpr std::string_view kAclWholeFileTopic = "hearsay/files/whole";
 
+// api::kRetiredKey, by which a host only declines to store jobs.
+inline constexpr std::string_view kAclRetiredKey = "hearsay/queue/!retired";
+
 // The topic by which the ACLs judge a value. None applies to the empty one.
 constexpr std::string_view acl_topic_of_key(std::string_view key) {
-    return key == kAclFilesKey ? "" : key;
+    constexpr std::string_view kState = "/state";  // api::kStateSuffix
+    if ((key.starts_with("hearsay/group/") || key.starts_with("hearsay/queue/")) &&
+        key.ends_with(kState))
+        return key.substr(0, key.size() - kState.size());
+    return key == kAclFilesKey || key == kAclRetiredKey ? "" : key;
 }
 
 struct RoleLimit {

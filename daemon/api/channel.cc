@@ -16,7 +16,7 @@ Publisher& ApiChannel::publisher() {
 }
 
 bool ApiChannel::is_blocked() const {
-    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
+    const WorkerConnection* const worker = hub_.workers().worker_of(program_);
     return (worker != nullptr && worker->is_unsaved) || (publisher_ && publisher_->is_blocked()) ||
            subscriber_.follower().is_unsaved();
 }
@@ -25,16 +25,16 @@ void ApiChannel::stop_listening() {
     subscriber_.stop();
     hub_.set_events(subscriber_, false);
     hub_.questions().stop_listening(program_);
-    hub_.groups().stop_listening(program_);
+    hub_.workers().stop_listening(program_);
     output_.wake();  // to see whether it is finished
 }
 
 ApiChannel::Awaited ApiChannel::awaited() {
     api::Texts jobs;
     api::Texts groups;
-    if (const WorkerConnection* const worker = hub_.groups().worker_of(program_)) {
+    if (const WorkerConnection* const worker = hub_.workers().worker_of(program_)) {
         jobs = worker->topics.texts();
-        if (!jobs.empty()) groups = {group_key(worker->group())};
+        if (!jobs.empty()) groups = {worker->group().key()};
     }
     return {{ApiRight::read, jobs},
             {ApiRight::answer, groups},
@@ -51,7 +51,7 @@ std::size_t ApiChannel::count_patterns() {
 
 void ApiChannel::check_rights() {
     if (publisher_) publisher_->check_rights();
-    const bool is_out_of_group = hub_.groups().is_barred(program_);
+    const bool is_out_of_group = hub_.workers().is_barred(program_);
     for (const auto& [right, subjects] : awaited())
         for (const std::string& subject : subjects) {
             if (caller_.may(right, subject) && !is_out_of_group) continue;

@@ -16,6 +16,7 @@
 #include "daemon/api/conversation.h"
 #include "daemon/api/messaging_file.h"
 #include "daemon/api/places.h"
+#include "daemon/api/queue_thread.h"
 #include "daemon/api/runs/runs_file.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
@@ -143,6 +144,7 @@ struct Control::Parts {
     Warn warn;
     UserNames user_names;
     Background sealer;
+    QueueThread queue_thread;
     ApiHub hub;
     ApiPlaces places;
     std::unique_ptr<ControlSocket> socket;
@@ -157,6 +159,7 @@ struct Control::Parts {
     RunsFile runs_file;
     MessagingFile readers_file;
     MessagingFile groups_file;
+    MessagingFile queues_file;
     std::optional<Poll> listening;
     Timer file_timer;
     Timer rates_timer;
@@ -172,14 +175,16 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       warn(std::move(the_warn)),
       user_names(loop),
       sealer(loop),
+      queue_thread(loop, config.node.state_dir),
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
                  [this](auto work) { return sealer.run(std::move(work)); },
-                 SetupPlaces::of(config_file), [this] { return disk_problem(); }}),
+                 SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_thread}),
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, hub.feed(), config.node.state_dir, MessagingFile::kReaders, warn),
       groups_file(loop, hub.groups(), config.node.state_dir, MessagingFile::kGroups, warn),
+      queues_file(loop, hub.queues(), config.node.state_dir, MessagingFile::kQueues, warn),
       file_timer(loop, [this] { keep_file(); }),
       rates_timer(loop,
                   [this] {
@@ -194,7 +199,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                       resume_all();
                   }),
       turn_end(loop, [this] { end_turn(); }) {
-    hub.groups().warn = warn;
+    hub.workers().on_warning = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon
     for (const std::string& problem : hub.access().rights().problems())
         problems += (problems.empty() ? "" : "; ") + problem;
@@ -227,7 +232,8 @@ void Control::Parts::keep_file() {
 }
 
 std::string Control::Parts::disk_problem() const {
-    for (std::string problem : {runs_file.problem(), readers_file.problem(), groups_file.problem()})
+    for (std::string problem : {runs_file.problem(), readers_file.problem(), groups_file.problem(),
+                                queues_file.problem()})
         if (!problem.empty()) return problem;
     return "";
 }
@@ -303,6 +309,7 @@ void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer)
 void Control::Parts::end_turn() {
     readers_file.save_if_due();
     groups_file.save_if_due();
+    queues_file.save_if_due();
     serve_letters_soon();
     hub.messaging().end_turn();
     if (dirty.empty()) return;
@@ -414,6 +421,9 @@ void Control::stop() {
     parts_->hub.access().audit().end_interval();
     parts_->readers_file.save_now();
     parts_->groups_file.save_now();
+    parts_->hub.queues().flush();
+    parts_->queue_thread.finish();
+    parts_->queues_file.save_now();
     for (const auto& connection : parts_->connections) connection->write_some();
     parts_.reset();
 }

@@ -17,7 +17,7 @@ std::vector<std::string> subjects_of(const ApiRequest& request) {
     const auto text = [&](std::string_view key) { return request.value_or(key, std::string()); };
     if (right == read || right == answer) return request.value_or("topics", api::Texts());
     if (right == get) return request.value_or("keys", api::Texts());
-    if (right == manage) return {text("group")};
+    if (right == manage) return {text(request.op->takes("queue") ? "queue" : "group")};
     if (right == report) return {text("name")};
     return {right == set ? text("key") : ""};
 }

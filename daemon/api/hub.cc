@@ -35,9 +35,10 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
                    ? "stopped"
                    : "no_run_table";
     };
-    group_operations_.on_report = [this](const std::string& group, std::string_view line) {
+    group_operations_.on_report = [this](const GroupName& group, std::string_view line) {
         for (const Client& client : clients_) {
-            const WorkerConnection* const worker = groups().worker_of(client.subscriber->program());
+            const WorkerConnection* const worker =
+                workers().worker_of(client.subscriber->program());
             if ((worker != nullptr && worker->group() == group && !worker->is_unsaved) ||
                 with_events_.contains(client.subscriber))
                 client.subscriber->output().add_event(line);
@@ -80,7 +81,8 @@ std::size_t ApiHub::channels_of(uid_t user) const {
 void ApiHub::handle_reload() {
     access_.renew();
     for (const Client& client : clients_) client.check_rights();
-    groups().handle_reload();
+    workers().handle_reload();
+    queues().handle_reload();
 }
 
 void ApiHub::sample_rates() {
@@ -92,10 +94,14 @@ ApiContext ApiHub::context() {
     ApiUse use{{0, 0, lagged_before_, missed_before_}};
     if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
     use.groups = [this](bool only_own) { return groups().list(only_own); };
+    use.queues = [this] { return queues().list(); };
+    use.warn_of_losing = [this](const crypto::NodeId& host) {
+        return queues().warn_of_losing(host);
+    };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         SubscriberConnection& subscriber = *client.subscriber;
-        const bool is_worker = groups().worker_of(subscriber.program()) != nullptr;
+        const bool is_worker = workers().worker_of(subscriber.program()) != nullptr;
         use.counts.clients += subscriber.output().is_channel() ? 0 : 1;
         if (subscriber.is_subscribed() || is_worker || with_events_.contains(&subscriber))
             ++use.counts.subscribers;
@@ -122,7 +128,10 @@ void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
 }
 
 void ApiHub::handle_event(const gossip::Event& event) {
-    if (event.kind == gossip::EventKind::accepted) return publishing_.handle_accepted(event);
+    if (event.kind == gossip::EventKind::accepted) {
+        queues().handle_accepted(event);
+        return publishing_.handle_accepted(event);
+    }
     if (event.kind == gossip::EventKind::pinged) return pings_.handle_pinged(event);
     messaging_.handle_event(event);
     have_rules_changed_ |=
@@ -136,6 +145,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
 }
 
 void ApiHub::serve_letters() {
+    have_rules_changed_ |= workers().take_expelled();
     if (std::exchange(have_rules_changed_, false))
         for (const Client& client : clients_) client.check_rights();
     values_.serve();

@@ -8,6 +8,7 @@
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
 #include "daemon/api/programs/group_operations.h"
+#include "daemon/api/programs/queue_operations.h"
 #include "daemon/api/programs/subscriber_connection.h"
 #include "daemon/api/publishing/publishing.h"
 #include "daemon/api/values/values.h"
@@ -31,6 +32,7 @@ public:
         SetupPlaces places = {};
         // Why the files of the API are not on disk; empty: they are.
         std::function<std::string()> disk_problem = nullptr;
+        QueueDisk* queue_disk = nullptr;
     };
 
     struct Client {
@@ -69,6 +71,9 @@ public:
     Questions& questions() { return messaging_.questions(); }
     Values& values() { return values_; }
     QueueGroups& groups() { return messaging_.groups(); }
+    DurableQueues& queues() { return messaging_.queues(); }
+    WorkerConnections& workers() { return messaging_.workers(); }
+    QueueOperations& queue_operations() { return queue_operations_; }
     GroupOperations& group_operations() { return group_operations_; }
     RunRecorder& runs() { return runs_; }
     MemberPings& pings() { return pings_; }
@@ -76,7 +81,9 @@ public:
 
     // Questions and answers that have come, values that have changed, and jobs: a turn of their own
     // serves them, as what is asked of the node then could not be asked while it delivers.
-    bool has_letters() const { return messaging_.has_work() || values_.has_work(); }
+    bool has_letters() const {
+        return messaging_.has_work() || values_.has_work() || messaging_.workers().has_expelled();
+    }
     void serve_letters();
     std::optional<Instant> next_deadline() const;
 
@@ -87,15 +94,16 @@ private:
     Environment environment_;
     LocalAccess access_;
     Components components_;
-    Messaging messaging_{target_, environment_.now};
+    Messaging messaging_{target_, environment_.now, environment_.queue_disk};
     MemberPings pings_{target_};
     SealedOrders sealed_;
     RunRecorder runs_{target_, environment_.now};
     Values values_{target_, messaging_.names(), environment_.now};
     MessageLines lines_{messaging_.names(), sealed_};
-    GroupOperations group_operations_{target_, groups(), environment_.now};
+    GroupOperations group_operations_{target_, messaging_, environment_.now};
+    QueueOperations queue_operations_{target_, messaging_};
     Publishing publishing_{
-        {target_, questions(), runs_, sealed_, environment_.now, environment_.run_aside}};
+        {target_, questions(), queues(), runs_, sealed_, environment_.now, environment_.run_aside}};
     std::list<Client> clients_;  // connections, and their channels
     std::set<SubscriberConnection*> with_events_;
     std::map<uid_t, std::size_t> channels_;  // by user

@@ -7,7 +7,7 @@
 
 namespace hearsay::host {
 
-// Keeps the places of named readers, or the queue groups, in their file of the state directory.
+// Keeps the places of named readers, the groups or the queues in their file of the state directory.
 class MessagingFile {
 public:
     struct Kind {
@@ -20,6 +20,9 @@ public:
         "durable subscriptions get a gap, and receive all stored messages again"};
     static constexpr Kind kGroups{"groups", std::size_t{1} << 30,
                                   "queue groups may repeat jobs that they have done"};
+    static constexpr Kind kQueues{
+        "queues", std::size_t{16} << 20,
+        "this host learns the queues from the others; alone, create them again to get their jobs"};
 
     // Reads the file into `state`.
     MessagingFile(Loop& loop, Persistent& state, const std::string& folder, const Kind& kind,

@@ -64,6 +64,13 @@ Handler by_groups() {
 }
 
 template <auto Serve>
+Handler by_queues() {
+    return handler<Serve>([](ApiChannel& from, const ApiRequest& request) {
+        (from.hub().queue_operations().*Serve)(typed<Serve>(request), from.output());
+    });
+}
+
+template <auto Serve>
 Handler by_channels() {
     return handler<Serve>([](Conversation& from, const ApiRequest& request) {
         (from.channels().*Serve)(typed<Serve>(request));
@@ -71,21 +78,22 @@ Handler by_channels() {
 }
 
 bool is_worker(ApiChannel& from) {
-    return from.hub().groups().worker_of(from.program()) != nullptr;
+    return from.hub().workers().worker_of(from.program()) != nullptr;
 }
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
 void subscribe(ApiChannel& from, const SubscribeRequest& request) {
-    from.hub().groups().remove_if_drained(from.program());
-    if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
+    from.hub().workers().remove_if_drained(from.program());
+    const bool works = request.group || request.queue;
+    if (works ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
             request, {"bad_request",
                       "a connection either works in a group or has other subscriptions: use two"});
-    if (!request.group && (request.limit || request.attempts))
+    if (!works && (request.limit || request.attempts))
         return from.output().reply_error(
-            request, {"bad_request", R"("limit" and "attempts" need a "group")"});
-    request.group ? from.hub().group_operations().subscribe(request, from.program())
-                  : from.subscriber().subscribe(request);
+            request, {"bad_request", R"("limit" and "attempts" need a "group" or a "queue")"});
+    works ? from.hub().group_operations().subscribe(request, from.program())
+          : from.subscriber().subscribe(request);
 }
 
 void unsubscribe(ApiChannel& from, const UnsubscribeRequest& request) {
@@ -193,6 +201,15 @@ ApiOperations api_operations() {
         {"release", inspect, by_groups<&GroupOperations::release>()},
         {"groups", inspect, {list_groups}},
         {"group.leave", manage, by_groups<&GroupOperations::leave_group>()},
+        {"queues", inspect, by_queues<&QueueOperations::list>()},
+        // It asks for the right to the topic of each job.
+        {"queue.jobs", inspect, by_queues<&QueueOperations::list_jobs>()},
+        {"queue.create", manage, by_queues<&QueueOperations::create>()},
+        {"queue.delete", manage, by_queues<&QueueOperations::remove>()},
+        {"queue.retry", manage, by_queues<&QueueOperations::retry>()},
+        {"queue.cancel", manage, by_queues<&QueueOperations::cancel>()},
+        {"queue.purge", manage, by_queues<&QueueOperations::purge>()},
+        {"queue.retire", administer, by_queues<&QueueOperations::retire>(), "values"},
         {"events", inspect, by_channel<switch_events>()},
         {"channel.open", inspect, by_channels<&ApiChannels::open>()},
         {"channel.credit", inspect, by_channels<&ApiChannels::credit>()},

@@ -10,7 +10,7 @@ bool is_end_of_member(gossip::EventKind kind) {
 }
 
 bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
-    if (groups_.take(delivery)) return false;
+    if (groups_.take(delivery) || queues_.take(delivery)) return false;
     if (delivery.letter != nullptr && questions_.take(delivery)) return false;
     for (Subscriber* const subscriber : feed_.live().find(delivery.topic))
         subscriber->deliver(delivery);
@@ -18,7 +18,9 @@ bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
 }
 
 void Messaging::handle_event(const gossip::Event& event) {
+    dispatch_.links.handle_event(event, now_().monotonic);
     groups_.handle_event(event);
+    queues_.handle_event(event);
     if (is_end_of_member(event.kind))
         questions_.asked().handle_gone(event.member, now_().monotonic);
     questions_.handle_event(event);
@@ -30,16 +32,20 @@ void Messaging::handle_event(const gossip::Event& event) {
 
 void Messaging::remove(const Program& program) {
     questions_.remove(program);
-    groups_.remove(program);
+    dispatch_.workers.remove(program);
 }
 
 void Messaging::serve() {
     questions_.serve();
+    dispatch_.workers.begin_serving();
     groups_.serve();
+    queues_.serve();
+    dispatch_.workers.end_serving();
 }
 
 std::optional<Instant> Messaging::next_deadline() const {
-    return earliest(questions_.next_deadline(), groups_.next_deadline());
+    return earliest(questions_.next_deadline(),
+                    earliest(groups_.next_deadline(), queues_.next_deadline()));
 }
 
 void Messaging::end_turn() {
@@ -52,12 +58,14 @@ void Messaging::end_turn() {
 void Messaging::tell_patterns() {
     std::set<std::string> patterns = feed_.collect_patterns();
     groups_.add_patterns_to(patterns);
+    queues_.add_patterns_to(patterns);
     node_.set_readers(std::move(patterns));
 }
 
 void Messaging::keep_house() {
     feed_.note_patterns_changed();  // the place of a named reader may have expired
     groups_.forget_unused();
+    queues_.look_again();
 }
 
 }  // namespace hearsay::host

@@ -1,24 +1,25 @@
 #pragma once
 
 #include "daemon/messaging/durable/subscriber.h"
-#include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/queues/queues.h"
 #include "daemon/messaging/requests/questions.h"
 
 namespace hearsay::host {
 
-// What lies between one host's engine and its programs: subscriptions, queue groups and requests.
+// What lies between one host's engine and its programs: subscriptions, groups, queues and requests.
 // Like the engine it has no socket, clock or file, so the simulator runs it as it is.
 //
 // How to drive it: pass on the engine's deliveries and events, which are only queued. At the end of
-// each turn call end_turn(), and save what the two Persistent parts say is due. Call serve() in a
+// each turn call end_turn(), and save what the three Persistent parts say is due. Call serve() in a
 // turn of its own when has_work() or at next_deadline(), as the node cannot be asked for anything
 // while it delivers.
 class Messaging {
 public:
     static constexpr Duration kHousekeepingInterval = std::chrono::seconds(10);
 
-    // `now` outlives this.
-    Messaging(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
+    // `now` and `disk` outlive this. Only a host without a network may have no disk.
+    Messaging(NodePort& node, const ApiClock& now, QueueDisk* disk)
+        : node_(node), now_(now), disk_(disk) {}
     Messaging(const Messaging&) = delete;
     Messaging& operator=(const Messaging&) = delete;
 
@@ -32,9 +33,13 @@ public:
     void leave() {
         questions_.leave();
         groups_.leave();
+        queues_.leave();
     }
 
-    bool has_work() const { return questions_.has_work() || groups_.has_work(); }
+    bool has_work() const {
+        return questions_.has_work() || groups_.has_work() || queues_.has_work() ||
+               dispatch_.workers.has_news();
+    }
     void serve();
     std::optional<Instant> next_deadline() const;
     // Wakes the programs for which there is more, and tells the node which topics are read here.
@@ -45,6 +50,9 @@ public:
     MemberNames& names() { return names_; }
     Feed& feed() { return feed_; }
     QueueGroups& groups() { return groups_; }
+    DurableQueues& queues() { return queues_; }
+    WorkerConnections& workers() { return dispatch_.workers; }
+    const WorkerConnections& workers() const { return dispatch_.workers; }
     Questions& questions() { return questions_; }
 
 private:
@@ -52,9 +60,12 @@ private:
 
     NodePort& node_;
     const ApiClock& now_;
+    QueueDisk* disk_;
     MemberNames names_{node_, now_};
     Feed feed_{node_, now_};
-    QueueGroups groups_{node_, feed_, names_};
+    Dispatch dispatch_{node_, now_};
+    QueueGroups groups_{node_, feed_, names_, dispatch_};
+    DurableQueues queues_{node_, now_, disk_, feed_, names_, dispatch_};
     Questions questions_{node_, names_, now_};
 };
 

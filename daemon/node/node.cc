@@ -190,6 +190,23 @@ std::optional<std::span<const gossip::Delivery>> Node::replay_batch(
     return parts_->engine ? parts_->engine->replay_batch(position) : std::nullopt;
 }
 
+bool Node::has_batch(const gossip::Position& position) const {
+    return parts_->engine && parts_->engine->has_batch(position);
+}
+
+std::optional<Bytes> Node::export_batch(const crypto::Uid& uid) const {
+    return parts_->engine ? parts_->engine->export_batch(uid) : std::nullopt;
+}
+
+std::unique_ptr<const gossip::OpenedBatch> Node::open_batch(Bytes bytes, bool verifies) const {
+    if (!parts_->engine) return nullptr;
+    return parts_->engine->open_batch(std::move(bytes), verifies ? &parts_->verifier : nullptr);
+}
+
+bool Node::allows(const crypto::NodeId& host, std::string_view topic) const {
+    return parts_->engine && parts_->engine->allows(host, topic);
+}
+
 void Node::set_readers(std::set<std::string> patterns) {
     Parts& p = *parts_;
     if (p.readers == patterns) return;
@@ -524,7 +541,8 @@ std::string node_name(const config::Config& config) {
 }
 
 NodeIdentity Node::identity() const {
-    return {parts_->signer.id(), parts_->started, parts_->started_wall};
+    return {parts_->signer.id(), parts_->started, parts_->started_wall,
+            parts_->network ? parts_->network->id : crypto::NetworkId{}};
 }
 
 NodeStatus Node::status() const {

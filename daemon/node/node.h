@@ -82,6 +82,11 @@ public:
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override;
     std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const override;
+    bool has_batch(const gossip::Position& position) const override;
+    std::optional<Bytes> export_batch(const crypto::Uid& uid) const override;
+    std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
+                                                          bool verifies) const override;
+    bool allows(const crypto::NodeId& host, std::string_view topic) const override;
     void set_readers(std::set<std::string> patterns) override;
 
     ReloadResult reload() override;

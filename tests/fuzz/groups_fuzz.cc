@@ -71,7 +71,7 @@ void answer_any(fuzz::Program& program, Workers& workers, Port& port, Now now) {
     if (program.coin())
         workers.confirm(port, id, now);
     else
-        workers.release(port, id, std::chrono::milliseconds(program.byte()), program.coin(), now);
+        workers.release(port, id, {std::chrono::milliseconds(program.byte()), program.coin()}, now);
 }
 
 gossip::Position some_place() {
@@ -95,9 +95,10 @@ void run(ByteView bytes) {
     fuzz::Program program(bytes);
     Now now{Instant(std::chrono::hours(1)), {1'800'000'000'000}};
     Port port;
-    Group group([](const auto&, ByteView) { return true; });
+    JobBudget budget;
+    Group group([](const auto&, ByteView) { return true; }, budget, program.coin());
     set_any_members(program, group, now);
-    group.workers().set(port, "all", [](const JobMessage&) { return true; },
+    group.workers().set(port, {"all", [](const JobMessage&) { return true; }},
                         {2, std::chrono::seconds(1), 3});
     while (!program.is_over()) {
         switch (program.below(6)) {

@@ -45,7 +45,7 @@ set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
 file(GLOB STORY_SOURCES CONFIGURE_DEPENDS programs/*.cc)
 list(FILTER STORY_SOURCES EXCLUDE REGEX "_test\\.cc$")
 add_library(sim_stories STATIC ${STORY_SOURCES})
-target_link_libraries(sim_stories PUBLIC sim_load hearsay_messaging)
+target_link_libraries(sim_stories PUBLIC sim_load hearsay_job_store)
 hearsay_unite(sim_stories AS_ONE)
 add_executable(sim_programs EXCLUDE_FROM_ALL)
 hearsay_test_sources(sim_programs)
@@ -55,6 +55,18 @@ foreach(NAME sim_tests sim_programs)
   target_link_libraries(${NAME} PRIVATE sim_stories hearsay_catch)
   hearsay_link_first(${NAME} hearsay_gossip sim_world sim_load hearsay_messaging sim_stories)
 endforeach()
+
+# Durable queues, on those daemons.
+file(GLOB QUEUE_SOURCES CONFIGURE_DEPENDS queues/*.cc)
+add_executable(sim_queues ${QUEUE_SOURCES})
+target_link_libraries(sim_queues PRIVATE sim_stories hearsay_catch)
+hearsay_test_sources(sim_queues)
+set_target_properties(sim_queues PROPERTIES UNITY_BUILD ON)
+add_test(NAME sim_queues COMMAND sim_queues)
+add_test(NAME sim_queues_long COMMAND sim_queues "[story]")
+set_tests_properties(sim_queues PROPERTIES LABELS sim TIMEOUT 1800)
+set_tests_properties(sim_queues_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
+  ENVIRONMENT HEARSAY_SIM_SEEDS=500)
 
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)

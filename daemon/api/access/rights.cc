@@ -76,8 +76,8 @@ bool is_shown_by_web(std::string_view key) {
 std::pair<LocalRights::Patterns, std::string_view> allow_list_for(ApiRight right,
                                                                   std::string_view topic) {
     using Table = config::Api::Account;
-    if (right == ApiRight::answer && topic.starts_with(api::kGroupPrefix))
-        return {&Table::work, topic.substr(api::kGroupPrefix.size())};
+    if (right == ApiRight::answer && api::is_dispatch_topic(topic))
+        return {&Table::work, topic.substr(api::kGroupPrefix.size())};  // as long as kQueuePrefix
     constexpr std::pair<ApiRight, LocalRights::Patterns> kLists[] = {
         {ApiRight::publish, &Table::publish}, {ApiRight::read, &Table::read},
         {ApiRight::ask, &Table::ask},         {ApiRight::answer, &Table::answer},
@@ -171,7 +171,7 @@ RightsDecision LocalRights::decide(const Peer& peer, ApiRight right, std::string
     if (peer.uid == files_user_.id())
         return is_needed_by_files(right, topic) ? kNeededByService : kNotNeededByService;
     // Joining a group needs the right to answer on its name. The rest is the daemon's business.
-    if ((right == publish || right == ask || right == set) && topic.starts_with(api::kGroupPrefix))
+    if ((right == publish || right == ask || right == set) && api::is_dispatch_topic(topic))
         return {false, "that is for the daemon's own use"};
     if (is_for_services(right, topic) && !runs_service(peer, topic))
         return {false, "that is for hearsay's own services"};

@@ -136,6 +136,8 @@ public:
             return refuse(hosts.empty() ? no_such_member() : ambiguous_member(hosts.size()));
         const crypto::NodeId id = hosts.front()->member.id;
         audit.add("key", crypto::to_text(id));
+        if (std::string warning = context.use.warn_of_losing(id); !warning.empty())
+            warnings_.push_back(std::move(warning));
         done(target_.forget(id));
     }
 

@@ -199,7 +199,12 @@ void answer_open(const ApiCall& to, const NewNetworkRequest& request) {
 
 void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 
-void answer_leave(const ApiCall& to) { to.done(to.context.target.leave_network()); }
+void answer_leave(const ApiCall& to) {
+    const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
+    const auto refusal = to.context.target.leave_network();
+    to.done(refusal);
+    if (!refusal && !warning.empty()) add_warning(to.out, warning);
+}
 
 void answer_join(const ApiCall& to, const JoinRequest& request) {
     const auto seeds = seeds_of(to, request);
@@ -212,12 +217,14 @@ void answer_join(const ApiCall& to, const JoinRequest& request) {
 void answer_replace(const ApiCall& to, const JoinRequest& request) {
     const auto seeds = seeds_of(to, request);
     if (!seeds) return;
+    const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
     const auto next = to.context.target.replace_network(request.token, *seeds);
     if (!next) return to.refuse(error_of(next.error()));
     if (!next->empty()) to.audit.add("network", *next);
     to.ok([&](JsonWriter& json) {
         write_network(json, to.context.target.status());
         if (!next->empty()) json.key("next").text(*next);
+        if (!next->empty() && !warning.empty()) write_warnings(json, {warning});
     });
 }
 

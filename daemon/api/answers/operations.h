@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 
+#include "api/queues.h"
 #include "daemon/api/access/caller.h"
 #include "daemon/api/answers/planned_network.h"
 #include "daemon/api/answers/view.h"
@@ -21,6 +22,9 @@ struct ApiUse {
     std::string disk_problem{};
     // All queue groups, or those of this host. That takes time in the number of their jobs.
     std::function<std::vector<api::Group>(bool only_own)> groups{};
+    std::function<api::Queues()> queues{};
+    // Of the only copies of jobs that this host has; empty: there are none.
+    std::function<std::string(const crypto::NodeId& host)> warn_of_losing{};
 };
 
 // What an answer is made from.

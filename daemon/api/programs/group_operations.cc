@@ -7,13 +7,16 @@ namespace {
 
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
-std::optional<ApiError> refuse_options(const SubscribeRequest& request) {
-    if (!NamedReaders::is_valid_name(*request.group))
-        return ApiError{"bad_name", "the name of a group has 1 to 64 letters, digits and . _ - @"};
+std::optional<ApiError> refuse_options(const SubscribeRequest& request, const GroupName& group) {
+    const std::string noun = group.noun();
+    if (request.group && request.queue) return bad_request(R"("group" does not go with "queue")");
+    if (!NamedReaders::is_valid_name(group.name))
+        return ApiError{"bad_name",
+                        "the name of a " + noun + " has 1 to 64 letters, digits and . _ - @"};
     if (request.topics.empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
     if (request.name || request.keep || request.ordered || request.since_id)
-        return bad_request(
-            R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
+        return bad_request('"' + noun +
+                           R"(" does not go with "name", "keep", "ordered" or an id as "since")");
     if (request.since && *request.since < Duration::zero())
         return bad_request(R"("since" must not be negative)");
     if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))
@@ -27,29 +30,41 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request) {
 
 }  // namespace
 
-GroupOperations::GroupOperations(const NodePort& node, QueueGroups& groups, const ApiClock& now)
-    : node_(node), groups_(groups), now_(now) {
-    groups_.on_report = [this](const std::string& group, std::string_view kind, const auto& jobs) {
+GroupOperations::GroupOperations(const NodePort& node, Messaging& messaging, const ApiClock& now)
+    : node_(node),
+      groups_(messaging.groups()),
+      queues_(messaging.queues()),
+      workers_(messaging.workers()),
+      now_(now) {
+    workers_.on_report = [this](const GroupName& group, std::string_view kind, const auto& jobs) {
         report(group, kind, jobs);
     };
 }
 
 void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& client) {
     Output& output = client.output();
-    if (const auto error = refuse_options(request)) return output.reply_error(request, *error);
-    if (auto why = output.caller().refuse(request, ApiRight::answer, group_key(*request.group)))
-        return output.reply_error(request, {"forbidden", std::move(*why)});
-    const WorkRequest wanted{*request.group, request.topics,  request.since,
-                             request.limit,  request.timeout, request.attempts};
-    if (const auto error = groups_.subscribe(wanted, client))
+    const GroupName group{request.queue ? *request.queue : *request.group,
+                          request.queue.has_value()};
+    if (const auto error = refuse_options(request, group))
         return output.reply_error(request, *error);
+    const WorkRequest wanted{group,         request.topics,  request.since,
+                             request.limit, request.timeout, request.attempts};
+    const bool changes_queue = group.is_queue && queues_.would_change(wanted);
+    auto why = output.caller().refuse(request, ApiRight::answer, group.key());
+    if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::manage, group.name);
+    if (why) return output.reply_error(request, {"forbidden", std::move(*why)});
+    if (const auto error =
+            group.is_queue ? queues_.subscribe(wanted, client) : groups_.subscribe(wanted, client))
+        return output.reply_error(request, *error);
+    if (changes_queue) output.caller().record(AuditEntry::of(request));
     std::string reply = subscribed_reply(request, node_, output);
-    if (!groups_.worker_of(client)->is_unsaved) return output.reply(reply);
-    groups_.when_saved(client, reply_when_subscribed(std::move(reply), output));
+    if (!workers_.worker_of(client)->is_unsaved) return output.reply(reply);
+    workers_.when_saved(client, group.is_queue ? queues_.confirmations() : groups_.confirmations(),
+                        reply_when_subscribed(std::move(reply), output));
 }
 
 void GroupOperations::unsubscribe(const UnsubscribeRequest& request, SocketProgram& client) {
-    groups_.unsubscribe(request.topics, client);
+    workers_.unsubscribe(request.topics, client);
     client.output().flush_batch();  // no job may follow the reply
     client.output().reply_result(request);
 }
@@ -74,9 +89,10 @@ template <typename Act>
 void GroupOperations::for_each_job(const JobsRequest& request, SocketProgram& client,
                                    const Act& act) {
     Output& output = client.output();
-    if (groups_.worker_of(client) == nullptr)
+    if (workers_.worker_of(client) == nullptr)
         return output.reply_error(
-            request, bad_request(R"(this is no worker: send `subscribe` with a "group" first)"));
+            request,
+            bad_request(R"(this is no worker: send `subscribe` with a "group" or "queue" first)"));
     if (request.message.has_value() == request.messages.has_value() ||
         (request.messages && request.messages->size() > kIdsMax))
         return output.reply_error(
@@ -95,11 +111,12 @@ void GroupOperations::for_each_job(const JobsRequest& request, SocketProgram& cl
 }
 
 void GroupOperations::confirm(const ConfirmRequest& request, SocketProgram& client) {
-    for_each_job(request.ids, client, [&](const JobId& id) { return groups_.confirm(id, client); });
+    for_each_job(request.ids, client,
+                 [&](const JobId& id) { return workers_.confirm(id, client); });
 }
 
 void GroupOperations::extend(const JobsRequest& request, SocketProgram& client) {
-    for_each_job(request, client, [&](const JobId& id) { return groups_.extend(id, client); });
+    for_each_job(request, client, [&](const JobId& id) { return workers_.extend(id, client); });
 }
 
 void GroupOperations::release(const ReleaseRequest& request, SocketProgram& client) {
@@ -107,15 +124,16 @@ void GroupOperations::release(const ReleaseRequest& request, SocketProgram& clie
     if (delay < Duration::zero() || delay > QueueGroups::kJobTimeMax)
         return client.output().reply_error(request,
                                            bad_request(R"("delay" is from 0 seconds to 30 days)"));
+    const std::string error = request.error.value_or("");
     for_each_job(request.ids, client, [&](const JobId& id) {
-        return groups_.release(id, delay, request.failed, client);
+        return workers_.release(id, {request.delay, request.failed, error}, client);
     });
 }
 
-void GroupOperations::report(const std::string& group, std::string_view kind,
+void GroupOperations::report(const GroupName& group, std::string_view kind,
                              const std::vector<JobTable::Lost>& jobs) {
     const auto why_of = [&](const JobTable::Lost& job) {
-        return job.is_sealed ? groups_.why_withheld(group) : "";
+        return job.is_sealed ? workers_.why_withheld(group) : "";
     };
     for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
         std::string line;
@@ -124,21 +142,21 @@ void GroupOperations::report(const std::string& group, std::string_view kind,
         // Programs expect these keys of every event.
         json.key("member").null().key("name").text("").key("label").text("");
         json.key("by").null().key("by_label").text("").key("address").null();
-        json.key("group").text(group).key("message").text(message_id_text(jobs[i].id));
+        json.key(group.noun()).text(group.name).key("message").text(message_id_text(jobs[i].id));
         if (i == kReportsMax && jobs.size() > i + 1)
             json.key("count").number(std::uint64_t{jobs.size() - i});
         if (const std::string why = why_of(jobs[i]); !why.empty()) json.key("why").text(why);
         json.key("text").text(jobs[i].topic).end_object();
         on_report(group, line + '\n');
     }
-    if (!groups_.warn) return;
     const JobTable::Lost& first = jobs.front();
-    groups_.warn("group " + group + ": the job " + message_id_text(first.id) +
-                 (first.topic.empty() ? "" : " on " + first.topic) +
-                 (kind == "job_failed" ? " was given up after its last attempt"
-                                       : " expired before it was done") +
-                 (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : "") +
-                 (why_of(first).empty() ? "" : "; " + why_of(first)));
+    workers_.warn(group.text() + ": the job " + message_id_text(first.id) +
+                  (first.topic.empty() ? "" : " on " + first.topic) +
+                  (kind == "job_failed" ? " was given up after its last attempt"
+                                        : " expired before it was done") +
+                  (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : "") +
+                  (why_of(first).empty() ? "" : "; " + why_of(first)) +
+                  (group.is_queue ? "; see `hearsay queue show " + group.name + "`" : kQueueHint));
 }
 
 }  // namespace hearsay::host

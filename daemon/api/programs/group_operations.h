@@ -1,7 +1,7 @@
 #pragma once
 
 #include "daemon/api/programs/subscriber_connection.h"
-#include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/messaging.h"
 
 namespace hearsay::host {
 
@@ -9,12 +9,14 @@ struct ReleaseRequest : TypedRequest {
     JobsRequest ids{*this};
     Time delay = time("delay");
     bool failed = flag("failed");
+    Text error = text("error");
 };
 struct LeaveGroupRequest : TypedRequest {
     std::string group = needed_text("group");
 };
 
-// The operations on queue groups, and what programs and the log are told of lost jobs.
+// The operations of workers and on queue groups, and what programs and the log are told of lost
+// jobs.
 class GroupOperations {
 public:
     static constexpr std::size_t kIdsMax = 1024;  // of one request
@@ -22,12 +24,12 @@ public:
     // together.
     static constexpr std::size_t kReportsMax = 16;
 
-    GroupOperations(const NodePort& node, QueueGroups& groups, const ApiClock& now);
+    GroupOperations(const NodePort& node, Messaging& messaging, const ApiClock& now);
     GroupOperations(const GroupOperations&) = delete;
     GroupOperations& operator=(const GroupOperations&) = delete;
 
     // A job was lost: the line for `events` and for the workers of that group.
-    std::function<void(const std::string& group, std::string_view line)> on_report;
+    std::function<void(const GroupName& group, std::string_view line)> on_report;
 
     void subscribe(const SubscribeRequest& request, SocketProgram& client);
     void unsubscribe(const UnsubscribeRequest& request, SocketProgram& client);
@@ -39,11 +41,13 @@ public:
 private:
     template <typename Act>
     void for_each_job(const JobsRequest& request, SocketProgram& client, const Act& act);
-    void report(const std::string& group, std::string_view kind,
+    void report(const GroupName& group, std::string_view kind,
                 const std::vector<JobTable::Lost>& jobs);
 
     const NodePort& node_;
     QueueGroups& groups_;
+    DurableQueues& queues_;
+    WorkerConnections& workers_;
     const ApiClock& now_;
 };
 

@@ -57,7 +57,7 @@ void SocketProgram::add_message(const gossip::Delivery& delivery) {
                         output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
 }
 
-void SocketProgram::add_job(const gossip::Delivery& delivery, const std::string& group,
+void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& group,
                             std::uint32_t attempt) {
     const bool is_same_attempt = std::exchange(last_attempt_, attempt) == attempt;
     if (is_same_attempt && output_.continues_run(delivery)) {
@@ -66,8 +66,8 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const std::string&
         lines_.begin_delivery();
         job_ = lines_.written(delivery);
         // A group's name needs no escapes.
-        const std::string keys =
-            R"(,"group":")" + group + R"(","attempt":)" + std::to_string(attempt);
+        const std::string keys = std::string(",\"") + group.noun() + R"(":")" + group.name +
+                                 R"(","attempt":)" + std::to_string(attempt);
         job_.line.insert(job_.entry_end, keys);
         job_.entry_end += keys.size();
         output_.add_message(delivery, &job_);

@@ -44,7 +44,7 @@ public:
 
     void offer_message(const gossip::Delivery& delivery) override;
     void add_message(const gossip::Delivery& delivery) override;
-    void add_job(const gossip::Delivery& delivery, const std::string& group,
+    void add_job(const gossip::Delivery& delivery, const GroupName& group,
                  std::uint32_t attempt) override;
     void add_gap(gossip::ReplayGap reason, std::uint64_t messages) override {
         output_.add_gap(reason, messages);

@@ -12,7 +12,9 @@ std::string subscribed_reply(const SubscribeRequest& request, const NodePort& no
     std::string line;
     ApiReply reply(line, request.id, true);
     const auto outside = uncovered_patterns(node.config().flood, request.topics);
-    if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
+    if (request.queue) reply.json().key("queue").text(*request.queue);
+    // A queue's jobs come from its holders, whatever a leaf filters.
+    if (!outside.empty() && !request.queue) write_texts(reply.json(), "uncovered", outside);
     write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, request.topics));
     reply.end();
     return line;

@@ -15,6 +15,7 @@ struct SubscribeRequest : TypedRequest {
     Text name = text("name");
     Time keep = time("keep");
     Text group = text("group");
+    Text queue = text("queue");
     Number limit = number("limit");
     Time timeout = time("timeout");
     Number attempts = number("attempts");

@@ -71,7 +71,10 @@ void Publisher::publish_messages(PublishRequest request) {
     if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
         return;
     publish_->lifetime = request.lifetime;
-    finish_head(request, begin_letter(request.send));
+    const auto error =
+        publish_->job.begin(request.job, shared_.uses().queues.takes(publish_->topic),
+                            publish_->lifetime, publish_->warnings);
+    finish_head(request, error ? error : begin_letter(request.send));
 }
 
 void Publisher::ask(AskRequest request) {
@@ -107,12 +110,14 @@ bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string 
 }
 
 void Publisher::finish_head(const ApiRequest& request, std::optional<ApiError> error) {
+    const Bytes& headers = publish_->job.is_job ? publish_->job.headers : request.headers;
     if (error) {
         publish_->refusal = std::move(*error);
-    } else if (!request.headers.empty()) {
+    } else if (!headers.empty()) {
         const bool is_in_letter =
             publish_->kind != Kind::message || publish_->kept || !publish_->recipients.empty();
-        (is_in_letter ? publish_->letter->headers : publish_->headers) = request.headers;
+        (is_in_letter ? publish_->letter->headers : publish_->headers) = headers;
+        if (is_in_letter) publish_->letter->job_headers = publish_->job.open_headers;
     }
 }
 
@@ -158,11 +163,17 @@ bool Publisher::publish_payload() {
             return refuse_message(std::move(*error)), true;
 
     if (publish.for_one) return ask_one(), true;
+    DurableQueues& queues = shared_.uses().queues;
+    if (publish.job.is_job)
+        if (auto error = queues.refuse_job(publish.topic, reader_.payload().size(),
+                                           publish.job.copies_wanted))
+            return refuse_message(std::move(*error)), true;
 
     gossip::PublishTicket ticket = 0;
-    const gossip::PublishOptions options{publish.lifetime,
-                                         publish.sealed ? publish.sealed->letter : publish.letter,
-                                         program_, publish.headers, publish.named};
+    const gossip::PublishOptions options{
+        publish.lifetime, publish.sealed ? publish.sealed->letter : publish.letter,
+        program_,         publish.headers,
+        publish.named,    publish.job.is_job};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
     const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
                                                           ticket, program_)
@@ -175,6 +186,7 @@ bool Publisher::publish_payload() {
     if (!refusal) {
         if (api::is_service_topic(publish.topic) || api::run_cancelled_by(publish.topic))
             record_order(publish, ticket);
+        if (publish.job.is_job) queues.expect_job(publish.topic, payload.size());
         publish.sealed.reset();
         --publish.unread;
         ++publish.unaccepted;
@@ -300,16 +312,38 @@ void Publisher::refuse_message(ApiError error) {
     answer_if_complete(*publish_);
 }
 
-void Publisher::accept(ApiPublish& publish, std::size_t index, const gossip::Event& accepted) {
-    publish.ids[index] = accepted.id;
-    publish.is_direct = accepted.is_direct;
-    --publish.unaccepted;
+void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t index,
+                       const gossip::Event& accepted) {
+    publish->ids[index] = accepted.id;
+    publish->is_direct = accepted.is_direct;
+    --publish->unaccepted;
+    JobPublish& job = publish->job;
+    if (job.is_job && std::exchange(job.last_batch, accepted.id.uid) != accepted.id.uid)
+        await_disks(publish, accepted.id.uid);
     output_.end_pending();
-    answer_if_complete(publish);
+    answer_if_complete(*publish);
+}
+
+void Publisher::await_disks(const std::shared_ptr<ApiPublish>& publish, const crypto::Uid& batch) {
+    ++publish->job.unstored;
+    output_.begin_pending();
+    shared_.uses().queues.when_stored(
+        batch, [this, alive = output_.lifetime(), publish, batch](const StoredJobs& stored) {
+            if (alive.expired()) return;
+            const auto error = publish->job.note_stored(stored);
+            for (std::optional<gossip::MessageId>& id : publish->ids) {
+                if (!error || !id || id->uid != batch) continue;
+                id.reset();
+                if (publish->refused++ == 0) publish->error = *error;
+            }
+            --publish->job.unstored;
+            output_.end_pending();
+            answer_if_complete(*publish);
+        });
 }
 
 void Publisher::answer_if_complete(const ApiPublish& publish) {
-    if (publish.unread > 0 || publish.unaccepted > 0) return;
+    if (publish.unread > 0 || publish.unaccepted > 0 || publish.job.unstored > 0) return;
     if (!publish.kept || publish.refused == publish.ids.size()) {
         output_.reply(reply_to(publish));
     } else {
@@ -351,7 +385,9 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
         for (const crypto::NodeId& id : publish.recipients) reply.json().text(crypto::to_text(id));
         reply.json().end_array();
     }
-    write_warnings(reply.json(), publish.warnings);
+    std::vector<std::string> warnings = publish.warnings;
+    publish.job.write(reply.json(), warnings);
+    write_warnings(reply.json(), warnings);
     const bool was_held =
         publish.refused == 0 && !publish.kept && now_().monotonic - publish.began >= kHeldAfter;
     const std::string& slowed = was_held ? shared_.why_slowed(false) : publish.slowed;

@@ -8,6 +8,7 @@
 #include "daemon/api/answers/selecting.h"
 #include "daemon/api/lines/reader.h"
 #include "daemon/api/programs/socket_program.h"
+#include "daemon/api/publishing/job_publish.h"
 #include "daemon/api/publishing/publishing.h"
 #include "daemon/node/sealing.h"
 
@@ -25,6 +26,7 @@ struct SendRequest : TypedRequest {
 struct PublishRequest : TypedRequest {
     SendRequest send{*this};
     Time lifetime = time("lifetime");
+    JobOptions job{*this};
 };
 struct AskRequest : TypedRequest {
     SendRequest send{*this};
@@ -62,6 +64,7 @@ struct ApiPublish {
     std::string key_warning;                 // ApiRequest::warning
     std::optional<ApiError> refusal;         // of the whole request
     std::optional<OneReplyQuestions::Request> for_one;
+    JobPublish job;
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;      // payloads that have not come yet
     std::size_t unaccepted = 0;  // tickets whose event has not come yet
@@ -87,7 +90,8 @@ public:
     void ask(AskRequest request);
     void reply_to_question(const ReplyRequest& request);
     void take_payload();
-    void accept(ApiPublish& publish, std::size_t index, const gossip::Event& accepted);
+    void accept(const std::shared_ptr<ApiPublish>& publish, std::size_t index,
+                const gossip::Event& accepted);
     // After a reload: the rest of the request may be refused.
     void check_rights();
 
@@ -117,6 +121,7 @@ private:
     // False: no room, to be tried again.
     bool publish_payload();
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
+    void await_disks(const std::shared_ptr<ApiPublish>& publish, const crypto::Uid& batch);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
     void reply_when_saved(const ApiPublish& publish);

@@ -45,7 +45,7 @@ void Publishing::handle_accepted(const gossip::Event& event) {
     auto& [first, waiting] = *--found;
     if (event.ticket - first >= waiting.count) return;  // whoever published it has gone
     const std::size_t index = waiting.first_index + static_cast<std::size_t>(event.ticket - first);
-    waiting.publisher->accept(*waiting.publish, index, event);
+    waiting.publisher->accept(waiting.publish, index, event);
     if (++waiting.accepted == waiting.count) waiting_.erase(found);
 }
 

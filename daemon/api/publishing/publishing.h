@@ -8,6 +8,7 @@
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/loop/background.h"
 #include "daemon/messaging/hosts/member_names.h"
+#include "daemon/messaging/queues/queues.h"
 #include "daemon/messaging/requests/questions.h"
 
 namespace hearsay::host {
@@ -24,6 +25,7 @@ public:
     struct Uses {
         NodeMessages& node;
         Questions& questions;
+        DurableQueues& queues;
         RunRecorder& runs;
         const SealedOrders& sealed;
         const ApiClock& now;

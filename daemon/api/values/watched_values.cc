@@ -12,7 +12,7 @@ std::vector<const gossip::Value*> find_values(const NodePort& target, const Topi
     std::vector<const gossip::Value*> values = target.values();
     std::erase_if(values, [&](const gossip::Value* value) {
         const bool is_internal =
-            value->key == api::kRespondersKey || value->key.starts_with(api::kGroupPrefix);
+            value->key == api::kRespondersKey || api::is_dispatch_topic(value->key);
         if (is_internal && !wanted.names(value->key)) return true;
         return (!wanted.empty() && !wanted.match(value->key)) ||
                !caller.may(ApiRight::get, value->key);

@@ -34,6 +34,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.opens_sealed = member.opens_sealed();
     result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
     result.reads_headers = member.has_feature(kFeatureReadsMixed);
+    result.knows_queues = member.has_feature(kFeatureQueues);
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.is_auto_leaf = member.has_feature(kFeatureIsAutoLeaf);
     result.can_be_hub = !result.is_leaf && member.has_flag(wire::kFlagTracksStreams);
@@ -324,6 +325,23 @@ std::optional<std::span<const Delivery>> Engine::replay_batch(const Position& po
     return parts_->deliverer.replay_batch(position);
 }
 
+bool Engine::has_batch(const Position& position) const {
+    return parts_->deliverer.history().entry_at(position) != nullptr;
+}
+
+std::optional<Bytes> Engine::export_batch(const crypto::Uid& uid) const {
+    return parts_->deliverer.export_batch(uid);
+}
+
+std::unique_ptr<const OpenedBatch> Engine::open_batch(Bytes bytes,
+                                                      const crypto::Verifier* verifier) const {
+    return parts_->deliverer.open_batch(std::move(bytes), verifier);
+}
+
+bool Engine::allows(const crypto::NodeId& host, std::string_view topic) const {
+    return !parts_->keeping.refusal(host, topic);
+}
+
 bool Engine::has_left() const { return parts_->departure.has_left(); }
 std::map<std::string, std::size_t> Engine::unsent() const { return parts_->departure.unsent(); }
 bool Engine::is_clock_skewed() const {
@@ -369,6 +387,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.opens_sealed = true;
     self.reads_more_hosts = true;
     self.reads_headers = true;
+    self.knows_queues = true;
     self.is_leaf = parts.core.is_leaf();
     self.is_auto_leaf = parts.core.is_auto_leaf;
     self.can_be_hub = !self.is_leaf;

@@ -14,6 +14,7 @@
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/keeping.h"
 #include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "daemon/gossip/told/value.h"
@@ -162,6 +163,15 @@ public:
     // Once more, the messages of a batch that a cursor without `in_order` has yielded, as far as
     // they are still allowed. nullopt: it has left the store.
     std::optional<std::span<const Delivery>> replay_batch(const Position& position) const;
+    bool has_batch(const Position& position) const;
+
+    // A stored batch or durable message as portable_batch.h has it; nullopt: it is not here.
+    std::optional<Bytes> export_batch(const crypto::Uid& uid) const;
+    // Null: it is damaged, or the `verifier`, if there is one, finds it forged.
+    std::unique_ptr<const OpenedBatch> open_batch(Bytes bytes,
+                                                  const crypto::Verifier* verifier) const;
+    // Whether bans and ACLs let that host publish on that topic now.
+    bool allows(const crypto::NodeId& host, std::string_view topic) const;
 
     std::optional<Instant> next_deadline() const;
     Snapshot snapshot(Now now) const;

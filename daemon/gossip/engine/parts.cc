@@ -521,9 +521,11 @@ void Engine::Parts::run_publishes(Now now) {
     event.kind = EventKind::accepted;
     event.member = core.self_id;
     event.id = intake.publish(*batch, now);
+    if (batch->has_jobs) event.batch = deliverer.export_batch(event.id.uid).value_or(Bytes());
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
         core.outbox.tell(event);
+        event.batch.clear();
         ++event.id.index;
     }
 }

@@ -8,18 +8,21 @@ bool BatchContent::read(const StoredBatch& batch, Bytes& memory) {
     memory.assign(batch.topic.begin(), batch.topic.end());
     for (const StoredChunk& chunk : batch.chunks)
         memory.insert(memory.end(), chunk.bytes.begin(), chunk.bytes.end());
-    const ByteView body = ByteView(memory).subspan(batch.topic.size());
+    return read(batch.header, text_of(ByteView(memory).first(batch.topic.size())),
+                ByteView(memory).subspan(batch.topic.size()));
+}
+
+bool BatchContent::read(const wire::BatchHeader& header, std::string_view topic, ByteView body) {
     letter.reset();
     letter_bytes = {};
-    if (body.size() != batch.header.body_size) return false;
-    if (batch.is_mixed()) {
+    if (body.size() != header.body_size) return false;
+    if (wire::is_message(header.kind) && (header.flags & wire::kFlagMixed) != 0) {
         if (!split_mixed_body(body, payloads, sections)) return false;
     } else {
         if (!split_body(body, payloads)) return false;
-        sections.assign(
-            {{text_of(ByteView(memory).first(batch.topic.size())), 0, payloads.size()}});
+        sections.assign({{topic, 0, payloads.size()}});
     }
-    if (!wire::is_addressed(batch.header.kind)) return true;
+    if (!wire::is_addressed(header.kind)) return true;
     letter_bytes = payloads.back();
     letter = decode_letter(letter_bytes);
     payloads.pop_back();

@@ -15,6 +15,8 @@ struct BatchContent {
     // Copies the batch into `memory`, which all views point to, so that they outlast the batch.
     // False: its body is malformed.
     bool read(const StoredBatch& batch, Bytes& memory);
+    // Without a copy: the views point to `topic` and `body`.
+    bool read(const wire::BatchHeader& header, std::string_view topic, ByteView body);
     // The bytes that it takes in the body of a mixed batch.
     std::size_t size_of(const Section& section) const;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
+#include "daemon/gossip/messages/portable.h"
 #include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {
@@ -14,20 +15,20 @@ bool is_beyond_words(const Letter* letter) {
     return letter != nullptr && (!letter->more_hosts.empty() || !letter->named.empty());
 }
 
-}  // namespace
-
 template <typename Visit>
-void Deliverer::for_each_message(Delivery delivery, const Section& section,
-                                 const Visit& visit) const {
+void for_each_message(const BatchContent& content, Delivery delivery, const Section& section,
+                      const Visit& visit) {
     delivery.topic = section.topic;
     delivery.body_headers = section.headers;
     for (std::size_t i = section.begin; i < section.end; ++i) {
         delivery.id.index = static_cast<std::uint32_t>(i);
-        delivery.payload = content_.payloads[i];
+        delivery.payload = content.payloads[i];
         delivery.changes_topic = i > 0 && i == section.begin;
         visit(delivery);
     }
 }
+
+}  // namespace
 
 void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     if (deliveries_.find_again(batch, now)) return;
@@ -52,7 +53,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
             core_.count(*refused);
             continue;
         }
-        for_each_message(first, section,
+        for_each_message(content_, first, section,
                          [&](const Delivery& one) { has_delivered |= put_out(one); });
     }
     // Nobody reads later what was asked, or answers it.
@@ -180,7 +181,7 @@ void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
     for (const Section& section : content_.sections)
         if (section.end > from && wants_topic(section.topic) &&
             !keeping_.refusal(first.publisher, section.topic))
-            for_each_message(first, section, take);
+            for_each_message(content_, first, section, take);
 }
 
 // False: it was sealed for an identity that this host no longer has.
@@ -228,6 +229,68 @@ std::optional<std::span<const Delivery>> Deliverer::replay_batch(const Position&
     load(*entry, 0, {});
     if (!open_replayed()) return std::nullopt;
     return replayed_;
+}
+
+std::optional<Bytes> Deliverer::export_batch(const crypto::Uid& uid) const {
+    if (const StoredBatch* const batch = store_.find(uid); batch != nullptr && batch->is_whole())
+        return to_portable(*batch);
+    const KeptStatement* const kept = kept_.shelf().find(uid);
+    return kept != nullptr && kept->is_message() ? std::optional(to_portable(*kept)) : std::nullopt;
+}
+
+// Fills in the messages as they were published. False: the bytes are damaged or forged.
+bool Deliverer::list_messages(OpenedBatch& batch, const crypto::Verifier* verifier) const {
+    const auto first_of = [&](const crypto::Uid& uid, const auto& says) {
+        return Delivery{.id = {uid, 0},
+                        .publisher = says.publisher,
+                        .epoch = says.epoch,
+                        .seq = says.seq,
+                        .topic = says.topic,
+                        .payload = {},
+                        .created = {says.created_ms},
+                        .lifetime_ms = says.lifetime_ms,
+                        .hops = static_cast<std::uint8_t>(says.publisher == core_.self_id ? 0 : 1)};
+    };
+    if (const auto kept = read_portable_kept(batch.bytes, core_.network.id, verifier)) {
+        // The statement has a copy of the bytes, which ends here.
+        const auto own = [&](ByteView view) {
+            const auto offset = static_cast<std::size_t>(view.data() - kept->bytes->data());
+            return ByteView(batch.bytes).subspan(1 + offset, view.size());
+        };
+        Delivery& message = batch.messages.emplace_back(first_of(kept->says.uid, kept->says));
+        message.topic = text_of(own(bytes_of(kept->says.topic)));
+        message.publisher_name = text_of(own(bytes_of(kept->says.name)));
+        message.payload = own(kept->says.payload);
+        message.letter = &(batch.letter = kept->says.letter);
+        return batch.is_kept = true;
+    }
+    const auto portable = read_portable_batch(batch.bytes, core_.network.id, verifier);
+    BatchContent content;
+    if (!portable || !content.read(portable->header, portable->header.topic, portable->body))
+        return false;
+    Delivery first = first_of(portable->uid, portable->header);
+    if (content.letter) first.letter = &(batch.letter = std::move(*content.letter));
+    for (const Section& section : content.sections)
+        for_each_message(content, first, section,
+                         [&](const Delivery& one) { batch.messages.push_back(one); });
+    return batch.letter.kind == Letter::Kind::message;
+}
+
+std::unique_ptr<const OpenedBatch> Deliverer::open_batch(Bytes bytes,
+                                                         const crypto::Verifier* verifier) const {
+    auto batch = std::make_unique<OpenedBatch>();
+    batch->bytes = std::move(bytes);
+    if (!list_messages(*batch, verifier)) return nullptr;
+    Letter& letter = batch->letter;
+    batch->is_readable = batch->messages.front().letter == nullptr || is_for_us(letter);
+    if (batch->is_readable && letter.is_sealed) {
+        Letter opened;
+        batch->is_readable = unseal(batch->messages.front(), batch->text, opened);
+        if (batch->is_readable) letter = std::move(opened);
+        batch->messages.front().letter = &letter;
+    }
+    if (batch->is_readable && is_beyond_words(&letter)) letter = for_this_host(letter);
+    return batch;
 }
 
 void Deliverer::follow_clock(Now now) {

@@ -5,6 +5,7 @@
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/told/portable_batch.h"
 
 namespace hearsay::gossip {
 
@@ -34,6 +35,9 @@ public:
     // See Engine.
     ReplayStep replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks);
     std::optional<std::span<const Delivery>> replay_batch(const Position& position);
+    std::optional<Bytes> export_batch(const crypto::Uid& uid) const;
+    std::unique_ptr<const OpenedBatch> open_batch(Bytes bytes,
+                                                  const crypto::Verifier* verifier) const;
     Deliveries& history() { return deliveries_; }
     const Deliveries& history() const { return deliveries_; }
 
@@ -52,10 +56,9 @@ public:
 
 private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
-    template <typename Visit>
-    void for_each_message(Delivery delivery, const Section& section, const Visit& visit) const;
     void load(const DeliveryLog::Entry& entry, std::uint32_t from, const ReplayFilter& filter);
     bool open_replayed();
+    bool list_messages(OpenedBatch& batch, const crypto::Verifier* verifier) const;
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us(const Letter& letter) const;

@@ -28,6 +28,7 @@ struct Draft {
     std::vector<Topic> more_topics{};  // with any, it is mixed
     std::size_t header_bytes = 0;      // of those
     bool is_urgent = false;            // it left out of turn
+    bool has_jobs = false;             // PublishOptions::is_job
     bool is_copy = false;              // wire::kFlagCopy
 
     // Precondition of these three: all its messages have one topic.

@@ -26,6 +26,7 @@ bool Mixing::is_on(Instant now) {
 }
 
 std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {
+    if (draft.has_jobs) return std::nullopt;  // a queue stores the whole batch
     if (!draft.letter.empty() && Letter::Kind{draft.letter[0]} != Letter::Kind::message)
         return std::nullopt;
     // Every leaf gets these.

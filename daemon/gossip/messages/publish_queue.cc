@@ -59,7 +59,7 @@ void PublishQueue::make_due(Waiting& waiting) {
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
-                        bool is_alone, ByteView headers) {
+                        bool is_alone, ByteView headers, bool is_job) {
     INSIST(has_room(payload.size() + headers.size()));
     if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
         ordered_ = kAllButDaemon;
@@ -70,6 +70,7 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
     programs_ |= waiting.programs;
     last_of_[program] = std::max(last_of_[program], waiting.number);
     waiting.is_alone = is_alone;
+    waiting.batch.has_jobs |= is_job;
     if (is_alone) make_due(waiting);
     const std::size_t before = waiting.batch.size();
     waiting.batch.add(payload, headers);

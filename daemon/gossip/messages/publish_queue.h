@@ -78,7 +78,7 @@ public:
     // Precondition: has_room(), and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
-              bool is_alone = false, ByteView headers = {});
+              bool is_alone = false, ByteView headers = {}, bool is_job = false);
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
     // Out of turn: a short one, of a topic that is not busy.

@@ -341,7 +341,8 @@ void Board::take(SignedValue value, LinkMask known_by, Now now) {
                             known->says.is_held == value.says.is_held &&
                             known->says.version + whole_ms(kSignAgain) <= value.says.version &&
                             value.says.version == now.wall.ms;
-    if (value.says.host == core_.self_id) note_change(now, is_renewal);
+    const bool stays_unsaved = value.says.is_held && (known == nullptr || known->says.is_held);
+    if (value.says.host == core_.self_id) note_change(now, is_renewal || stays_unsaved);
     const Bytes bytes = value.encode();
     table_.put(std::move(value));
     links_.for_each([&](Link& link) {

@@ -661,6 +661,8 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     host.is_keeper = decisions_.find(About::keeper, subject_of(id)) != nullptr;
     host.has_little_room = member != nullptr && has_little_room(*member);
     host.is_here = is_here(id);
+    host.is_passing =
+        decided != nullptr && decided->says.about == About::admission && is_passing(decided->says);
     host.is_too_old = member != nullptr && !obeys_keeper(*member);
     return host;
 }

@@ -12,7 +12,7 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.tags = core.self.tags;
     presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
                          kFeatureSweepsRing | kFeatureServesAutoLeaves | kFeatureReadsMixed |
-                         kFeatureDirectLinks;
+                         kFeatureDirectLinks | kFeatureQueues;
 }
 
 void OwnPresence::handle_timeout(Instant now) {

@@ -48,6 +48,8 @@ struct PublishOptions {
     // Of a question, an answer or a reminder: all hosts that it is for, if the letter names each.
     // It may then go to them alone: see DirectLetters.
     std::span<const crypto::NodeId> recipients{};
+    // A durable queue will store it, so its accepted event brings the signed batch.
+    bool is_job = false;
 };
 
 }  // namespace hearsay::gossip

@@ -55,6 +55,7 @@ struct KeepingSnapshot {
         std::vector<std::string> roles;
         bool is_keeper = false;        // it has the keeper key, and decides
         bool is_here = false;          // a living member
+        bool is_passing = false;       // it came with an invitation for passing hosts
         bool is_too_old = false;       // its version refuses nobody
         bool has_little_room = false;  // its version drops rules in force when its table is full
         HasSecret secret{};

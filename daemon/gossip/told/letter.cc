@@ -61,6 +61,10 @@ void write_letter_tail(ByteWriter& writer, const Letter& letter) {
         writer.u16(static_cast<std::uint16_t>(letter.headers.size()));
         writer.bytes(letter.headers);
     }
+    if (letter.is_sealed && letter.kind == Letter::Kind::message && !letter.job_headers.empty()) {
+        writer.u16(static_cast<std::uint16_t>(letter.job_headers.size()));
+        writer.bytes(letter.job_headers);
+    }
     if (letter.epoch != 0) writer.u64(letter.epoch);
     if (!letter.resent) return;
     writer.u64(letter.resent->host);
@@ -107,6 +111,10 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
     if ((flags & kLetterFlagHeaders) != 0) {
         const ByteView headers = reader.bytes(reader.u16());
         letter.headers.assign(headers.begin(), headers.end());
+    }
+    if (letter.is_sealed && letter.kind == Letter::Kind::message) {
+        const ByteView headers = reader.bytes(reader.u16());
+        letter.job_headers.assign(headers.begin(), headers.end());
     }
     if (letter.kind != Letter::Kind::question) return;
     if ((flags & kLetterFlagEpoch) != 0) letter.epoch = reader.u64();

@@ -29,6 +29,7 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //                                    | bit 1: count u16 | count x more_hosts u64
 //                                    | bit 2: count u16 | count x (key[32] | name_size u8 | name)
 //                                    | bit 3: size u16 | headers
+//                                    | of a sealed job: size u16 | job_headers
 //                                    | bit 6: epoch u64
 //                                    | bit 7: host u64 | session u64 | batch u32 | nonce u64
 //     bit 4: is_for_one of a question, is_unstarted of an answer; bit 5: is_again of a question
@@ -91,6 +92,8 @@ struct Letter {
     // Encoded (headers.h), and sealed if the payload is. Other messages than sealed and kept ones
     // have theirs in the body instead, so that they share a batch: PublishOptions.
     Bytes headers;
+    // Of a sealed message: those of its headers that a queue's holders need, in the clear.
+    Bytes job_headers;
     // Of a question: one answer is wanted, so it is handed to no second program.
     bool is_for_one = false;
     // Of an answer that has failed: no program has started on the question.

@@ -114,6 +114,7 @@ struct Event {
     std::uint64_t ticket = 0;      // accepted, pinged
     MessageId id;                  // accepted
     bool is_direct = false;        // accepted: it goes on direct links, which lose nothing
+    Bytes batch;                   // accepted, of the first in a batch of jobs: portable_batch.h
     std::string name;              // of the member, as it calls itself: member_*, equivocation
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer

@@ -44,6 +44,7 @@ struct MemberSnapshot {
     bool opens_sealed = false;
     bool reads_more_hosts = false;  // Letter::more_hosts
     bool is_auto_leaf = false;
+    bool knows_queues = false;  // 0.4.0 or later
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };

@@ -5,10 +5,11 @@
 namespace hearsay::host {
 
 std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now) {
-    if (batches_.size() >= 2 * kBatchesMax) forget_expired(now);
+    if (batches_.size() >= 2 * batches_max_) forget_expired(now);
     Batch& batch = batches_[jobs.first.uid];
     if (jobs.state.status != JobStatus::finished) batch.news_ms = now.ms;
-    batch.ends_ms = std::max({batch.ends_ms, jobs.ends_ms, batch.news_ms});
+    const std::uint64_t ends_ms = is_durable_ ? now.ms + kMarginMs : jobs.ends_ms;
+    batch.ends_ms = std::max({batch.ends_ms, ends_ms, batch.news_ms});
     batch.has_own |= is_own;
     const NumberRanges::Range added{jobs.first.index, jobs.first.index + jobs.count - 1};
     const auto& known = batch.indexes.all();
@@ -38,11 +39,11 @@ void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const
 
 void FinishedJobs::forget_expired(WallTime now) {
     std::uint64_t until_ms = now.ms - std::min(now.ms, kMarginMs);
-    if (batches_.size() > kBatchesMax) {
+    if (batches_.size() > batches_max_) {
         std::vector<std::uint64_t> ends;
         ends.reserve(batches_.size());
         for (const auto& [uid, batch] : batches_) ends.push_back(batch.ends_ms);
-        const auto last_forgotten = ends.end() - kBatchesMax - 1;
+        const auto last_forgotten = ends.end() - static_cast<std::ptrdiff_t>(batches_max_) - 1;
         std::ranges::nth_element(ends, last_forgotten);
         until_ms = std::max(until_ms, *last_forgotten);
     }

@@ -15,6 +15,10 @@ public:
     // A host that gets a message late has it for a little longer than its lifetime.
     static constexpr std::uint64_t kMarginMs = 30'000;
     static constexpr std::uint64_t kRecentMs = 3000;
+    // A durable queue has its databases, and needs this only for what is on its way to them.
+    static constexpr std::size_t kDurableBatchesMax = 65'536;
+
+    explicit FinishedJobs(bool is_durable) : is_durable_(is_durable) {}
 
     // Returns how many of them are new. `is_own`: a worker of this host has finished them.
     std::uint64_t add(const JobRange& jobs, bool is_own, WallTime now);
@@ -33,6 +37,8 @@ private:
         bool has_own = false;
     };
 
+    bool is_durable_;
+    std::size_t batches_max_ = is_durable_ ? kDurableBatchesMax : kBatchesMax;
     std::map<crypto::Uid, Batch> batches_;
 };
 

@@ -18,7 +18,8 @@ constexpr std::size_t kRetoldMax = 16;
 void Group::set_members(MemberId self, const std::vector<GroupMember>& members, Now now) {
     view_.set_members(self, members, now.monotonic);
     jobs_.set_self(self);
-    workers_.set_self(self);
+    const auto own = std::ranges::find(members, self, &GroupMember::id);
+    workers_.set_self(self, own == members.end() ? crypto::NodeId{} : own->host);
 }
 
 void Group::handle_update(ByteView bytes, Now now) {
@@ -33,6 +34,8 @@ void Group::handle_update(ByteView bytes, Now now) {
         jobs_.merge(jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
+    if (jobs_.is_durable())
+        std::ranges::move(update->failures, std::back_inserter(jobs_.unsaved_failures));
     if (std::ranges::count(update->asked, view_.self()) > 0) is_snapshot_due_ = true;
     for (const GroupUpdate::Answer& answer : update->answers) {
         if (answer.member != view_.self()) continue;
@@ -50,6 +53,8 @@ void Group::serve(Now now, bool awaits_farewells) {
     deadline_.reset();
     follow_view(now);
     if (view_.contains(view_.self())) {
+        workers_.is_cut_off =
+            view_.members().size() == 1 && (expects_others || view_.newest_failed_stamp() > 0);
         workers_.handle_timeout(view_.other_workers() > 0, now);
         // Until the others have spoken, a job that seems to have expired may have been done.
         const bool is_informed = view_.is_agreed() && !awaits_farewells;
@@ -69,9 +74,10 @@ void Group::wake_at(std::optional<Instant> at) {
     if (at && (!deadline_ || *at < *deadline_)) deadline_ = at;
 }
 
-void Group::follow_view(Now now) {
+bool Group::follow_view(Now now) {
     const Duration unserved = now.monotonic - std::exchange(served_at_, now.monotonic);
-    if (view_.members().size() > 1 && unserved > kPausedAfter) {
+    const bool was_paused = view_.members().size() > 1 && unserved > kPausedAfter;
+    if (was_paused) {
         view_.note_loss(nullptr);
         doubt_until_ = now.wall;
         unanswered_since_.reset();
@@ -83,7 +89,7 @@ void Group::follow_view(Now now) {
     // The second is a failure from before this host's time that no other host has seen either.
     if (change.has_failure || (view_.may_grant() && view_.newest_failed_stamp() > doubt_until_.ms))
         doubt_until_ = now.wall;
-    if (!change.has_changed) return;
+    if (!change.has_changed) return was_paused;
     is_snapshot_due_ |= change.has_new_hosts;
     is_marker_due_ = may_have_orphans_ = true;
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
@@ -91,6 +97,7 @@ void Group::follow_view(Now now) {
     claim_at_ = {};
     unanswered_since_.reset();
     if (last_stop_ && view_.contains(view_.self())) resume_after_restart(now);
+    return was_paused || change.has_new_hosts;
 }
 
 void Group::resume_after_restart(Now now) {
@@ -158,12 +165,12 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
             if (job == nullptr || job->state.status != JobStatus::waiting ||
                 job->state.due_ms > now.wall.ms)
                 continue;
-            jobs_.decide(*job,
-                         {.status = JobStatus::held,
-                          .holder = member,
-                          .attempts = job->state.attempts + 1,
-                          .is_repeat = job->state.is_repeat},
-                         now);
+            JobState held = job->state;
+            held.status = JobStatus::held;
+            held.holder = member;
+            held.due_ms = 0;
+            ++held.attempts;
+            jobs_.decide(*job, held, now);
             ++count;
         }
     return count;
@@ -204,17 +211,23 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
         for (const auto& [order, job] : queue.ready) {
             if (count == demand.jobs + spare || claim.candidates.size() == kCandidateRangesMax)
                 break;
-            if (job->ends_ms <= now.wall.ms || !workers_.would_take(key, job->id, now.monotonic))
-                continue;
-            if (looks-- == 0) break;
+            using enum Workers::Fit;
+            const Workers::Fit fit = workers_.fit_of(key, *job, now.monotonic);
+            if (job->ends_ms <= now.wall.ms || fit == no) continue;
+            // Later jobs wait too, or no worker would ever be idle for this one.
+            if (looks-- == 0 || fit == alone_when_idle || (fit == alone && count > 0)) break;
+            const bool is_retry = job->failed_by != 0 && view_.other_workers() > 0;
             const Instant due = job->changed_at + if_busy +
-                                (view_.is_preferred_for(job->id) ? Duration{} : kHeadStart);
+                                (is_retry                          ? kRetryHeadStart
+                                 : view_.is_preferred_for(job->id) ? Duration{}
+                                                                   : kHeadStart);
             if (due > now.monotonic) {
                 wake_at(due);
                 continue;
             }
             append_jobs(claim.candidates, job->range());
             ++count;
+            if (fit == alone) break;
         }
         if (count == 0) continue;
         claim.wanted = static_cast<std::uint32_t>(std::min(count, demand.jobs));
@@ -250,6 +263,7 @@ void Group::tell(Now now) {
     const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty();
     if (view_.members().size() == 1) {
         jobs_.untold.clear();
+        jobs_.untold_failures.clear();
         next_ = {};
         tell_at_.reset();
     } else if (is_awaited || (tell_at_ && *tell_at_ <= now.monotonic)) {
@@ -261,20 +275,27 @@ void Group::tell(Now now) {
 }
 
 // If the jobs need several updates, all else is in the last of them.
-void Group::queue_update(const std::vector<crypto::NodeId>& to) {
+void Group::queue_update(const std::vector<crypto::NodeId>& to, bool is_farewell) {
     const JobRanges jobs = std::exchange(jobs_.untold, {});
+    const JobFailures failures = std::exchange(jobs_.untold_failures, {});
     const bool has_claims = !next_.claims.empty();
-    for (auto begin = jobs.begin();;) {
-        const auto end = begin + std::min<std::ptrdiff_t>(jobs.end() - begin, kRangesPerUpdate);
-        GroupUpdate update = end == jobs.end() ? std::exchange(next_, {}) : GroupUpdate{};
+    const auto part_of = [](const auto& all, std::size_t from) {
+        const auto at = [&](std::size_t index) {
+            return all.begin() + static_cast<std::ptrdiff_t>(std::min(index, all.size()));
+        };
+        return std::vector(at(from), at(from + kRangesPerUpdate));
+    };
+    const std::size_t count = std::max({jobs.size(), failures.size(), std::size_t{1}});
+    for (std::size_t from = 0; from < count; from += kRangesPerUpdate) {
+        const bool is_last = from + kRangesPerUpdate >= count;
+        GroupUpdate update = is_last ? std::exchange(next_, {}) : GroupUpdate{};
         update.sender = view_.self();
-        update.is_farewell = to.empty();
+        update.is_farewell = is_farewell;
         update.serial = ++serial_;
         update.doubt_ms = doubt_until_.ms;
-        update.jobs.assign(begin, end);
+        update.jobs = part_of(jobs, from);
+        update.failures = part_of(failures, from);
         unsent_.push_back({to, encode_update(update)});
-        begin = end;
-        if (begin == jobs.end()) break;
     }
     if (has_claims) claim_serial_ = serial_;
     tell_at_.reset();
@@ -289,16 +310,17 @@ void Group::send_unsent() {
 }
 
 // The farewell is for everybody, so that hosts which join later find it in their stores. If no
-// other host has workers, they may be all that the group has, and need a snapshot.
+// other host has workers, they may be all that the group has, and need a snapshot. The later hosts
+// of a durable queue have its databases instead.
 void Group::leave(Now now) {
     workers_.remove_all(now);
     stop_ = last_stop_.value_or(view_.members().size() <= 1 ? Stop::alone : Stop::among_others);
-    if (view_.self() == 0) return;
-    if (view_.other_workers() == 0) {
+    if (view_.self() == 0 || (jobs_.is_durable() && view_.other_hosts().empty())) return;
+    if (view_.other_workers() == 0 && !jobs_.is_durable()) {
         jobs_.finished().append_to(jobs_.untold, true, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
-    queue_update({});
+    queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), true);
     send_unsent();
 }
 

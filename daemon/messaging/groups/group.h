@@ -18,6 +18,8 @@ public:
     // A new job is left to its preferred host for so long, and to idle workers for twice as long.
     // That spreads jobs, and spares claims that would only be refused.
     static constexpr Duration kHeadStart = std::chrono::milliseconds(25);
+    // A job that has failed here is left to the other hosts for longer than any of them waits.
+    static constexpr Duration kRetryHeadStart = 4 * kHeadStart;
     // Decisions that nobody waits for are collected for so long, to share a signature.
     static constexpr Duration kTellAfter = std::chrono::milliseconds(5);
     static constexpr Duration kClaimAgainAfter = std::chrono::seconds(1);
@@ -36,16 +38,22 @@ public:
     // Publishes an update for these hosts, or for all if there are none. False: try again later.
     using Send = std::function<bool(const std::vector<crypto::NodeId>& to, ByteView update)>;
 
-    explicit Group(Send send) : send_(std::move(send)) {}
+    Group(Send send, JobBudget& budget, bool is_durable = false)
+        : send_(std::move(send)), jobs_(budget, is_durable) {}
     Group(const Group&) = delete;
     Group& operator=(const Group&) = delete;
 
     void set_members(MemberId self, const std::vector<GroupMember>& members, Now now);
     void handle_update(ByteView bytes, Now now);
     void note_loss(const crypto::NodeId& host) { view_.note_loss(&host); }
+    // Jobs that were created until then may have been started before this host crashed.
+    void note_crash(WallTime at) { doubt_until_ = std::max(doubt_until_, at); }
     // Acts on all that has happened since the last call, and on the time. `awaits_farewells`: some
     // may yet come that say a job is done, so this host neither takes one nor reports it expired.
     void serve(Now now, bool awaits_farewells = false);
+    // The first step of serve(). Returns whether this host may have missed what others have done:
+    // one of them has come or gone, or this process was stopped.
+    bool follow_view(Now now);
     // As of the last serve().
     std::optional<Instant> next_deadline() const { return deadline_; }
     // This host leaves or stops: all jobs go back, and the others are told. serve() must not
@@ -59,7 +67,11 @@ public:
     JobTable& jobs() { return jobs_; }
     const JobTable& jobs() const { return jobs_; }
     Workers& workers() { return workers_; }
+    const Workers& workers() const { return workers_; }
     const GroupView& view() const { return view_; }
+
+    // It is known by other means than their values that the group has more hosts.
+    bool expects_others = false;
 
 private:
     enum class Stop : std::uint8_t { crash, among_others, alone };
@@ -72,7 +84,6 @@ private:
         Bytes update;
     };
 
-    void follow_view(Now now);
     void resume_after_restart(Now now);
     void free_orphans(Now now);
     void answer_claims(Now now);
@@ -81,7 +92,7 @@ private:
     std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
     void handle_answer(Now now);
     void tell(Now now);
-    void queue_update(const std::vector<crypto::NodeId>& to);
+    void queue_update(const std::vector<crypto::NodeId>& to, bool is_farewell = false);
     void send_unsent();
     void wake_at(std::optional<Instant> at);
 

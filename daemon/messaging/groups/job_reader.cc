@@ -17,8 +17,6 @@ constexpr std::uint64_t kJobLifetimeMsMin = 1000;
 constexpr std::size_t kAheadMax = 16'384;
 // It starts before the queue is empty, because jobs that its workers have let time out stay in it.
 constexpr std::size_t kAheadMin = kAheadMax / 2;
-// The second reader leaves so much of the table to jobs that other hosts tell of.
-constexpr std::size_t kAheadReadableMax = JobTable::kReadableMax * 3 / 2;
 
 gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns) {
     const auto any_pattern = [&patterns](auto fits) {
@@ -54,7 +52,7 @@ void JobReader::note_catching_up(Instant until, Now now) {
 bool JobReader::has_unread() const { return std::max(cursor_.position(), read_before_) < end(); }
 
 bool JobReader::has_more_ahead() const {
-    if (jobs_.readable_count() >= kAheadReadableMax) return false;
+    if (jobs_.is_full(true)) return false;
     return std::ranges::any_of(jobs_.queues(), [&](const auto& entry) {
         const auto& [key, queue] = entry;
         return ahead_for_.contains(key) ? queue.ready.size() < kAheadMax && is_readable(ahead_)
@@ -102,6 +100,19 @@ void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts,
             std::max(one.created.ms + one.lifetime_ms, now.wall.ms + kJobLifetimeMsMin);
         if (!accepts || accepts(message)) jobs_.add(one.id, std::move(message), ends_ms, now);
     }
+}
+
+std::uint64_t JobReader::count_left_behind(const std::vector<std::string>& patterns) const {
+    gossip::Cursor cursor = node_.begin_replay({.since = kWholeStore, .ends_now = true});
+    const gossip::ReplayFilter filter = filter_of_jobs(patterns);
+    std::uint64_t count = 0;
+    // It is for a warning, which is not worth more than a few turns.
+    for (std::size_t looks = 32 * kReadPerTurn; looks > 0 && is_readable(cursor);)
+        for (const gossip::Delivery& one : node_.replay(cursor, filter, looks).messages)
+            if (one.created < began_ && !jobs_.is_finished(one.id) &&
+                !jobs_.open().contains(one.id))
+                ++count;
+    return count;
 }
 
 void JobReader::begin_broadcasts() {

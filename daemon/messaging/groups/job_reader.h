@@ -9,7 +9,7 @@
 namespace hearsay::host {
 
 // Finds a group's jobs in the message store of this host, and reads them again for its workers.
-class JobReader {
+class JobReader final : public JobSource {
 public:
     JobReader(NodePort& node, JobTable& jobs)
         : node_(node), jobs_(jobs), cursor_(node.begin_replay({.takes_late = true})) {}
@@ -25,6 +25,9 @@ public:
     void note_restored() { read_before_ = end(); }
     // Reads on, as far as one turn may take. Returns what was missing on the way.
     gossip::Gap read(const std::vector<std::string>& patterns, Now now);
+    // Messages on these topics from before the group began that no worker is known to have done.
+    std::uint64_t count_left_behind(const std::vector<std::string>& patterns) const;
+
     // From now on read_broadcasts() covers all that has been delivered so far.
     void begin_broadcasts();
     // Hands over the messages on this topic that were published for all hosts, each once. After a
@@ -34,16 +37,14 @@ public:
     bool awaits_broadcasts() const;
     bool has_more_broadcasts() const { return broadcasts_ && is_readable(*broadcasts_); }
 
-    // Null if its publisher may no longer say it; nullopt if it has left the store. The result is
-    // valid until the next call.
-    std::optional<const gossip::Delivery*> find(const Job& job);
+    std::optional<const gossip::Delivery*> find(const Job& job) override;
     // To be called before find() whenever anything else may have used the node.
     void forget_found() { found_ = {}; }
 
 private:
     using Accepts = std::function<bool(const JobMessage&)>;
 
-    bool is_full() const { return jobs_.readable_count() >= JobTable::kReadableMax; }
+    bool is_full() const { return jobs_.is_full(); }
     bool is_readable(const gossip::Cursor& cursor) const {
         return node_.state_of(cursor) == gossip::ReplayState::readable;
     }

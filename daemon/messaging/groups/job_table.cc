@@ -18,7 +18,7 @@ Instant instant_of(std::uint64_t wall_ms, Now now) {
 }
 
 bool is_available(const Job& job) {
-    return job.state.status == JobStatus::waiting && !job.is_leased && job.message.place;
+    return job.state.status == JobStatus::waiting && !job.is_leased && job.message.is_readable();
 }
 
 }  // namespace
@@ -31,6 +31,7 @@ Job* JobTable::find(const JobId& id) {
 Job* JobTable::find_or_make(const JobId& id, std::uint64_t ends_ms) {
     if (Job* const known = find(id)) return known;
     if (finished_.contains(id) || open_.size() >= kOpenMax) return nullptr;
+    if (is_durable_) ends_ms = kNever;
     Job& job = open_[id];
     job.id = id;
     job.ends_ms = ends_ms;
@@ -45,21 +46,52 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     Job* const job = find_or_make(id, ends_ms);
     if (job == nullptr) return void(++dropped);
     dequeue(*job);
-    if (job->message.place) --readable_count_;
-    if (message.place) ++readable_count_;
-    job->message = std::move(message);
+    set_message(*job, std::move(message));
     job->ends_ms = std::max(job->ends_ms, ends_ms);
     job->changed_at = now.monotonic;
     ++revision_;
     if (is_available(*job)) enqueue(*job, now);
 }
 
+// Precondition of these two: the job is in no queue.
+void JobTable::set_message(Job& job, JobMessage message) {
+    drop_message(job);
+    job.message = std::move(message);
+    if (!job.message.is_readable()) return;
+    ++readable_count_;
+    ++budget_.readable;
+}
+
+void JobTable::drop_message(Job& job) {
+    if (!job.message.is_readable()) return;
+    job.message.place = {};
+    job.message.batch.reset();
+    --readable_count_;
+    --budget_.readable;
+}
+
+void JobTable::drop_messages() {
+    for (auto& [id, job] : open_) {
+        if (!is_available(job)) continue;
+        dequeue(job);
+        drop_message(job);
+    }
+}
+
+bool JobTable::is_full(bool more) const {
+    const auto has = [&](std::size_t count, std::size_t limit) {
+        return count >= (more ? limit * 3 / 2 : limit);
+    };
+    return has(readable_count_, kReadableMax) || (has(budget_.readable, JobBudget::kReadableMax) &&
+                                                  has(readable_count_, JobBudget::kShare));
+}
+
 // Jobs that can be done here go before those that cannot, which are reported before their end.
 void JobTable::make_room(Now now) {
     if (std::exchange(room_made_at_, now.monotonic) == now.monotonic) return;  // once in a turn
     forget_if([&](const Job& job) {
-        if (job.message.place || job.state.status != JobStatus::waiting) return false;
-        if (job.message.topic.empty()) return true;
+        if (job.message.is_readable() || job.state.status != JobStatus::waiting) return false;
+        if (job.message.topic.empty() || is_durable_ || job.state.is_set_aside()) return true;
         expired.push_back({job.id, job.message.topic, job.message.is_sealed});
         ++counts_.expired;
         return true;
@@ -67,14 +99,14 @@ void JobTable::make_room(Now now) {
 }
 
 void JobTable::lose_message(Job& job, bool is_forbidden) {
-    job.message.place = {};
-    --readable_count_;
+    drop_message(job);
     dropped += is_forbidden ? 0 : 1;
 }
 
 JobTable::Entry JobTable::erase(Entry entry) {
     dequeue(entry->second);
-    if (entry->second.message.place) --readable_count_;
+    drop_message(entry->second);
+    if (entry->second.state.status == JobStatus::held) --held_count_;
     return open_.erase(entry);
 }
 
@@ -87,6 +119,12 @@ void JobTable::merge(const JobRange& jobs, Now now) {
     }
 }
 
+void JobTable::merge_and_tell(const JobRange& jobs, Now now) {
+    const std::uint64_t before = revision_;
+    merge(jobs, now);
+    if (revision_ != before) append_jobs(untold, jobs);
+}
+
 void JobTable::decide(Job& job, JobState state, Now now) {
     if (!state.is_finished()) state.version = job.state.version + 1;
     const JobRange range{job.id, 1, job.ends_ms, state};
@@ -96,10 +134,25 @@ void JobTable::decide(Job& job, JobState state, Now now) {
 
 void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     const auto delay_ms = static_cast<std::uint64_t>(delay / std::chrono::milliseconds(1));
+    JobState state = job.state;
+    state.status = JobStatus::waiting;
+    state.holder = 0;
+    state.attempts -= why < Return::failed ? 1 : 0;
+    state.is_repeat |= why != Return::unstarted;
+    state.due_ms = delay_ms == 0 ? 0 : now.wall.ms + delay_ms;
+    state.has_timed_out |= why == Return::timed_out;
+    if (why == Return::crashed && state.crashes < 2) ++state.crashes;
+    decide(job, state, now);
+}
+
+void JobTable::give_up(Job& job, bool is_cut_off, Now now) {
+    if (!is_durable_ && !is_cut_off) return decide(job, {.status = JobStatus::failed}, now);
     decide(job,
-           {.attempts = job.state.attempts - (why == Return::failed ? 0 : 1),
-            .is_repeat = job.state.is_repeat || why != Return::unstarted,
-            .due_ms = delay_ms == 0 ? 0 : now.wall.ms + delay_ms},
+           {.attempts = job.state.attempts,
+            .is_repeat = true,
+            .due_ms = kNever,
+            .is_retried = job.state.is_retried,
+            .is_provisional = is_cut_off},
            now);
 }
 
@@ -116,11 +169,21 @@ void JobTable::set_leased(Job& job, bool is_leased, Now now) {
 
 void JobTable::set_state(Job& job, const JobState& state, Now now) {
     dequeue(job);
-    job.state = state;
+    const bool was_held = std::exchange(job.state, state).status == JobStatus::held;
+    held_count_ -= was_held ? 1 : 0;
     job.changed_at = now.monotonic;
     ++revision_;
+    if (was_held && state.is_set_aside()) {
+        failed.push_back({job.id, job.message.topic});
+        ++counts_.failed;
+    }
+    if (is_durable_ && state.status == JobStatus::waiting) {
+        append_jobs(unsaved, job.range());
+        if (state.due_ms > now.wall.ms) drop_message(job);
+    }
     if (is_available(job)) enqueue(job, now);
     if (state.status != JobStatus::held) return;
+    ++held_count_;
     if (state.is_repeat) ++counts_.repeats;
     if (state.holder == self_) granted.push_back(job.id);
 }
@@ -132,7 +195,11 @@ void JobTable::finish(const JobRange& jobs, bool is_own, Now now) {
         if (has_failed) failed.push_back({job->first, job->second.message.topic});
     const std::uint64_t count = finished_.add(jobs, is_own, now.wall);
     if (has_failed) counts_.failed += count;
-    if (jobs.state.status == JobStatus::confirmed) counts_.confirmed += count;
+    if (jobs.state.status == JobStatus::confirmed) {
+        counts_.confirmed += count;
+        confirmed_at_ = now.monotonic;
+    }
+    if (is_durable_ && count > 0) append_jobs(unsaved, jobs);
     revision_ += count;
 }
 
@@ -149,8 +216,8 @@ void JobTable::dequeue(const Job& job) {
     for (auto& [key, queue] : queues_) queue.ready.erase(job.order);
 }
 
-void JobTable::set_queue(const std::string& key, std::function<bool(const JobMessage&)> accepts) {
-    Queue& queue = queues_[key] = {std::move(accepts), {}};
+void JobTable::set_queue(const JobFilter& filter) {
+    Queue& queue = queues_[filter.key] = {filter, {}};
     for (auto& [id, job] : open_)
         if (is_available(job) && !delayed_.contains({job.state.due_ms, id}) &&
             queue.accepts(job.message))
@@ -167,7 +234,12 @@ void JobTable::handle_timeout(Now now) {
         sweep(now);
     if (now.monotonic < forget_at_) return;
     forget_at_ = now.monotonic + kForgetPause;
-    finished_.forget_expired(now.wall);
+    if (!keeps_finished) finished_.forget_expired(now.wall);
+    if (is_durable_)
+        forget_if([&](const Job& job) {
+            return job.state.status == JobStatus::waiting && !job.is_leased &&
+                   !job.message.is_readable() && now.monotonic - job.changed_at >= kStateKeptFor;
+        });
 }
 
 void JobTable::sweep(Now now) {
@@ -179,8 +251,10 @@ void JobTable::sweep(Now now) {
         const bool is_waiting = job.state.status == JobStatus::waiting;
         const Duration untold_for = now.monotonic - job.changed_at;
         if (has_ended && (is_waiting || untold_for >= 3 * kRetellAfter)) {
-            if (is_waiting) expired.push_back({job.id, job.message.topic, job.message.is_sealed});
-            counts_.expired += is_waiting ? 1 : 0;
+            if (is_waiting && !job.state.is_set_aside()) {
+                expired.push_back({job.id, job.message.topic, job.message.is_sealed});
+                ++counts_.expired;
+            }
             ++revision_;
             erase(std::prev(entry));
             continue;
@@ -194,9 +268,10 @@ void JobTable::sweep(Now now) {
 }
 
 std::optional<Instant> JobTable::next_deadline(Now now) const {
-    Instant next = finished_.empty() ? Instant::max() : forget_at_;
+    const bool may_forget = !finished_.empty() || (is_durable_ && !open_.empty());
+    Instant next = may_forget ? forget_at_ : Instant::max();
     if (!delayed_.empty()) next = std::min(next, instant_of(delayed_.begin()->first, now));
-    if (!open_.empty())
+    if (!open_.empty() && !is_durable_)
         next = std::min(next, std::max(swept_at_ + kSweepPause,
                                        instant_of(first_end_ms_ + kExpiryMarginMs, now)));
     return next == Instant::max() ? std::nullopt : std::optional(next);

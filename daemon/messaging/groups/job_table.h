@@ -2,10 +2,12 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "base/time.h"
+#include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/messaging/groups/finished_jobs.h"
 
@@ -15,9 +17,12 @@ namespace hearsay::host {
 struct JobMessage {
     std::string topic;  // empty: only other hosts have told of it
     std::uint64_t created_ms = 0;
-    gossip::Position place{};  // of its batch; none: it cannot be read here
+    gossip::Position place{};  // of its batch in the store
     bool is_addressed = false;
     bool is_sealed = false;
+    std::shared_ptr<const gossip::OpenedBatch> batch{};  // instead of `place`, in a durable queue
+
+    bool is_readable() const { return place || batch != nullptr; }
 };
 
 struct Job {
@@ -28,8 +33,36 @@ struct Job {
     std::uint64_t order = 0;  // in which this host has learnt of it
     Instant changed_at{};     // when it arrived, became due, or its state was last told
     bool is_leased = false;   // to a worker of this host
+    std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
 
     JobRange range() const { return {id, 1, ends_ms, state}; }
+};
+
+// Where the messages of jobs are: in the message store for a group, in databases for a queue.
+class JobSource {
+public:
+    // Null if its publisher may no longer say it; nullopt if it has gone. The result is valid until
+    // the next call.
+    virtual std::optional<const gossip::Delivery*> find(const Job& job) = 0;
+
+protected:
+    ~JobSource() = default;
+};
+
+// Which jobs some workers take. Those with the same `key` accept the same messages.
+struct JobFilter {
+    std::string key;
+    std::function<bool(const JobMessage&)> accepts;
+    std::vector<std::string> patterns{};  // it accepts none on other topics
+};
+
+// The readable jobs of all groups and queues of a host.
+struct JobBudget {
+    // About 50 MB. Beyond it only a table that has less than its share takes more.
+    static constexpr std::size_t kReadableMax = 200'000;
+    static constexpr std::size_t kShare = 2048;
+
+    std::size_t readable = 0;
 };
 
 // What one host knows of the jobs of a group: those that are open, in queues for its workers, and
@@ -46,13 +79,17 @@ public:
     // it if they have not heard of it for three times as long: they have missed how it ended.
     static constexpr Duration kRetellAfter = std::chrono::seconds(10);
 
+    // A durable table keeps the state of a job that it cannot hand out for so long, until the
+    // databases have it.
+    static constexpr Duration kStateKeptFor = std::chrono::seconds(30);
+
     // The jobs that wait for workers who accept the same messages, oldest first.
-    struct Queue {
-        std::function<bool(const JobMessage&)> accepts;
+    struct Queue : JobFilter {
         std::map<std::uint64_t, Job*> ready;
     };
-    // Why a held job waits again. Only a failure uses up an attempt.
-    enum class Return : std::uint8_t { unstarted, interrupted, failed };
+    // Why a held job waits again. All but the first two use up an attempt.
+    enum class Return : std::uint8_t { unstarted, interrupted, failed, timed_out, crashed };
+
     struct Lost {
         JobId id;
         std::string topic;
@@ -65,17 +102,32 @@ public:
         std::uint64_t expired = 0;
     };
 
+    // A durable table is a window on the databases of a queue: its jobs do not expire, those that
+    // fail are set aside, and one that is delayed is read again when it is due.
+    explicit JobTable(JobBudget& budget, bool is_durable = false)
+        : budget_(budget), is_durable_(is_durable) {}
+    ~JobTable() { budget_.readable -= readable_count_; }
+    JobTable(const JobTable&) = delete;
+    JobTable& operator=(const JobTable&) = delete;
+
+    bool is_durable() const { return is_durable_; }
     void set_self(MemberId self) { self_ = self; }
     // This host has the message. Nothing happens if the job is finished.
     void add(const JobId& id, JobMessage message, std::uint64_t ends_ms, Now now);
     // The message of a held job has left the store, or is forbidden now. Another host may still
     // have it. If none hands it out, it is reported when it expires.
     void lose_message(Job& job, bool is_forbidden);
+    // Of all jobs that wait, as they are about to be read again.
+    void drop_messages();
     // Takes what another host says, as far as it is newer.
     void merge(const JobRange& jobs, Now now);
+    // The same for what a database says. What is new is told to the others.
+    void merge_and_tell(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
     void decide(Job& job, JobState state, Now now);
     void hand_back(Job& job, Return why, Now now, Duration delay = {});
+    // After its last attempt. If this host `is_cut_off`, that binds no other.
+    void give_up(Job& job, bool is_cut_off, Now now);
     // Finishes a job without a word, here and for whoever gets a snapshot.
     void cancel(const JobId& id, Now now);
     void set_leased(Job& job, bool is_leased, Now now);
@@ -85,7 +137,7 @@ public:
     bool is_finished(const JobId& id) const { return finished_.contains(id); }
 
     // Makes the queue, or fills it anew.
-    void set_queue(const std::string& key, std::function<bool(const JobMessage&)> accepts);
+    void set_queue(const JobFilter& filter);
     void remove_queue(const std::string& key) { queues_.erase(key); }
     const std::map<std::string, Queue>& queues() const { return queues_; }
 
@@ -101,6 +153,11 @@ public:
     std::map<JobId, Job>& open() { return open_; }
     const std::map<JobId, Job>& open() const { return open_; }
     std::size_t readable_count() const { return readable_count_; }
+    // With `more` room for a second reader.
+    bool is_full(bool more = false) const;
+    std::size_t held_count() const { return held_count_; }
+    // When a worker of any host has last confirmed a job.
+    Instant confirmed_at() const { return confirmed_at_; }
     const Counts& counts() const { return counts_; }
     // Rises with every change that is worth saving.
     std::uint64_t revision() const { return revision_; }
@@ -108,15 +165,21 @@ public:
     // These wait for the owner, who empties them.
     JobRanges untold;
     std::vector<JobId> granted;  // to this host, and with no worker yet
+    JobRanges unsaved;           // of a durable table: what has ended, or waits in a new state
+    JobFailures untold_failures;  // likewise
+    JobFailures unsaved_failures;
     std::vector<Lost> failed;
     std::vector<Lost> expired;
     std::uint64_t dropped = 0;    // jobs whose message has left the store, or that found no room
     std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
+    bool keeps_finished = false;  // no database can be told of them now
 
 private:
     using Entry = std::map<JobId, Job>::iterator;
 
     Entry erase(Entry entry);
+    void set_message(Job& job, JobMessage message);
+    void drop_message(Job& job);
     void make_room(Now now);
     void set_state(Job& job, const JobState& state, Now now);
     void finish(const JobRange& jobs, bool is_own, Now now);
@@ -124,12 +187,16 @@ private:
     void dequeue(const Job& job);
     void sweep(Now now);
 
+    JobBudget& budget_;
+    bool is_durable_;
     MemberId self_ = 0;
     std::map<JobId, Job> open_;
-    FinishedJobs finished_;
+    FinishedJobs finished_{is_durable_};
     std::map<std::string, Queue> queues_;
     std::set<std::pair<std::uint64_t, JobId>> delayed_;  // by due_ms
     std::size_t readable_count_ = 0;
+    std::size_t held_count_ = 0;
+    Instant confirmed_at_ = Instant::min();
     std::uint64_t last_order_ = 0;
     std::uint64_t first_end_ms_ = UINT64_MAX;  // no open job ends before
     Instant swept_at_{};

@@ -5,15 +5,14 @@
 
 namespace hearsay::host {
 
-LocalGroup::LocalGroup(NodePort& node, std::string name, WallTime began, std::uint64_t left,
-                       Now now)
+LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
+                       std::uint64_t left, Now now)
     : node_(node),
-      name_(std::move(name)),
       began_(began),
-      left_(left),
-      group_([this](const auto& to, ByteView update) { return send(to, update); }),
-      made_at_(now.wall),
-      announced_at_(now.monotonic - kAnnouncePause) {}
+      member_(node, {std::move(name)}, budget, left),
+      value_(node, {member_.name().key(), ""}, LocalMember::kAnnouncePause),
+      state_value_(node, {state_key(member_.name()), "", 0, true, true}, kStatePause),
+      made_at_(now.wall) {}
 
 bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now) {
     const std::size_t count = patterns_.size();
@@ -45,98 +44,78 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 // ---- the value and the members ------------------------------------------------------------------
 
 std::optional<Refusal> LocalGroup::announce(Now now) {
-    announce_at_.reset();
-    api::GroupRecord record{epoch_, left_, began_.ms, group_.workers().count(), patterns_};
-    const std::string key = group_key(name_);
+    api::GroupRecord record{member_.epoch(), member_.left(), began_.ms, group_.workers().count(),
+                            patterns_};
     std::string text = api::to_json(record);
-    for (; key.size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
+    for (; value_.key().size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
         record.topics.pop_back();
-    if (text == announced_) return std::nullopt;
-    if (now.monotonic < announced_at_ + kAnnouncePause) {
-        announce_at_ = announced_at_ + kAnnouncePause;
-        return std::nullopt;
-    }
-    announced_at_ = now.monotonic;
-    const auto refusal = node_.set_value({key, text, 0, false});
-    if (refusal)
-        announce_at_ = now.monotonic + kAnnounceAgainAfter;
-    else
-        announced_ = std::move(text);
-    return refusal;
+    return value_.set(std::move(text), now.monotonic);
 }
 
 void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now) {
-    self_ = member_id(rosters.self, rosters.epoch, left_);
-    epoch_ = rosters.epoch;
-    const auto found = rosters.by_group.find(name_);
-    const Roster roster = found == rosters.by_group.end() ? Roster{} : found->second;
+    const Roster& roster = rosters.of(member_.name());
     if (roster.began < began_) {
         began_ = roster.began;
         reader_.rewind(began_, now);
     }
     announced_patterns_ = roster.topics;
     track_patterns(now);
-    members_ = roster.members;
-    if (std::ranges::count(members_, self_, &GroupMember::id) == 0) {
-        // This host has no network or no role, or somebody has unset its value.
-        members_.clear();
-        announced_.clear();
-        listed_since_.reset();
-        active_at_.reset();
-    } else if (!is_active_) {
-        listed_since_ = listed_since_.value_or(now.monotonic);
-        const bool has_company = std::ranges::count_if(members_, &GroupMember::is_alive) > 1;
-        active_at_ = has_company || !others_known_at
-                         ? now.monotonic
-                         : std::max(*listed_since_ + kSettleTime, *others_known_at);
-    }
-    group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
+    if (member_.follow(rosters, others_known_at, now)) return;
+    value_.forget();
+    state_value_.forget();
+    told_revision_ = UINT64_MAX;
 }
 
-void LocalGroup::handle_update(const gossip::Delivery& update, Now now) {
-    // Nothing tells any more who was in the group then, and without it finished jobs would repeat.
-    const bool is_old_farewell =
-        std::chrono::milliseconds(now.wall.ms - std::min(update.created, now.wall).ms) >=
-        kValueOutlastsMin;
-    if (is_old_farewell || node_.has_used_key(update.publisher, group_key(name_)))
-        return group_.handle_update(update.payload, now);
-    early_.push_back({update.publisher, Bytes(update.payload.begin(), update.payload.end())});
-    early_bytes_ += update.payload.size();
-    for (; early_.size() > kEarlyMax || early_bytes_ > kEarlyBytesMax; early_.pop_front())
-        early_bytes_ -= early_.front().bytes.size();
+// Counting takes time in the number of jobs, so it is done only when the value could be set.
+void LocalGroup::tell_state(Now now) {
+    tell_state_at_.reset();
+    if (group_.view().members().empty() || group_.view().coordinator() != group_.view().self()) {
+        if (state_value_.is_set()) state_value_.unset();
+        told_revision_ = UINT64_MAX;
+        return;
+    }
+    const bool has_loss = now.monotonic < lost_until_;
+    const std::uint64_t revision =
+        group_.jobs().revision() + (has_loss ? recently_lost_ + left_behind_ : 0);
+    if (has_loss) tell_state_at_ = lost_until_;
+    if (revision == told_revision_) return;
+    const bool is_told = now.monotonic >= state_value_.free_at() &&
+                         !state_value_.set(api::to_json(count_jobs(now.monotonic)), now.monotonic);
+    if (is_told)
+        told_revision_ = revision;
+    else
+        tell_state_at_ = state_value_.free_at();
 }
 
-void LocalGroup::handle_value_of(const crypto::NodeId& host, Now now) {
-    for (EarlyUpdate& update : std::exchange(early_, {})) {
-        if (update.publisher != host) {
-            early_.push_back(std::move(update));
-            continue;
-        }
-        early_bytes_ -= update.bytes.size();
-        group_.handle_update(update.bytes, now);
-    }
+void LocalGroup::unset_values() {
+    value_.unset();
+    state_value_.unset();
 }
 
 // ---- one turn -----------------------------------------------------------------------------------
 
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     if (std::exchange(has_new_rules_, false)) reader_.rewind(began_, now);
-    const bool activates = active_at_ && *active_at_ <= now.monotonic && !has_left_;
-    if (activates) {
-        active_at_.reset();
-        is_active_ = true;
-        reader_.begin_broadcasts();
-    }
+    const bool activates = member_.active_at().value_or(Instant::max()) <= now.monotonic;
+    if (activates) reader_.begin_broadcasts();
     // Before the jobs, since a farewell says which of them are done.
-    reader_.read_broadcasts(group_key(name_),
-                            [&](const gossip::Delivery& update) { handle_update(update, now); });
-    if (activates) group_.set_members(self_, members_, now);
+    reader_.read_broadcasts(value_.key(), [&](const gossip::Delivery& update) {
+        has_predecessor_ = true;
+        member_.handle_update(update, now);
+    });
+    if (activates) member_.activate(now);
     const gossip::Gap gap = may_read ? reader_.read(tracked_, now) : gossip::Gap{};
     has_unread_ = reader_.has_unread();
-    if (has_left_) return gap;
+    if (member_.has_left()) return gap;
+    if (activates && std::exchange(seeks_predecessor_, false) && has_predecessor_ &&
+        member_.members().size() == 1) {
+        note_lost(0, now.monotonic);
+        untold_left_behind_ = left_behind_ = reader_.count_left_behind(tracked_);
+    }
     announce(now);
     reader_.forget_found();
     group_.serve(now, reader_.awaits_broadcasts());
+    tell_state(now);
     return gap;
 }
 
@@ -146,34 +125,26 @@ bool LocalGroup::has_work(bool may_read) const {
 
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
-    for (const auto& due : {group_.next_deadline(), announce_at_, active_at_, tell_dropped_at_})
-        if (due && !has_left_) next = next ? std::min(*next, *due) : *due;
+    for (const auto& due : {group_.next_deadline(), value_.due(), member_.active_at(),
+                            tell_dropped_at_, tell_state_at_})
+        if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
 
-bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
-    gossip::PublishOptions options{to.empty() ? kFarewellLifetime : kUpdateLifetime};
-    if (!to.empty()) {
-        // A question is not kept for readers of the store, to whom it would be a gap once it has
-        // expired.
-        gossip::Letter& letter = options.letter.emplace();
-        letter.kind = gossip::Letter::Kind::question;
-        letter.to = {crypto::to_text(to.front())};
-        for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
-            letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
-        std::ranges::sort(letter.more_hosts);
-        options.recipients = to;
-    } else if (is_stopping_ && node_.snapshot().links.empty()) {
-        return true;  // there is nobody to keep it
-    }
-    gossip::PublishTicket ticket = 0;
-    return !node_.publish(group_key(name_), update, options, ticket);
+void LocalGroup::note_lost(std::uint64_t count, Instant now) {
+    if (now >= std::exchange(lost_until_, now + kLossShownFor)) recently_lost_ = left_behind_ = 0;
+    recently_lost_ += count;
+}
+
+void LocalGroup::look_for_predecessor(bool has_left_values) {
+    seeks_predecessor_ = true;
+    has_predecessor_ = has_left_values;
 }
 
 std::uint64_t LocalGroup::take_dropped(Instant now) {
     if (group_.jobs().dropped == 0) return 0;
     tell_dropped_at_ = tell_dropped_at_.value_or(now + kDropPause);
-    if (now < *tell_dropped_at_ && !has_left_) return 0;
+    if (now < *tell_dropped_at_ && !member_.has_left()) return 0;
     tell_dropped_at_.reset();
     return std::exchange(group_.jobs().dropped, 0);
 }
@@ -185,16 +156,11 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
         [&](const auto& entry) { return is_alone || entry.second.message.is_addressed; }));
 }
 
-void LocalGroup::leave(bool is_stopping, Now now) {
-    is_stopping_ = is_stopping;
-    if (!std::exchange(has_left_, true)) group_.leave(now);
-}
-
 // ---- on disk, and for people --------------------------------------------------------------------
 
 void LocalGroup::save(ByteWriter& writer) const {
     writer.u64(began_.ms);
-    writer.u8(has_left_ && !has_unread_ && !untold_gap ? 0 : 1);
+    writer.u8(member_.has_left() && !has_unread_ && !untold_gap ? 0 : 1);
     writer.u16(static_cast<std::uint16_t>(used_at_.size()));
     for (const auto& [pattern, used_at] : used_at_) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));
@@ -216,28 +182,48 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
     return group_.restore(reader, now);
 }
 
-void LocalGroup::describe(api::Group& listed, WallTime now) const {
-    std::map<MemberId, std::uint64_t> held;
-    std::uint64_t waiting = 0;
-    std::optional<std::uint64_t> oldest_ms;
-    for (const auto& [id, job] : group_.jobs().open()) {
-        ++(job.state.status == JobStatus::held ? held[job.state.holder] : waiting);
-        if (job.message.created_ms != 0)
-            oldest_ms = std::min(job.message.created_ms, oldest_ms.value_or(now.ms));
-    }
-    listed.waiting = waiting;
-    listed.held = group_.jobs().open().size() - waiting;
-    if (oldest_ms) listed.oldest_age = std::chrono::milliseconds(now.ms - *oldest_ms);
-    for (api::GroupHost& host : listed.hosts) {
-        host.held = 0;
-        for (const GroupMember& member : members_)
-            if (crypto::to_text(member.host) == host.id) host.held = held[member.id];
-    }
+api::GroupState LocalGroup::count_jobs(Instant now) const {
     const JobTable::Counts& counts = group_.jobs().counts();
-    listed.confirmed = counts.confirmed;
-    listed.repeats = counts.repeats;
-    listed.failed = counts.failed;
-    listed.expired = counts.expired;
+    api::GroupState state{.held = group_.jobs().held_count(),
+                          .confirmed = counts.confirmed,
+                          .repeats = counts.repeats,
+                          .failed = counts.failed,
+                          .expired = counts.expired,
+                          .recently_lost = now < lost_until_ ? recently_lost_ : 0,
+                          .left_behind = now < lost_until_ ? left_behind_ : 0};
+    for (const auto& [id, job] : group_.jobs().open()) {
+        if (job.state.is_set_aside()) continue;
+        // One whose message has gone is only remembered so that it can be reported.
+        const bool is_held = job.state.status == JobStatus::held;
+        if (!is_held && !job.message.topic.empty() && !has_unread_ &&
+            !node_.has_batch(job.message.place)) {
+            ++state.recently_lost;
+            continue;
+        }
+        state.waiting += is_held ? 0 : 1;
+        if (job.message.created_ms != 0 &&
+            (state.oldest_ms == 0 || job.message.created_ms < state.oldest_ms))
+            state.oldest_ms = job.message.created_ms;
+    }
+    return state;
+}
+
+void LocalGroup::describe(api::Group& listed, Now now) const {
+    fill_in_counts(listed, count_jobs(now.monotonic), now.wall);
+    member_.count_held(listed.hosts);
+}
+
+void fill_in_counts(api::Group& listed, const api::GroupState& state, WallTime now) {
+    listed.waiting = state.waiting;
+    listed.held = state.held;
+    if (state.oldest_ms != 0)
+        listed.oldest_age = std::chrono::milliseconds(now.ms - std::min(now.ms, state.oldest_ms));
+    listed.confirmed = state.confirmed;
+    listed.repeats = state.repeats;
+    listed.failed = state.failed;
+    listed.expired = state.expired;
+    listed.recently_lost = state.recently_lost;
+    listed.left_behind = state.left_behind;
 }
 
 }  // namespace hearsay::host

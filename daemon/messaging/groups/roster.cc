@@ -12,43 +12,111 @@ MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_
     return std::max<MemberId>(gossip::first_bytes_of(host) + epoch + (left << 48), 1);
 }
 
-std::string group_key(std::string_view group) {
-    return std::string(api::kGroupPrefix).append(group);
-}
+std::string state_key(const GroupName& group) { return group.key().append(api::kStateSuffix); }
 
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
-              const std::string& group) {
+              const GroupName& group) {
     const auto listed = std::ranges::find(keeping.hosts, host, &gossip::KeepingSnapshot::Host::id);
     const std::vector<std::string> none;
     return config::acls_allow(keeping.rules, listed == keeping.hosts.end() ? none : listed->roles,
-                              group_key(group));
+                              group.key());
 }
 
-Rosters read_rosters(const NodePort& node) {
-    const gossip::Snapshot snapshot = node.snapshot();
-    // A value that was set before its host lost a role still stands.
-    const gossip::KeepingSnapshot keeping = node.keeping();
-    Rosters rosters{{}, snapshot.self, snapshot.epoch, snapshot.members.size() <= 1};
-    for (const gossip::Value* const value : node.values()) {
-        if (!value->key.starts_with(api::kGroupPrefix)) continue;
-        const std::string name = value->key.substr(api::kGroupPrefix.size());
-        const auto host =
-            std::ranges::find(snapshot.members, value->host, &gossip::MemberSnapshot::id);
-        api::GroupRecord record;
-        if (host == snapshot.members.end() || !api::read_fields(value->text, record).empty() ||
-            !may_join(keeping, value->host, name))
-            continue;
-        Roster& roster = rosters.by_group[name];
-        roster.members.push_back({.host = value->host,
-                                  .id = member_id(value->host, record.epoch, record.left),
-                                  .stamp = value->since_ms,
-                                  .workers = std::min<std::uint64_t>(record.workers, UINT16_MAX),
-                                  .is_leaf = host->is_leaf && !host->is_auto_leaf,
-                                  .is_alive = !host->is_gone() && record.epoch >= host->epoch});
+const Roster& Rosters::of(const GroupName& name) const {
+    static const Roster kNone;
+    const auto& all = name.is_queue ? by_queue : by_group;
+    const auto found = all.find(name.name);
+    return found == all.end() ? kNone : found->second;
+}
+
+const gossip::MemberSnapshot* Rosters::member(const crypto::NodeId& host) const {
+    const auto found = std::ranges::find(snapshot.members, host, &gossip::MemberSnapshot::id);
+    return found == snapshot.members.end() ? nullptr : &*found;
+}
+
+namespace {
+
+template <typename Says>
+GroupMember member_of(const gossip::Value& value, const gossip::MemberSnapshot& host,
+                      const Says& says) {
+    return {.host = value.host,
+            .id = member_id(value.host, says.epoch, says.left),
+            .stamp = value.since_ms,
+            .workers = std::min<std::uint64_t>(says.workers, UINT16_MAX),
+            .is_leaf = host.is_leaf && !host.is_auto_leaf,
+            .is_alive = !host.is_gone() && says.epoch >= host.epoch};
+}
+
+void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& value,
+               const gossip::MemberSnapshot& host) {
+    if (api::GroupRecord record; !name.is_queue && api::read_fields(value.text, record).empty()) {
+        Roster& roster = rosters.by_group[name.name];
+        roster.members.push_back(member_of(value, host, record));
         roster.began = std::min(roster.began, WallTime{record.began});
         roster.topics.insert(record.topics.begin(), record.topics.end());
     }
+    if (api::QueueValue says; name.is_queue && api::read_fields(value.text, says).empty()) {
+        Roster& roster = rosters.by_queue[name.name];
+        if (says.epoch != 0) roster.members.push_back(member_of(value, host, says));
+        roster.records.push_back(
+            {host.id, !host.is_gone(), says.epoch != 0, std::move(says.queue)});
+    }
+}
+
+}  // namespace
+
+Rosters read_rosters(const NodePort& node) {
+    static_assert(api::kGroupPrefix.size() == api::kQueuePrefix.size());
+    // A value that was set before its host lost a role still stands, so the ACLs are needed too.
+    Rosters rosters{{}, {}, {}, {}, node.snapshot(), node.keeping()};
+    // A host's values come in the order of their keys, so its state follows its record.
+    for (const gossip::Value* const value : node.values()) {
+        if (value->key == api::kRetiredKey) rosters.retired.insert(value->host);
+        if (!api::is_dispatch_topic(value->key)) continue;
+        GroupName name{value->key.substr(api::kGroupPrefix.size()),
+                       value->key.starts_with(api::kQueuePrefix)};
+        const bool is_state = name.name.ends_with(api::kStateSuffix);
+        if (is_state) name.name.resize(name.name.size() - api::kStateSuffix.size());
+        const gossip::MemberSnapshot* const host = rosters.member(value->host);
+        auto& all = name.is_queue ? rosters.by_queue : rosters.by_group;
+        if (host == nullptr || !may_join(rosters.keeping, value->host, name))
+            rosters.abandoned.insert(value->key);
+        else if (!is_state)
+            add_value(rosters, name, *value, *host);
+        else if (!host->is_gone() && all.contains(name.name))
+            all.at(name.name).states[host->id] = value->text;
+    }
     return rosters;
+}
+
+std::vector<api::GroupHost> list_hosts(const Roster& roster, const crypto::NodeId& self,
+                                       std::optional<std::uint64_t> own_workers,
+                                       MemberNames& names) {
+    std::vector<api::GroupHost> hosts;
+    for (const GroupMember& member : roster.members)
+        if (member.is_alive)
+            hosts.push_back({crypto::to_text(member.host), names.of(member.host).label,
+                             member.host == self && own_workers ? *own_workers : member.workers});
+    std::ranges::sort(hosts, {}, &api::GroupHost::label);
+    return hosts;
+}
+
+void LinkWatch::handle_event(const gossip::Event& event, Instant now) {
+    if (event.kind == gossip::EventKind::link_lost) links_.erase(event.member);
+    if (event.kind != gossip::EventKind::link_up) return;
+    if (links_.empty()) others_known_at_ = now + kLearnTime;
+    links_.insert(event.member);
+}
+
+std::optional<Instant> LinkWatch::others_known_at(const NodePort& node,
+                                                  const Rosters& rosters) const {
+    const auto is_other = [&](const RememberedHost& host) {
+        return host.member.id != rosters.snapshot.self;
+    };
+    const bool expects_others = rosters.snapshot.members.size() > 1 ||
+                                !node.config().discovery.seeds.empty() ||
+                                std::ranges::any_of(node.remembered_hosts(), is_other);
+    return expects_others ? std::optional(others_known_at_) : std::nullopt;
 }
 
 }  // namespace hearsay::host

@@ -1,32 +1,83 @@
 #pragma once
 
-#include "api/groups.h"
+#include "api/queue_record.h"
 #include "daemon/messaging/groups/view.h"
+#include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/node_port.h"
+#include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {
 
-// What the values of the network say about one group.
+// What the values of the network say about one group or queue.
 struct Roster {
+    struct Record {
+        crypto::NodeId host;
+        bool is_alive = false;
+        bool is_member = false;
+        api::QueueRecord queue;
+    };
+
     std::vector<GroupMember> members;  // of hosts that the ACLs admit, alive or not
-    WallTime began{UINT64_MAX};        // the earliest that any of them names
+    // Of a group.
+    WallTime began{UINT64_MAX};  // the earliest that any of them names
     std::set<std::string> topics;
+    // Of a queue.
+    std::vector<Record> records;
+    // The texts under api::kStateSuffix, of living hosts.
+    std::map<crypto::NodeId, std::string> states;
 };
 
 struct Rosters {
     std::map<std::string, Roster> by_group;
-    crypto::NodeId self;
-    std::uint64_t epoch = 0;
-    bool is_alone = true;  // no other host is known, alive or not
+    std::map<std::string, Roster> by_queue;
+    std::set<crypto::NodeId> retired;
+    // The keys of values that count no longer, as their hosts are forgotten or have lost a role.
+    std::set<std::string> abandoned;
+    gossip::Snapshot snapshot;
+    gossip::KeepingSnapshot keeping;
+
+    // An empty one if no value names it.
+    const Roster& of(const GroupName& name) const;
+    const gossip::MemberSnapshot* member(const crypto::NodeId& host) const;
 };
 
 MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left);
+
 // Takes time in the number of values and members.
 Rosters read_rosters(const NodePort& node);
-// Whether the ACLs of the network let that host into that group.
+
+// The living members by their labels. `own_workers`: this host's value may lag behind a worker that
+// has just come or gone.
+std::vector<api::GroupHost> list_hosts(const Roster& roster, const crypto::NodeId& self,
+                                       std::optional<std::uint64_t> own_workers,
+                                       MemberNames& names);
+
+// Whether the ACLs of the network let that host into that group or queue.
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
-              const std::string& group);
-// The key of the group's values, which is also the topic of its updates.
-std::string group_key(std::string_view group);
+              const GroupName& group);
+
+// Of the values with its counts.
+std::string state_key(const GroupName& group);
+
+// From when on this host knows the values of the others.
+class LinkWatch {
+public:
+    // After its first link a host needs a moment to learn who else is in its groups. After its
+    // start it waits for that link, but not for ever.
+    static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
+    static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
+
+    explicit LinkWatch(Instant now) : others_known_at_(now + kLinkWaitMax) {}
+
+    void handle_event(const gossip::Event& event, Instant now);
+    bool has_links() const { return !links_.empty(); }
+    Instant others_known_at() const { return others_known_at_; }
+    // nullopt: nothing suggests that there are others.
+    std::optional<Instant> others_known_at(const NodePort& node, const Rosters& rosters) const;
+
+private:
+    std::set<crypto::NodeId> links_;
+    Instant others_known_at_;
+};
 
 }  // namespace hearsay::host

@@ -1,5 +1,9 @@
 #include "daemon/messaging/groups/update.h"
 
+#include <utility>
+
+#include "base/utf8.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -11,13 +15,42 @@ constexpr std::uint8_t kHasMarker = 2;
 constexpr std::uint8_t kHasBatch = 1;
 constexpr std::uint8_t kHasState = 2;
 
-void write_job_state(ByteWriter& writer, const JobState& state) {
+// The flags of a state.
+constexpr std::uint8_t kIsRepeat = 1;
+constexpr unsigned kCrashesShift = 1;  // two bits
+constexpr std::uint8_t kHasTimedOut = 8;
+constexpr std::uint8_t kIsRetried = 16;
+constexpr std::uint8_t kIsProvisional = 32;
+
+}  // namespace
+
+std::uint8_t JobState::flags() const {
+    return static_cast<std::uint8_t>((is_repeat ? kIsRepeat : 0) | crashes << kCrashesShift |
+                                     (has_timed_out ? kHasTimedOut : 0) |
+                                     (is_retried ? kIsRetried : 0) |
+                                     (is_provisional ? kIsProvisional : 0));
+}
+
+void JobState::set_flags(std::uint8_t flags) {
+    is_repeat = (flags & kIsRepeat) != 0;
+    crashes = flags >> kCrashesShift & 3;
+    has_timed_out = (flags & kHasTimedOut) != 0;
+    is_retried = (flags & kIsRetried) != 0;
+    is_provisional = (flags & kIsProvisional) != 0;
+}
+
+void write_job_state(ByteWriter& writer, JobState state) {
+    if (std::exchange(state.is_provisional, false)) {
+        ++state.version;
+        --state.attempts;
+        state.due_ms = 0;
+    }
     writer.u8(static_cast<std::uint8_t>(state.status));
     if (state.is_finished()) return;
     writer.u32(state.version);
     writer.u64(state.holder);
     writer.u32(state.attempts);
-    writer.u8(state.is_repeat ? 1 : 0);
+    writer.u8(state.flags());
     writer.u64(state.due_ms);
 }
 
@@ -27,12 +60,23 @@ JobState read_job_state(ByteReader& reader) {
     state.version = reader.u32();
     state.holder = reader.u64();
     state.attempts = reader.u32();
-    state.is_repeat = reader.u8() != 0;
-    state.due_ms = reader.u64();
+    state.set_flags(static_cast<std::uint8_t>(reader.u8() & ~kIsProvisional));
+    state.due_ms = std::min(reader.u64(), kNever);
     return state;
 }
 
-}  // namespace
+std::string error_line(std::string_view text, std::size_t size_max) {
+    std::string line;
+    while (!text.empty()) {
+        const std::size_t size = utf8_size(text);
+        const bool is_control = size == 1 && (text[0] < ' ' || text[0] == '\x7f');
+        const std::string_view next = size == 0 ? "?" : is_control ? " " : text.substr(0, size);
+        if (line.size() + next.size() > size_max) break;
+        line += next;
+        text.remove_prefix(std::max<std::size_t>(size, 1));
+    }
+    return line;
+}
 
 void append_jobs(JobRanges& ranges, const JobRange& more) {
     if (!ranges.empty() && ranges.back().at(ranges.back().count) == more.first &&
@@ -109,6 +153,14 @@ Bytes encode_update(const GroupUpdate& update) {
         write_jobs(writer, claim.candidates);
     }
     write_jobs(writer, update.jobs);
+    if (!update.failures.empty()) writer.u16(static_cast<std::uint16_t>(update.failures.size()));
+    for (const auto& [id, failure] : update.failures) {
+        writer.bytes(id.uid.view());
+        writer.u32(id.index);
+        writer.bytes(failure.host.view());
+        writer.u8(static_cast<std::uint8_t>(failure.error.size()));
+        writer.bytes(bytes_of(failure.error));
+    }
     return bytes;
 }
 
@@ -133,6 +185,13 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
         if (!read_jobs(reader, claim.candidates)) return std::nullopt;
     }
     if (!read_jobs(reader, update.jobs)) return std::nullopt;
+    for (unsigned left = reader.u16(); left > 0; --left) {
+        const JobId id{reader.fixed<crypto::Uid>(), reader.u32()};
+        JobFailure failure{reader.fixed<crypto::NodeId>(),
+                           error_line(text_of(reader.bytes(reader.u8())))};
+        if (!reader.ok()) break;
+        update.failures.emplace_back(id, std::move(failure));
+    }
     return update;
 }
 

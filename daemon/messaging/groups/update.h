@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/byte_io.h"
@@ -21,6 +22,9 @@ enum class JobStatus : std::uint8_t {
     finished,  // one of those two, in a snapshot, which is not news to count or report
 };
 
+// As the end of a job: it is in a durable queue. As the time when one is due: it has failed.
+inline constexpr std::uint64_t kNever = INT64_MAX;
+
 // Of two states of one job the greater counts, so updates can arrive in any order and twice. A job
 // that is finished stays so, whatever the version.
 struct JobState {
@@ -30,11 +34,37 @@ struct JobState {
     std::uint32_t attempts = 0;  // including the one that is under way
     bool is_repeat = false;      // a worker may have started on it before
     std::uint64_t due_ms = 0;    // it is not handed out before this Unix time
+    std::uint8_t crashes = 0;    // of workers that held it; it counts up to 2
+    bool has_timed_out = false;
+    bool is_retried = false;  // by an operator, so it no longer expires
+    // It has failed on a host that was cut off. Others are told that it has one attempt left.
+    bool is_provisional = false;
 
     bool is_finished() const { return status >= JobStatus::confirmed; }
+    // Unlike JobStatus::failed this is not final: a later version or a success replaces it.
+    bool is_set_aside() const { return status == JobStatus::waiting && due_ms == kNever; }
+    // `is_repeat` and all that follows `due_ms`, in the byte in which 0.3.0 has only the first.
+    std::uint8_t flags() const;
+    void set_flags(std::uint8_t flags);
     // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
     auto operator<=>(const JobState&) const = default;
 };
+
+void write_job_state(ByteWriter& writer, JobState state);
+JobState read_job_state(ByteReader& reader);
+
+// Where and why a job of a durable queue has last failed.
+struct JobFailure {
+    static constexpr std::size_t kErrorSizeMax = 200;
+
+    crypto::NodeId host;
+    std::string error;
+
+    bool operator==(const JobFailure&) const = default;
+};
+using JobFailures = std::vector<std::pair<JobId, JobFailure>>;
+// One line of UTF-8 within `size_max` bytes, as it is shown to people.
+std::string error_line(std::string_view text, std::size_t size_max = JobFailure::kErrorSizeMax);
 
 // Consecutive messages of one batch that are in the same state.
 struct JobRange {
@@ -87,6 +117,7 @@ struct GroupUpdate {
     std::vector<Answer> answers;
     std::vector<JobClaim> claims;
     JobRanges jobs;
+    JobFailures failures;
 
     bool operator==(const GroupUpdate&) const = default;
 };

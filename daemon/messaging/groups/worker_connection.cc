@@ -3,7 +3,7 @@
 namespace hearsay::host {
 
 WorkerPort::Handed WorkerConnection::hand(const Job& job, bool is_repeat) {
-    const auto found = reader_.find(job);
+    const auto found = source_.find(job);
     if (!found) return Handed::gone;
     const gossip::Delivery* const message = *found;
     if (message == nullptr) return Handed::forbidden;
@@ -28,7 +28,7 @@ void WorkerConnection::enter(Workers& workers,
         on_withheld(message.topic);
         return false;
     };
-    workers.set(*this, queue, accepts, options);
+    workers.set(*this, {queue, accepts, topics.texts()}, options);
 }
 
 }  // namespace hearsay::host

@@ -2,16 +2,18 @@
 
 #include <memory>
 
-#include "daemon/messaging/groups/job_reader.h"
+#include "daemon/messaging/groups/local_member.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {
 
-// A connection that works in a group: what it has subscribed to, and how jobs are handed to it.
+// A connection that works in a group or queue: what it has subscribed to, and how jobs are handed
+// to it.
 class WorkerConnection final : public WorkerPort {
 public:
-    WorkerConnection(Program& program, std::string group, JobReader& reader)
-        : program_(program), group_(std::move(group)), reader_(reader) {}
+    WorkerConnection(Program& program, LocalMember& joined, JobSource& source)
+        : member(&joined), program_(program), group_(joined.name()), source_(source) {}
 
     bool has_room() const override { return program_.has_room(); }
     Handed hand(const Job& job, bool is_repeat) override;
@@ -19,11 +21,12 @@ public:
     // now. `on_withheld` gets the topic of a sealed job that it would take if its user might.
     void enter(Workers& workers, const std::function<void(const std::string&)>& on_withheld);
 
-    const std::string& group() const { return group_; }
+    const GroupName& group() const { return group_; }
     Program& program() const { return program_; }
     // Work that may finish after the connection has gone checks this.
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 
+    LocalMember* member;  // null: its queue has been deleted
     TopicPatterns topics;
     WorkerOptions options;
     bool is_unsaved = false;  // its group is new, and not on disk yet
@@ -31,8 +34,8 @@ public:
 
 private:
     Program& program_;
-    std::string group_;
-    JobReader& reader_;
+    GroupName group_;
+    JobSource& source_;
     std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
 };
 

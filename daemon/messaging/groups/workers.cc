@@ -9,25 +9,38 @@ namespace hearsay::host {
 using Return = JobTable::Return;
 
 std::uint64_t Workers::Worker::room(Instant now) const {
-    if (queue.empty() || now < rests_until) return 0;
+    if (queue.empty() || now < rests_until || (alone && leases.contains(*alone))) return 0;
+    if (is_blamed) return leases.empty() && now >= failed_at + kSuspectPause ? 1 : 0;
     return options.limit - std::min<std::uint64_t>(options.limit, leases.size());
+}
+
+// One crash proves little, as with a worker that was killed. So a job goes alone after the second,
+// or if it has no attempt to spare.
+Workers::Fit Workers::Worker::fit_of(const Job& job, Instant now) const {
+    const std::uint64_t attempt =
+        job.state.attempts + (job.state.status == JobStatus::waiting ? 1 : 0);
+    const bool is_last = attempt >= options.attempts;
+    if (room(now) == 0 || overdue.contains(job.id) || (is_blamed && is_last && attempt > 1))
+        return Fit::no;
+    if (job.state.crashes < (is_last ? 1 : 2)) return Fit::yes;
+    return leases.empty() ? Fit::alone : Fit::alone_when_idle;
 }
 
 Workers::Worker& Workers::at(WorkerPort& port) {
     const auto found = std::ranges::find(workers_, &port, &Worker::port);
     if (found != workers_.end()) return *found;
     workers_.emplace_back().port = &port;
+    workers_.back().number = ++last_number_;
     return workers_.back();
 }
 
-void Workers::set(WorkerPort& port, const std::string& queue,
-                  std::function<bool(const JobMessage&)> accepts, const WorkerOptions& options) {
+void Workers::set(WorkerPort& port, const JobFilter& filter, const WorkerOptions& options) {
     drain(port);
     Worker& worker = at(port);
-    worker.queue = queue;
-    worker.accepts = accepts;
+    worker.queue = filter.key;
+    worker.accepts = filter.accepts;
     worker.options = options;
-    jobs_.set_queue(queue, std::move(accepts));
+    jobs_.set_queue(filter);
 }
 
 void Workers::drain(WorkerPort& port) {
@@ -37,8 +50,9 @@ void Workers::drain(WorkerPort& port) {
 
 void Workers::remove(WorkerPort& port, Now now, Return why) {
     drain(port);
-    const Worker& worker = at(port);
-    for (const auto& [id, deadline] : worker.leases) end_lease(worker, id, why, now);
+    Worker& worker = at(port);
+    for (const auto& [id, deadline] : worker.leases)
+        end_lease(worker, id, why, now, {.error = "its worker ended before it had confirmed it"});
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
 
@@ -51,7 +65,10 @@ bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
     const bool was_handed = worker.leases.erase(id) + worker.overdue.erase(id) > 0;
-    Job* const job = jobs_.find(id);
+    if (was_handed) worker.failures.clear();
+    // A durable table forgets a job that waits for its next attempt.
+    Job* const job =
+        was_handed && jobs_.is_durable() ? jobs_.find_or_make(id, kNever) : jobs_.find(id);
     if (job == nullptr) return was_handed || jobs_.is_finished(id);
     if (!was_handed && (job->state.version == 0 || job->message.topic.empty() || !worker.accepts ||
                         !worker.accepts(job->message)))
@@ -65,17 +82,20 @@ bool Workers::extend(WorkerPort& port, const JobId& id, Now now) {
     worker.rests_until = {};
     const auto lease = worker.leases.find(id);
     if (lease == worker.leases.end()) return false;
-    lease->second = now.monotonic + worker.options.timeout;
+    const Job* const job = jobs_.find(id);
+    const bool has_more_time = job != nullptr && job->state.has_timed_out;
+    lease->second =
+        std::max(now.monotonic + worker.options.timeout, has_more_time ? lease->second : Instant{});
     worker.first_deadline = std::min(worker.first_deadline, lease->second);
     return true;
 }
 
-bool Workers::release(WorkerPort& port, const JobId& id, Duration delay, bool has_failed, Now now) {
+bool Workers::release(WorkerPort& port, const JobId& id, const JobRelease& how, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
     worker.overdue.erase(id);
     if (worker.leases.erase(id) == 0) return false;
-    end_lease(worker, id, has_failed ? Return::failed : Return::unstarted, now, delay);
+    end_lease(worker, id, how.has_failed ? Return::failed : Return::unstarted, now, how);
     return true;
 }
 
@@ -84,23 +104,53 @@ bool Workers::is_own(const Job& job) const {
 }
 
 // The job may have been finished or taken over meanwhile, if this host was believed dead.
-void Workers::end_lease(const Worker& worker, const JobId& id, Return why, Now now,
-                        Duration delay) {
+void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
+                        const JobRelease& how) {
+    if (why == Return::failed) {
+        if (worker.failures.empty()) worker.failing_since = now.monotonic;
+        if (worker.failures.size() < kSuspectAfter) worker.failures.insert(id);
+        worker.failed_at = now.monotonic;
+    }
     Job* const job = jobs_.find(id);
     if (job == nullptr) return;
     jobs_.set_leased(*job, false, now);
     if (!is_own(*job)) return;
-    if (why == Return::failed && job->state.attempts >= worker.options.attempts)
-        jobs_.decide(*job, {.status = JobStatus::failed}, now);
-    else
-        jobs_.hand_back(*job, why, now, delay);
+    if (why < Return::failed)
+        return jobs_.hand_back(*job, why, now, how.delay.value_or(Duration{}));
+
+    job->failed_by = worker.number;
+    note_failure(*job, how.error);
+    if (job->state.attempts >= worker.options.attempts) return jobs_.give_up(*job, is_cut_off, now);
+    const std::uint32_t doublings = std::min(job->state.attempts - 1, 30U);
+    const Duration backoff = std::min(kBackoffMin * (std::int64_t{1} << doublings), kBackoffMax);
+    jobs_.hand_back(*job, why, now, how.delay.value_or(jobs_.is_durable() ? backoff : Duration{}));
+}
+
+void Workers::note_failure(const Job& job, std::string_view error) {
+    if (!jobs_.is_durable()) return;
+    const JobFailure failure{host_, error_line(error.empty() ? "its worker gave no cause" : error)};
+    jobs_.untold_failures.emplace_back(job.id, failure);
+    jobs_.unsaved_failures.emplace_back(job.id, failure);
+}
+
+// If all workers fail, the jobs or something that they share is at fault, and nobody is slowed.
+void Workers::assign_blame(Instant now) {
+    const Instant confirmed_at = jobs_.confirmed_at();
+    for (Worker& worker : workers_)
+        worker.is_blamed =
+            worker.failures.size() >= kSuspectAfter &&
+            (jobs_.held_count() > worker.leases.size() + jobs_.granted.size() ||
+             (confirmed_at > worker.failing_since && now < confirmed_at + kSuccessCountsFor));
 }
 
 void Workers::handle_timeout(bool has_others, Now now) {
     for (Worker& worker : workers_) {
         if (now.monotonic < worker.first_deadline) continue;
         worker.first_deadline = Instant::max();
-        std::erase_if(worker.overdue, [&](const JobId& id) { return jobs_.find(id) == nullptr; });
+        // A late success still counts for a job that a durable table has forgotten.
+        if (!jobs_.is_durable() || worker.overdue.size() > worker.options.limit)
+            std::erase_if(worker.overdue,
+                          [&](const JobId& id) { return jobs_.find(id) == nullptr; });
         const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
             const auto& [id, deadline] = lease;
             if (deadline > now.monotonic) {
@@ -108,33 +158,46 @@ void Workers::handle_timeout(bool has_others, Now now) {
                 return false;
             }
             worker.overdue.insert(id);
-            end_lease(worker, id, Return::failed, now);
+            end_lease(worker, id, Return::timed_out, now,
+                      {.error = "it was not confirmed in time"});
             return true;
         });
         if (overdue > 0 && (has_others || count() > 1))
             worker.rests_until = now.monotonic + worker.options.timeout;
     }
+    assign_blame(now.monotonic);
 }
 
-// One that has not read its last jobs is chosen only if there is no other.
+// One that has not read its last jobs, or has failed this one, is chosen only if there is no other.
 Workers::Worker* Workers::choose(const Job& job, Instant now) {
-    const auto load = [](const Worker& worker) {
-        return std::tuple(!worker.port->has_room(), worker.leases.size(), worker.last_turn);
+    const auto load = [&](const Worker& worker) {
+        return std::tuple(!worker.port->has_room(), job.failed_by == worker.number,
+                          worker.leases.size(), worker.last_turn);
     };
     Worker* best = nullptr;
-    for (Worker& worker : workers_)
-        if (worker.would_take(job.id, now) && (best == nullptr || load(worker) < load(*best)) &&
-            worker.accepts(job.message))
+    for (Worker& worker : workers_) {
+        const Fit fit = worker.fit_of(job, now);
+        if ((fit == Fit::yes || fit == Fit::alone) &&
+            (best == nullptr || load(worker) < load(*best)) && worker.accepts(job.message))
             best = &worker;
+    }
     return best;
 }
 
 void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
     if (const auto handed = worker.port->hand(job, is_repeat); handed != WorkerPort::Handed::yes) {
-        jobs_.lose_message(job, handed == WorkerPort::Handed::forbidden);
+        const bool is_forbidden = handed == WorkerPort::Handed::forbidden;
+        jobs_.lose_message(job, is_forbidden);
+        if (is_forbidden && jobs_.is_durable()) {
+            note_failure(job, "its publisher is banned, or may no longer publish on its topic");
+            return jobs_.give_up(job, false, now);
+        }
         return jobs_.hand_back(job, Return::unstarted, now);
     }
-    const Instant deadline = now.monotonic + worker.options.timeout;
+    if (worker.fit_of(job, now.monotonic) == Fit::alone) worker.alone = job.id;
+    const std::uint32_t doublings =
+        job.state.has_timed_out ? std::min(job.state.attempts - 1, kDoublingsMax) : 0;
+    const Instant deadline = now.monotonic + worker.options.timeout * (1 << doublings);
     jobs_.set_leased(job, true, now);
     worker.leases[job.id] = deadline;
     worker.first_deadline = std::min(worker.first_deadline, deadline);
@@ -145,11 +208,12 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
     for (const JobId& id : std::exchange(jobs_.granted, {})) {
         Job* const job = jobs_.find(id);
         if (job == nullptr || job->is_leased || !is_own(*job)) continue;
-        Worker* const worker = job->message.place ? choose(*job, now.monotonic) : nullptr;
+        Worker* const worker = job->message.is_readable() ? choose(*job, now.monotonic) : nullptr;
         if (worker == nullptr) {
             jobs_.hand_back(*job, Return::unstarted, now);
         } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
-            jobs_.decide(*job, {.status = JobStatus::failed}, now);
+            note_failure(*job, "the host of its last attempt failed");
+            jobs_.give_up(*job, false, now);
         } else if (!worker->port->has_room()) {
             if (now.monotonic < job->changed_at + kUnreadMax)
                 jobs_.granted.push_back(id);
@@ -165,17 +229,23 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
 Workers::Demand Workers::demand(const std::string& queue, Instant now) const {
     Demand demand;
     for (const Worker& worker : workers_) {
-        if (worker.queue != queue || worker.room(now) == 0 || !worker.port->has_room()) continue;
+        if (worker.queue != queue) continue;
+        demand.overdue += worker.overdue.size();
+        if (worker.room(now) == 0 || !worker.port->has_room()) continue;
         demand.jobs += worker.room(now);
         demand.is_idle |= worker.leases.empty();
     }
     return demand;
 }
 
-bool Workers::would_take(const std::string& queue, const JobId& id, Instant now) const {
-    return std::ranges::any_of(workers_, [&](const Worker& worker) {
-        return worker.would_take(id, now) && worker.queue == queue;
-    });
+Workers::Fit Workers::fit_of(const std::string& queue, const Job& job, Instant now) const {
+    Fit best = Fit::no;
+    for (const Worker& worker : workers_) {
+        const Fit fit = worker.queue == queue ? worker.fit_of(job, now) : Fit::no;
+        if (fit == Fit::yes || fit == Fit::alone) return fit;
+        best = std::max(best, fit);
+    }
+    return best;
 }
 
 std::optional<Instant> Workers::next_deadline(Instant now) const {
@@ -183,6 +253,10 @@ std::optional<Instant> Workers::next_deadline(Instant now) const {
     for (const Worker& worker : workers_) {
         if (!worker.leases.empty()) next = std::min(next, worker.first_deadline);
         if (worker.rests_until > now) next = std::min(next, worker.rests_until);
+        if (!worker.is_blamed) continue;
+        for (const Instant at :
+             {worker.failed_at + kSuspectPause, jobs_.confirmed_at() + kSuccessCountsFor})
+            if (at > now) next = std::min(next, at);
     }
     return next == Instant::max() ? std::nullopt : std::optional(next);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/keeping.h"
 #include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "daemon/gossip/told/value.h"
@@ -36,6 +38,7 @@ struct NodeIdentity {
     crypto::NodeId id;
     Instant started;
     WallTime started_wall;
+    crypto::NetworkId network{};  // zero: it is in none
 };
 
 // All that daemon/messaging needs of the host that it runs on. The daemon's Node implements it, and
@@ -73,6 +76,13 @@ public:
     virtual gossip::ReplayState state_of(const gossip::Cursor& cursor) const = 0;
     virtual std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const = 0;
+    virtual bool has_batch(const gossip::Position& position) const = 0;
+
+    // For durable queues: see Engine. What has come from another host is to be verified.
+    virtual std::optional<Bytes> export_batch(const crypto::Uid& uid) const = 0;
+    virtual std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
+                                                                  bool verifies) const = 0;
+    virtual bool allows(const crypto::NodeId& host, std::string_view topic) const = 0;
 
     // What this host says about a key, until it is unset, and what all say: see Engine.
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;

@@ -2,6 +2,7 @@
 
 #include <sys/types.h>
 
+#include "api/names.h"
 #include "daemon/messaging/port/node_port.h"
 #include "daemon/messaging/port/rights.h"
 
@@ -60,6 +61,20 @@ struct QuestionSummary {
     std::vector<std::string> left;     // labels
 };
 
+// A queue group or a durable queue. One of each may have the same name.
+struct GroupName {
+    std::string name;
+    bool is_queue = false;
+
+    const char* noun() const { return is_queue ? "queue" : "group"; }
+    std::string text() const { return noun() + (' ' + name); }
+    // Of its values. It is also the topic of its updates.
+    std::string key() const {
+        return std::string(is_queue ? api::kQueuePrefix : api::kGroupPrefix) + name;
+    }
+    bool operator==(const GroupName&) const = default;
+};
+
 // The rights of a program's user. It stays valid after the program has gone.
 struct ProgramAccount {
     std::string key;  // equal for programs that have the same rights
@@ -92,7 +107,7 @@ public:
     virtual void offer_message(const gossip::Delivery& delivery) = 0;
     // A message or a job from the store. The caller has seen to the room.
     virtual void add_message(const gossip::Delivery& delivery) = 0;
-    virtual void add_job(const gossip::Delivery& delivery, const std::string& group,
+    virtual void add_job(const gossip::Delivery& delivery, const GroupName& group,
                          std::uint32_t attempt) = 0;
     // Each stands behind the messages so far. Losses are added up while there is no room.
     virtual void add_gap(gossip::ReplayGap reason, std::uint64_t messages) = 0;

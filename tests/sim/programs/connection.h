@@ -47,7 +47,7 @@ public:
     void wake() override { daemon_.wake(); }
     void offer_message(const gossip::Delivery& delivery) override { add_message(delivery); }
     void add_message(const gossip::Delivery& delivery) override;
-    void add_job(const gossip::Delivery& delivery, const std::string&, std::uint32_t) override {
+    void add_job(const gossip::Delivery& delivery, const host::GroupName&, std::uint32_t) override {
         add_message(delivery);
     }
     void add_gap(gossip::ReplayGap reason, std::uint64_t) override {

@@ -23,7 +23,7 @@ Daemon::Daemon(Network& network, std::size_t node, Disk& disk)
       engine_(network.engine(node)),
       disk_(disk),
       clock_([&network, node] { return network.now_of(network.node(node)); }),
-      identity_{network.node(node).id, now().monotonic, now().wall} {
+      identity_{network.node(node).id, now().monotonic, now().wall, network.secrets().id} {
     config_.flood = network.node(node).settings.config.flood;
     if (!network.node(node).seeds.empty()) config_.discovery.seeds.emplace_back();
     for (const Saving& saving : savings_) {
@@ -84,6 +84,17 @@ void Daemon::save_if_due(Saving& saving) {
     });
 }
 
+void Daemon::run(host::QueueFile file, Work work, std::function<void(const Outcome&)> on_done) {
+    disk_tasks_.push_back({std::move(file), std::move(work), std::move(on_done)});
+    after(disk_.jobs.sync_time, [this] { run_first_task(); });
+}
+
+void Daemon::run_first_task() {
+    const DiskTask task = std::move(disk_tasks_.front());
+    disk_tasks_.pop_front();
+    task.on_done(disk_.jobs.run(task.file, task.work));
+}
+
 void Daemon::save_engine() {
     for (Bytes& record : engine_.take_kept_records()) disk_.kept.push_back(std::move(record));
     if (engine_.take_values_changed()) disk_.values = engine_.save_values();
@@ -92,10 +103,12 @@ void Daemon::save_engine() {
 void Daemon::handle_outputs(const gossip::Outputs& outputs) {
     for (const gossip::Delivery& one : outputs.deliveries) messaging_.handle_delivery(one);
     for (const gossip::Event& event : outputs.events) {
-        if (event.kind != gossip::EventKind::accepted)
+        if (event.kind != gossip::EventKind::accepted) {
             messaging_.handle_event(event);
-        else if (const auto waiting = on_accepted_.extract(event.ticket))
-            waiting.mapped()(event);
+            continue;
+        }
+        messaging_.queues().handle_accepted(event);
+        if (const auto waiting = on_accepted_.extract(event.ticket)) waiting.mapped()(event);
     }
 }
 
@@ -108,6 +121,9 @@ void Daemon::handle_stop() {
 void Daemon::handle_end(bool is_crash) {
     save_engine();
     if (is_crash) return;
+    messaging_.queues().flush();
+    for (const DiskTask& task : std::exchange(disk_tasks_, {}))
+        disk_.jobs.run(task.file, task.work);
     disk_.values = engine_.save_values();
     for (Saving& saving : savings_) {
         if (saving.is_under_way) saving.state.end_saving("");

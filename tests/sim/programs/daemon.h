@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/messaging/messaging.h"
+#include "tests/sim/programs/job_disk.h"
 #include "tests/sim/world/network.h"
 
 namespace hearsay::sim {
@@ -13,13 +14,15 @@ struct Disk {
     };
     File readers;
     File groups;
+    File queues;
+    JobDisk jobs;
     Bytes values;
     gossip::KeptRecords kept;
 };
 
 // One process of the daemon: the real daemon/messaging on a simulated node's engine. It stands in
 // for Node and Control, and takes turns and saves files as they do.
-class Daemon final : public host::NodePort {
+class Daemon final : public host::NodePort, private host::QueueDisk {
 public:
     using OnAccepted = std::function<void(const gossip::Event& accepted)>;
 
@@ -70,6 +73,19 @@ public:
         const gossip::Position& position) const override {
         return engine_.replay_batch(position);
     }
+    bool has_batch(const gossip::Position& position) const override {
+        return engine_.has_batch(position);
+    }
+    std::optional<Bytes> export_batch(const crypto::Uid& uid) const override {
+        return engine_.export_batch(uid);
+    }
+    std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
+                                                          bool verifies) const override {
+        return engine_.open_batch(std::move(bytes), verifies ? &network_.verifier() : nullptr);
+    }
+    bool allows(const crypto::NodeId& host, std::string_view topic) const override {
+        return engine_.allows(host, topic);
+    }
     std::optional<gossip::Refusal> set_value(const gossip::ValueOrder& order) override {
         return engine_.set_value(order, now());
     }
@@ -88,6 +104,14 @@ private:
         bool is_under_way = false;
     };
 
+    struct DiskTask {
+        host::QueueFile file;
+        Work work;
+        std::function<void(const Outcome&)> on_done;
+    };
+
+    void run(host::QueueFile file, Work work, std::function<void(const Outcome&)> on_done) override;
+    void run_first_task();
     void arm(Instant at);
     void take_turn();
     void keep_house();
@@ -101,9 +125,11 @@ private:
     host::ApiClock clock_;
     host::NodeIdentity identity_;
     config::Config config_;
-    host::Messaging messaging_{*this, clock_};
-    std::array<Saving, 2> savings_{
-        {{messaging_.feed(), disk_.readers}, {messaging_.groups(), disk_.groups}}};
+    std::deque<DiskTask> disk_tasks_;
+    host::Messaging messaging_{*this, clock_, this};
+    std::array<Saving, 3> savings_{{{messaging_.feed(), disk_.readers},
+                                    {messaging_.groups(), disk_.groups},
+                                    {messaging_.queues(), disk_.queues}}};
     std::map<gossip::PublishTicket, OnAccepted> on_accepted_;
     std::optional<Instant> turn_at_;
     bool is_stopping_ = false;

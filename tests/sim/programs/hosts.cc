@@ -75,7 +75,7 @@ void Hosts::handle_start(std::size_t node) {
         for (const auto& program : programs_)
             if (program->host() == node) program->take_turn(daemon);
     };
-    daemon.messaging().groups().on_report = [this](const auto&, auto kind, const auto& jobs) {
+    daemon.messaging().workers().on_report = [this](const auto&, auto kind, const auto& jobs) {
         note_report(kind, jobs);
     };
     daemon.wake();

@@ -71,14 +71,16 @@ void ReadingProgram::subscribe(Connection& connection) {
 
 void ReadingProgram::join_group(Connection& connection) {
     host::QueueGroups& groups = connection.daemon().messaging().groups();
-    INSIST(!groups.subscribe({std::string(kGroup), reader_.patterns, reader_.since, limit_, 10s},
+    INSIST(!groups.subscribe({{std::string(kGroup)}, reader_.patterns, reader_.since, limit_, 10s},
                              connection));
     const auto note_began = [this](const std::string&) {
         reader_.began = reader_.began.value_or(around_.network.time());
         around_.history.group_began = around_.history.group_began.value_or(*reader_.began);
     };
-    groups.worker_of(connection)->is_unsaved ? groups.when_saved(connection, note_began)
-                                             : note_began("");
+    host::WorkerConnections& workers = connection.daemon().messaging().workers();
+    workers.worker_of(connection)->is_unsaved
+        ? workers.when_saved(connection, groups.confirmations(), note_began)
+        : note_began("");
 }
 
 void ReadingProgram::handle(Connection& connection, const Item& item) {
@@ -104,17 +106,17 @@ void ReadingProgram::confirm(Connection& connection, const Item& item) {
 
 void ReadingProgram::finish_job(Connection& connection, const Item& item) {
     JobHistory& job = around_.history.jobs[item.number];
-    host::QueueGroups& groups = connection.daemon().messaging().groups();
+    host::WorkerConnections& workers = connection.daemon().messaging().workers();
     if (job.starts <= around_.history.failures_of(item.number))
-        groups.release(item.id, around_.random.between(0ms, 100ms), true, connection);
-    else if (groups.confirm(item.id, connection) && !job.confirmed)
+        workers.release(item.id, {around_.random.between(0ms, 100ms), true}, connection);
+    else if (workers.confirm(item.id, connection) && !job.confirmed)
         job.confirmed = around_.network.time();
 }
 
 void ReadingProgram::dismiss() {
     reader_.is_dismissed = true;
     connection()->after({}, [this] {
-        connection()->daemon().messaging().groups().unsubscribe(std::nullopt, *connection());
+        connection()->daemon().messaging().workers().unsubscribe(std::nullopt, *connection());
     });
 }
 

@@ -83,7 +83,8 @@ void Story::tell() {
     calm_down();
     for (std::size_t host = 0; host < network_.size(); ++host)
         for (const api::Group& group : hosts_.daemon(host)->messaging().groups().list(true))
-            history_.jobs_waiting = std::max(history_.jobs_waiting, group.waiting.value_or(0));
+            history_.jobs_waiting =
+                std::max(history_.jobs_waiting, group.waiting.value_or(0) + group.recently_lost);
     hosts_.judge().check_end();
     check_traffic_ends();
 }

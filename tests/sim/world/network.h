@@ -163,6 +163,7 @@ public:
     std::uint64_t event_hash() const { return event_hash_; }
     crypto::Random& random() { return random_; }
     const crypto::Network& secrets() const { return network_; }
+    const crypto::Verifier& verifier() const { return *verifier_; }
     std::uint64_t wall_ms(std::size_t node) const { return now_of(*nodes_[node]).wall.ms; }
     Now now_of(const Node& node) const;
     // To be called after a tenant has used the node's engine.

@@ -37,7 +37,7 @@ void Workers::handle_start(std::size_t node) {
     Host& host = hosts_[node];
     host.daemon = std::make_unique<Daemon>(network_, node, host.disk);
     host.daemon->on_turn = [this, node] { work(node); };
-    host.daemon->messaging().groups().on_report = [this](const auto&, auto, const auto& jobs) {
+    host.daemon->messaging().workers().on_report = [this](const auto&, auto, const auto& jobs) {
         reported_count_ += jobs.size();
     };
     host.daemon->wake();
@@ -47,14 +47,15 @@ void Workers::work(std::size_t node) {
     Host& host = hosts_[node];
     if (!has_worker(node) || host.daemon->is_stopping()) return;
     auto& groups = host.daemon->messaging().groups();
+    auto& workers = host.daemon->messaging().workers();
     if (!host.worker) {
         host.worker = std::make_unique<Connection>(*host.daemon, 32, [](std::size_t) {});
-        INSIST(!groups.subscribe({"workers", {std::string(kJobTopic)}}, *host.worker));
-        if (groups.worker_of(*host.worker)->is_unsaved)
-            groups.when_saved(*host.worker, [](const std::string&) {});
+        INSIST(!groups.subscribe({{"workers"}, {std::string(kJobTopic)}}, *host.worker));
+        if (workers.worker_of(*host.worker)->is_unsaved)
+            workers.when_saved(*host.worker, groups.confirmations(), [](const std::string&) {});
     }
     for (const Connection::Item& item : std::exchange(host.worker->inbox, {}))
-        if (item.kind == Connection::Item::Kind::message && groups.confirm(item.id, *host.worker))
+        if (item.kind == Connection::Item::Kind::message && workers.confirm(item.id, *host.worker))
             messages_.at(item.number).done_by.push_back(node);
 }
 

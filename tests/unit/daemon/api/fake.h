@@ -166,6 +166,14 @@ public:
         const gossip::Position& position) const override {
         return engine ? engine->replay_batch(position) : std::nullopt;
     }
+    bool has_batch(const gossip::Position& position) const override {
+        return engine && engine->has_batch(position);
+    }
+    std::optional<Bytes> export_batch(const crypto::Uid&) const override { return std::nullopt; }
+    std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes, bool) const override {
+        return nullptr;
+    }
+    bool allows(const crypto::NodeId&, std::string_view) const override { return true; }
     void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
     std::set<std::string> readers;
 

@@ -12,7 +12,8 @@ TEST_CASE("a table that is full of jobs without a message reports them to make r
     const Now now{Instant(1h), {1'800'000'000'000}};
     FakeTarget node;
     const RealStore store(node);
-    JobTable jobs;
+    JobBudget budget;
+    JobTable jobs(budget);
     for (JobId id; id.index < JobTable::kOpenMax; ++id.index)
         jobs.add(id, {.topic = "gone"}, now.wall.ms + 1000, now);
     const JobId readable{{{1}}, 0};

@@ -23,7 +23,8 @@ struct ReadingGroup {
     host::FakeTarget node;
     host::RealStore store{node};
     ground::Lan& lan = store.lan();
-    host::JobTable jobs;
+    host::JobBudget budget;
+    host::JobTable jobs{budget};
     host::JobReader reader{node, jobs};
     const WallTime began = lan.now().wall;
 };

@@ -1,0 +1,77 @@
+#pragma once
+
+#include "daemon/api/lines/typed_request.h"
+#include "daemon/api/output/output.h"
+#include "daemon/messaging/messaging.h"
+
+namespace hearsay::host {
+
+struct QueueRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+};
+struct CreateQueueRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    List topics = list("topics");
+    Time since = time("since");
+    Number max_jobs = number("max_jobs");
+    Number max_bytes = number("max_bytes");
+    List holders = list("holders");
+};
+struct QueueJobsRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    Text state = text("state");
+    Text message = text("message");
+    Text after = text("after");
+    Number limit = number("limit");
+};
+struct RetryRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    List messages = list("messages");
+};
+struct CancelJobsRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    Texts messages = needed_list("messages");
+};
+struct PurgeRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    Text state = text("state");
+};
+struct RetireRequest : TypedRequest {
+    bool on = flag("on", true);
+};
+
+// The operations by which people manage durable queues. Those of workers are GroupOperations.
+class QueueOperations {
+public:
+    QueueOperations(const NodePort& node, Messaging& messaging)
+        : node_(node), queues_(messaging.queues()), names_(messaging.names()) {}
+
+    void list(const TypedRequest& request, Output& output);
+    void list_jobs(const QueueJobsRequest& request, Output& output);
+    void create(const CreateQueueRequest& request, Output& output);
+    void remove(const QueueRequest& request, Output& output);
+    void retry(const RetryRequest& request, Output& output);
+    void cancel(const CancelJobsRequest& request, Output& output);
+    void purge(const PurgeRequest& request, Output& output);
+    void retire(const RetireRequest& request, Output& output);
+
+private:
+    // Writes the keys of a reply, or returns an error.
+    using Describe = std::function<std::optional<ApiError>(CommandResult&, JsonWriter&)>;
+
+    void ask(const ApiRequest& request, const std::string& queue, JobCommand command,
+             Output& output, Describe describe);
+    void change(const ApiRequest& request, const std::string& queue, JobCommand::Verb verb,
+                const Result<JobQuery, const char*>& query, Output& output);
+    void reply_when_saved(const ApiRequest& request, Output& output);
+    api::QueueJob describe(const ListedJob& job, const Caller& caller) const;
+    void add_payload(api::QueueJob& listed, const JobId& id, Bytes batch,
+                     const Caller& caller) const;
+    std::string label_of(const crypto::NodeId& host) const;
+
+    const NodePort& node_;
+    DurableQueues& queues_;
+    MemberNames& names_;
+};
+
+}  // namespace hearsay::host

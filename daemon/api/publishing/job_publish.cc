@@ -1,0 +1,89 @@
+#include "daemon/api/publishing/job_publish.h"
+
+#include <algorithm>
+
+#include "daemon/gossip/told/headers.h"
+
+namespace hearsay::host {
+namespace {
+
+constexpr std::size_t kJobIdSizeMax = 200;
+
+std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_queue) {
+    const ApiRequest& request = options;
+    if (options.copies && (*options.copies < 1 || *options.copies > 2))
+        return ApiError{"bad_request", R"("copies" is 1 or 2)"};
+    if (options.copies && !has_queue)
+        return ApiError{"no_queue", "no queue has this topic: see `hearsay queue create`"};
+    if (options.job_id && (options.job_id->empty() || options.job_id->size() > kJobIdSizeMax ||
+                           request.sizes.size() > 1))
+        return ApiError{"bad_request", R"("job_id" has 1 to 200 bytes, and is for one payload)"};
+    // Releases up to 0.3.0 ignored any delay, and so does a topic without a queue.
+    if (has_queue && options.delay &&
+        (*options.delay < Duration::zero() || *options.delay > QueueGroups::kJobTimeMax))
+        return ApiError{"bad_request", R"("delay" is from 0 seconds to 30 days)"};
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_queue,
+                                          std::optional<Duration>& lifetime,
+                                          std::vector<std::string>& warnings) {
+    if (auto error = refuse_job_options(options, has_queue)) return error;
+    if (!has_queue && (options.delay || options.job_id))
+        warnings.emplace_back(R"("delay" and "job_id" are ignored: no queue has this topic)");
+    if (!has_queue) return std::nullopt;
+    is_job = true;
+    copies_wanted = options.copies.value_or(1);
+
+    gossip::Headers all = gossip::decode_headers(static_cast<const ApiRequest&>(options).headers);
+    // A program may pass on the headers of the job that it is doing.
+    const auto set = [&](const char* name, std::string value) {
+        std::erase_if(all, [&](const auto& header) { return header.first == name; });
+        all.emplace_back(name, std::move(value));
+    };
+    const auto seconds = [](Duration duration) {
+        std::string text;
+        append_seconds(text, duration);
+        return text;
+    };
+    if (options.delay) set(api::kDelayHeader, seconds(*options.delay));
+    if (options.job_id) set(api::kJobIdHeader, *options.job_id);
+    if (lifetime && *lifetime <= QueueGroups::kJobTimeMax) {
+        set(api::kExpiresHeader, seconds(*lifetime));
+        lifetime = std::min<Duration>(*lifetime, std::chrono::milliseconds(wire::kLifetimeMsMax));
+    }
+    const auto encoded = gossip::encode_headers(all);
+    if (!encoded) return error_of(encoded.error());
+    headers = *encoded;
+    std::erase_if(all, [](const auto& header) {
+        return header.first != api::kDelayHeader && header.first != api::kJobIdHeader &&
+               header.first != api::kExpiresHeader;
+    });
+    open_headers = *gossip::encode_headers(all);
+    return std::nullopt;
+}
+
+std::optional<ApiError> JobPublish::note_stored(const StoredJobs& batch) {
+    if (batch.copies == 0)
+        return ApiError{"cannot_write_state", "the job is on no disk: " + batch.problem};
+    if (batch.copies < copies_wanted)
+        return ApiError{"too_few_copies",
+                        "only one disk has the job. It may be done all the same: give it a "
+                        "\"job_id\" if it is to be published again"};
+    if (batch.copies < stored.copies) stored = batch;
+    return std::nullopt;
+}
+
+void JobPublish::write(JsonWriter& json, std::vector<std::string>& warnings) const {
+    if (stored.queues.empty()) return;
+    write_texts(json, "queues", stored.queues);
+    json.key("copies").number(std::min<std::uint64_t>(stored.copies, 2));
+    if (stored.copies == 1 && stored.has_company)
+        warnings.emplace_back(
+            "one disk has the only copy of the job, until another holder of the "
+            "queue can take it");
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,35 @@
+#pragma once
+
+#include "daemon/api/lines/typed_request.h"
+#include "daemon/api/output/reply.h"
+#include "daemon/messaging/queues/queues.h"
+
+namespace hearsay::host {
+
+struct JobOptions : TypedRequest {
+    Time delay = time("delay");
+    Text job_id = text("job_id");
+    Number copies = number("copies");
+};
+
+// What is different about a publish request on the topic of a durable queue.
+struct JobPublish {
+    bool is_job = false;
+    std::uint64_t copies_wanted = 1;
+    Bytes headers;       // those of the request, and those that its options stand for
+    Bytes open_headers;  // the latter alone: see Letter::job_headers
+
+    crypto::Uid last_batch;
+    std::size_t unstored = 0;  // batches that wait for the disks
+    StoredJobs stored{{}, UINT64_MAX};
+
+    // A `lifetime` becomes that of the flood, and that of the job a header.
+    std::optional<ApiError> begin(const JobOptions& options, bool has_queue,
+                                  std::optional<Duration>& lifetime,
+                                  std::vector<std::string>& warnings);
+    // Returns why the jobs of that batch do not count as accepted.
+    std::optional<ApiError> note_stored(const StoredJobs& batch);
+    void write(JsonWriter& json, std::vector<std::string>& warnings) const;
+};
+
+}  // namespace hearsay::host

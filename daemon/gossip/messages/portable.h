@@ -1,0 +1,27 @@
+#pragma once
+
+#include "crypto/signing.h"
+#include "daemon/gossip/statements/kept_statement.h"
+#include "daemon/gossip/store/chunk_store.h"
+
+// The bytes of daemon/gossip/told/portable_batch.h.
+namespace hearsay::gossip {
+
+// Precondition: it is whole.
+Bytes to_portable(const StoredBatch& batch);
+Bytes to_portable(const KeptStatement& message);
+
+struct PortableBatch {
+    wire::BatchHeader header;
+    crypto::Uid uid;
+    ByteView body;
+};
+
+// Both return nullopt if the bytes are of the other kind or damaged. With a `verifier` they also
+// prove that the publisher has signed them for this network. The first views `bytes`.
+std::optional<PortableBatch> read_portable_batch(ByteView bytes, const crypto::NetworkId& network,
+                                                 const crypto::Verifier* verifier);
+std::optional<KeptStatement> read_portable_kept(ByteView bytes, const crypto::NetworkId& network,
+                                                const crypto::Verifier* verifier);
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,100 @@
+#pragma once
+
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "base/bytes.h"
+
+struct sqlite3;
+struct sqlite3_stmt;
+
+// What the job store needs of SQLite. Every failure throws SqliteError.
+namespace hearsay::host {
+
+struct SqliteError : std::runtime_error {
+    SqliteError(const std::string& what, bool damaged)
+        : std::runtime_error(what), is_damaged(damaged) {}
+
+    bool is_damaged;  // the file is, so trying again does not help
+};
+
+// The rows of one statement. Texts and bytes are valid until the next row.
+class SqliteRows {
+public:
+    explicit SqliteRows(sqlite3_stmt* statement) : statement_(statement) {}
+    ~SqliteRows();
+    SqliteRows(SqliteRows&& other) noexcept
+        : statement_(std::exchange(other.statement_, nullptr)) {}
+
+    // Also before the first.
+    bool next();
+    bool is_null(int column) const;
+    std::uint64_t number(int column) const;  // 0 for NULL
+    ByteView bytes(int column) const;
+    std::string_view text(int column) const { return text_of(bytes(column)); }
+    // Zeros if it has another size.
+    template <typename Fixed>
+    Fixed fixed(int column) const {
+        const ByteView found = bytes(column);
+        return found.size() == Fixed::kSize ? Fixed::from(found) : Fixed{};
+    }
+
+private:
+    friend class Sqlite;
+
+    void bind(int index, std::uint64_t number);
+    void bind(int index, std::string_view text);
+    void bind(int index, ByteView bytes);
+    template <typename T>
+    void bind(int index, const std::optional<T>& value) {
+        if (value) bind(index, *value);
+    }
+
+    sqlite3_stmt* statement_;
+};
+
+class Sqlite {
+public:
+    // The file has to exist. ":memory:" is a database without one.
+    explicit Sqlite(const std::string& path);
+    ~Sqlite();
+    Sqlite(const Sqlite&) = delete;
+    Sqlite& operator=(const Sqlite&) = delete;
+
+    // Any number of statements, without parameters.
+    void run_script(const char* sql);
+
+    // `sql` is a literal, and is compiled once. So its earlier rows must have been destroyed. The
+    // values must outlive the rows; an empty optional is NULL.
+    template <typename... Values>
+    SqliteRows query(const char* sql, const Values&... values) {
+        SqliteRows rows(prepared(sql));
+        [[maybe_unused]] int index = 0;
+        (rows.bind(++index, values), ...);
+        return rows;
+    }
+    template <typename... Values>
+    void run(const char* sql, const Values&... values) {
+        for (SqliteRows rows = query(sql, values...); rows.next();) {
+        }
+    }
+    // The first column of the first row; nullopt if there is none, or it is NULL.
+    template <typename... Values>
+    std::optional<std::uint64_t> number(const char* sql, const Values&... values) {
+        SqliteRows rows = query(sql, values...);
+        return rows.next() && !rows.is_null(0) ? std::optional(rows.number(0)) : std::nullopt;
+    }
+    // The rows that the last statement has changed.
+    std::uint64_t changes() const;
+
+private:
+    sqlite3_stmt* prepared(const char* sql);
+
+    sqlite3* database_ = nullptr;
+    std::unordered_map<const char*, sqlite3_stmt*> statements_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,165 @@
+#include "daemon/messaging/groups/worker_connections.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+
+std::optional<ApiError> WorkerConnections::refuse(const WorkRequest& request,
+                                                  const Program& client) const {
+    const GroupName& group = request.group;
+    const WorkerConnection* const worker = worker_of(client);
+    if (worker != nullptr && (worker->group() != group || worker->member == nullptr))
+        return ApiError{"bad_request", "this connection works in the " + worker->group().text() +
+                                           ": use one connection for each " + group.noun()};
+    if (!may_join(node_.keeping(), node_.identity().id, group))
+        return ApiError{"no_role", "an ACL restricts " + group.key() +
+                                       " to other roles, so this host cannot join the " +
+                                       group.noun() + ": see `hearsay network rules`"};
+    TopicPatterns topics = worker == nullptr ? TopicPatterns() : worker->topics;
+    return add_patterns(topics, request.topics);
+}
+
+void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMember& member,
+                            JobSource& source, bool is_unsaved) {
+    const auto [entry, is_new] = workers_.try_emplace(&client, client, member, source);
+    WorkerConnection& worker = entry->second;
+    if (is_new && request.group.is_queue) worker.options.attempts = kQueueAttempts;
+    add_patterns(worker.topics, request.topics);
+    worker.options = {request.limit.value_or(worker.options.limit),
+                      request.timeout.value_or(worker.options.timeout),
+                      request.attempts.value_or(worker.options.attempts)};
+    worker.is_unsaved = is_unsaved;
+    enter(worker);
+}
+
+void WorkerConnections::when_saved(const Program& client, Confirmations& file, OnSaved on_saved) {
+    WorkerConnection& worker = workers_.at(&client);
+    file.add([this, &worker, alive = worker.lifetime(),
+              on_saved = std::move(on_saved)](const std::string& problem) {
+        on_saved(problem);
+        if (alive.expired()) return;
+        worker.is_unsaved = false;
+        enter(worker);
+    });
+}
+
+void WorkerConnections::enter(WorkerConnection& worker) {
+    const auto on_withheld = [this, group = worker.group(), user = worker.program().user()](
+                                 const std::string& topic) { note_withheld(group, user, topic); };
+    if (worker.member != nullptr && !worker.member->has_left())
+        worker.enter(worker.member->group().workers(), on_withheld);
+    is_changed_ = true;
+}
+
+void WorkerConnections::note_withheld(const GroupName& group, uid_t user,
+                                      const std::string& topic) {
+    const auto [why, is_new] = withheld_.try_emplace(group.key());
+    if (!is_new) return;
+    why->second = "the worker of uid " + std::to_string(user) + " may not read what is sealed on " +
+                  topic + ": name its user in `read` of an [[api.topic]] or [[api.account]] table";
+    warn(group.text() + ": a sealed job waits, and " + why->second);
+}
+
+std::string WorkerConnections::why_withheld(const GroupName& group) const {
+    const auto found = withheld_.find(group.key());
+    return found == withheld_.end() ? "" : found->second;
+}
+
+void WorkerConnections::unsubscribe(const std::optional<std::vector<std::string>>& patterns,
+                                    const Program& client) {
+    WorkerConnection& worker = workers_.at(&client);
+    if (!patterns) worker.topics.clear();
+    for (const std::string& pattern : patterns.value_or(std::vector<std::string>()))
+        worker.topics.remove(pattern);
+    enter(worker);
+}
+
+void WorkerConnections::stop_listening(const Program& client) {
+    if (workers_.contains(&client)) unsubscribe(std::nullopt, client);
+}
+
+void WorkerConnections::remove(const Program& client) {
+    const auto found = workers_.find(&client);
+    if (found == workers_.end()) return;
+    if (LocalMember* const member = found->second.member)
+        member->group().workers().remove(found->second, now_());
+    workers_.erase(found);
+    is_changed_ = true;
+}
+
+void WorkerConnections::remove_if_drained(const Program& client) {
+    const auto found = workers_.find(&client);
+    if (found == workers_.end() || !found->second.topics.empty()) return;
+    LocalMember* const member = found->second.member;
+    if (member == nullptr || !member->group().workers().holds_jobs(found->second)) remove(client);
+}
+
+void WorkerConnections::expel_all(const LocalMember& member) {
+    withheld_.erase(member.name().key());
+    for (auto& [client, worker] : workers_) {
+        if (worker.member != &member) continue;
+        worker.member = nullptr;
+        has_expelled_ = true;
+    }
+}
+
+const WorkerConnection* WorkerConnections::worker_of(const Program& client) const {
+    const auto found = workers_.find(&client);
+    return found == workers_.end() ? nullptr : &found->second;
+}
+
+std::vector<const WorkerConnection*> WorkerConnections::in(const LocalMember& member) const {
+    std::vector<const WorkerConnection*> found;
+    for (const auto& [client, worker] : workers_)
+        if (worker.member == &member) found.push_back(&worker);
+    return found;
+}
+
+bool WorkerConnections::is_barred(const Program& client) const {
+    const WorkerConnection* const worker = worker_of(client);
+    return worker != nullptr && !worker->topics.empty() &&
+           (worker->member == nullptr ||
+            !may_join(node_.keeping(), node_.identity().id, worker->group()));
+}
+
+void WorkerConnections::handle_reload() {
+    withheld_.clear();
+    for (auto& [client, worker] : workers_) enter(worker);
+}
+
+bool WorkerConnections::has_news() const {
+    return is_changed_ || std::ranges::any_of(workers_, [](const auto& entry) {
+               return !entry.second.had_room && entry.second.has_room();
+           });
+}
+
+void WorkerConnections::end_serving() {
+    for (auto& [client, worker] : workers_) worker.had_room = worker.has_room();
+}
+
+// ---- what workers say about their jobs ----------------------------------------------------------
+
+template <typename Act>
+bool WorkerConnections::act_on_job(const Program& client, const Act& act) {
+    WorkerConnection& worker = workers_.at(&client);
+    is_changed_ = true;
+    return worker.member != nullptr && act(worker.member->group().workers(), worker);
+}
+
+bool WorkerConnections::confirm(const JobId& job, const Program& client) {
+    return act_on_job(
+        client, [&](Workers& all, WorkerPort& worker) { return all.confirm(worker, job, now_()); });
+}
+
+bool WorkerConnections::extend(const JobId& job, const Program& client) {
+    return act_on_job(
+        client, [&](Workers& all, WorkerPort& worker) { return all.extend(worker, job, now_()); });
+}
+
+bool WorkerConnections::release(const JobId& job, const JobRelease& how, const Program& client) {
+    return act_on_job(client, [&](Workers& all, WorkerPort& worker) {
+        return all.release(worker, job, how, now_());
+    });
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,56 @@
+#pragma once
+
+#include "daemon/messaging/queues/database.h"
+#include "daemon/messaging/queues/mail.h"
+#include "daemon/messaging/queues/record.h"
+
+namespace hearsay::host {
+
+// An operator's commands on a queue's jobs. Any host asks, one holder acts, and the other holders
+// learn of it as of any change.
+class JobCommands {
+public:
+    static constexpr std::uint32_t kListMax = 1000;
+    // A list is asked for again after this. Other commands are not, as they would count wrongly.
+    static constexpr Duration kListPatience = std::chrono::seconds(3);
+    static constexpr int kListTries = 3;
+    // For a million jobs on a slow disk.
+    static constexpr Duration kChangePatience = std::chrono::minutes(2);
+
+    // nullopt: the holder has not answered.
+    using OnResult = std::function<void(std::optional<CommandResult>)>;
+
+    JobCommands(QueueDatabase& database, const Holders& holders, SendToHost send)
+        : database_(database), holders_(holders), send_(std::move(send)) {}
+
+    void ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result, Now now);
+    void handle_result(const crypto::NodeId& sender, CommandResult result);
+    void serve(Instant now, Alarm& alarm);
+    void give_up();
+
+    // Precondition: the sender may give that command.
+    void carry_out(const crypto::NodeId& sender, const JobCommand& command);
+
+private:
+    struct Asked {
+        crypto::NodeId holder;
+        JobCommand command;
+        OnResult on_result;
+        Instant until;
+        int tries_left = 0;
+    };
+
+    // A step at a time, through the jobs that were there when the command came.
+    void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
+                std::uint64_t count);
+
+    QueueDatabase& database_;
+    const Holders& holders_;
+    SendToHost send_;
+    std::map<std::uint64_t, Asked> asked_;
+    std::uint64_t last_serial_ = 0;
+    // The flood may bring a command a second time.
+    std::deque<std::pair<crypto::NodeId, std::uint64_t>> recent_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,106 @@
+#pragma once
+
+#include <memory>
+
+#include "daemon/messaging/queues/job_store.h"
+
+namespace hearsay::host {
+
+// The earliest time at which the parts of a queue want to be served again.
+struct Alarm {
+    std::optional<Instant> at;
+
+    void set(Instant time) { at = std::min(time, at.value_or(time)); }
+};
+
+// The loop's side of one queue's database. One transaction is under way at a time, and all work
+// that comes meanwhile shares the next one, and so its sync.
+class QueueDatabase {
+public:
+    // Work that nobody waits for rides along with other work for so long.
+    static constexpr Duration kLazyFor = std::chrono::milliseconds(20);
+    static constexpr Duration kPauseAfterFailure = std::chrono::seconds(1);
+    // Of batches that wait to be written. Beyond it no more are taken from other hosts.
+    static constexpr std::size_t kBacklogMax = std::size_t{8} << 20;
+    // Changes of jobs that wait for a disk that fails. Other holders bring the rest later.
+    static constexpr std::size_t kUnsavedMax = 100'000;
+
+    using OnDone = std::function<void(bool is_saved)>;
+
+    // `file` has no more than the network and the name.
+    QueueDatabase(QueueDisk& disk, QueueFile file) : disk_(disk), file_(std::move(file)) {}
+
+    // A transaction has ended.
+    std::function<void()> on_change;
+
+    void set_record(std::uint64_t created, std::uint64_t deleted);
+    // Until then work is done only if there is a database already.
+    void create();
+
+    // `size`: of the batches that it brings.
+    void run(QueueDisk::Work work, OnDone on_done, std::size_t size = 0);
+    // `on_done` gets what the work has returned, or nullopt if that is not on disk.
+    template <typename Work, typename OnResult>
+    void query(Work work, OnResult on_done, std::size_t size = 0) {
+        using Result = std::optional<std::invoke_result_t<Work, JobStore&>>;
+        auto result = std::make_shared<Result>();
+        run([result, work = std::move(work)](JobStore& store) { *result = work(store); },
+            [result, on_done = std::move(on_done)](bool is_saved) {
+                on_done(is_saved ? std::move(*result) : Result());
+            },
+            size);
+    }
+    // Nobody waits for these, and they are tried again if the disk fails.
+    void apply(JobRanges jobs, JobFailures failures, Instant now);
+
+    // Begins a transaction if one is due.
+    void serve(Now now, Alarm& alarm);
+    // The daemon ends: all that waits is given to the disk.
+    void flush(Now now);
+
+    // Whether it is known yet if there is one.
+    bool is_known() const { return is_known_; }
+    bool exists() const { return exists_; }
+    const StoreStatus& status() const { return status_; }
+    bool is_failing() const { return !failure_.empty() || !status_.has_room; }
+    // For people; also of earlier damage.
+    std::string problem() const;
+    // How often it has lost all that it had.
+    std::uint64_t resets() const { return resets_; }
+    bool is_backed_up() const { return backlog_ >= kBacklogMax; }
+    JobRanges take_news() { return std::exchange(news_, {}); }
+
+private:
+    struct Transaction {
+        JobRanges jobs;
+        JobFailures failures;
+        std::vector<QueueDisk::Work> work;
+        bool does_chores = false;
+        StoreStatus status;
+        JobRanges news;
+    };
+
+    void begin(Now now, bool does_chores);
+    void end(Transaction& transaction, const QueueDisk::Outcome& outcome);
+
+    QueueDisk& disk_;
+    QueueFile file_;
+    Transaction next_;
+    std::vector<OnDone> on_done_;  // of next_
+    std::size_t backlog_ = 0;      // likewise
+    std::optional<Instant> lazy_until_;
+    bool is_busy_ = false;
+    bool needs_look_ = true;
+    Instant begun_at_{};
+
+    StoreStatus status_;
+    JobRanges news_;
+    std::string failure_;  // of the last transaction
+    std::string notice_;
+    bool is_known_ = false;
+    bool exists_ = false;
+    std::uint64_t resets_ = 0;
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,169 @@
+#include "daemon/messaging/queues/intake.h"
+
+#include <algorithm>
+
+#include "daemon/gossip/told/kept.h"
+#include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/queues/job_batch.h"
+
+namespace hearsay::host {
+
+void OwnJobs::expect(std::size_t size) {
+    ++uncounted_jobs_;
+    uncounted_bytes_ += size;
+}
+
+void OwnJobs::count(Waiting& waiting) {
+    uncounted_jobs_ -= std::min(uncounted_jobs_, std::exchange(waiting.jobs, 0));
+    uncounted_bytes_ -= std::min(uncounted_bytes_, std::exchange(waiting.bytes, 0));
+}
+
+void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now) {
+    BatchHead& head = batch.head;
+    std::uint64_t& last_seq = last_seq_.try_emplace(head.stream, head.after).first->second;
+    head.after = std::min(head.after, std::exchange(last_seq, head.seq));
+    const std::size_t size = batch.bytes.size();
+    waiting_.push_back({head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
+    for (const Holders::Holder& holder : holders_.all)
+        if (is_addressed && holder.is_other()) send_(holder.id, SyncPage{.batches = {batch}});
+    database_.create();
+    const auto on_saved = [this, uid = batch.uid](std::optional<JobStore::Added> added) {
+        const auto waiting = std::ranges::find(waiting_, uid, &Waiting::uid);
+        if (waiting == waiting_.end()) return;
+        waiting->is_here = added && added != JobStore::Added::no_room;
+        if (holders_.has_self) count(*waiting);
+    };
+    database_.query([batch = std::move(batch)](JobStore& store) { return store.add(batch); },
+                    on_saved, size);
+}
+
+bool OwnJobs::waits_for(const crypto::Uid& batch) const {
+    return std::ranges::find(waiting_, batch, &Waiting::uid) != waiting_.end();
+}
+
+void OwnJobs::note_stored(const crypto::NodeId& holder, const std::vector<BatchHead>& heads) {
+    for (const BatchHead& head : heads) {
+        const auto waiting =
+            std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
+        if (waiting == waiting_.end()) continue;
+        waiting->holders.insert(holder);
+        if (!holders_.has_self) count(*waiting);
+    }
+}
+
+bool OwnJobs::awaits_holder(const Waiting& waiting) const {
+    return !holders_.are_known ||
+           std::ranges::any_of(holders_.all, [&](const Holders::Holder& holder) {
+               return holder.is_able() && !holder.is_self && !waiting.holders.contains(holder.id);
+           });
+}
+
+void OwnJobs::serve(Instant now, Alarm& alarm) {
+    while (!waiting_.empty()) {
+        Waiting& first = waiting_.front();
+        const std::uint64_t copies = first.holders.size() + (first.is_here.value_or(false) ? 1 : 0);
+        const Instant until = first.since + (copies > 0 ? kSecondCopyWaitMax : kFirstCopyWaitMax);
+        if (copies < 2 && now < until && (!first.is_here || awaits_holder(first)))
+            return alarm.set(until);
+        count(first);
+        const OnStored on_stored = std::move(first.on_stored);
+        waiting_.pop_front();
+        const std::string problem =
+            database_.is_failing() ? database_.problem() : "no disk has answered";
+        on_stored({copies, copies > 0 ? "" : problem});
+    }
+}
+
+void OwnJobs::give_up(const std::string& problem) {
+    for (const Waiting& waiting : std::exchange(waiting_, {})) waiting.on_stored({0, problem});
+}
+
+// ---- from the flood -----------------------------------------------------------------------------
+
+bool FloodedJobs::has_more() const {
+    return cursor_ && !database_.is_backed_up() && !database_.is_failing() &&
+           node_.state_of(*cursor_) == gossip::ReplayState::readable;
+}
+
+// It goes back for a pattern that it has heard of late, and for what the disk has refused.
+void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
+    const bool is_reset = std::exchange(resets_, database_.resets()) != database_.resets();
+    if (!cursor_ || std::exchange(has_failed_, false) || is_reset) topics_.clear();
+    if (topics_ == record.topics) return;
+    std::uint64_t since_ms = now.ms;
+    for (const auto& topic : record.topics)
+        if (std::ranges::count(topics_, topic) == 0) since_ms = std::min(since_ms, topic.second);
+    topics_ = record.topics;
+    const std::chrono::milliseconds age(
+        std::min<std::uint64_t>(now.ms - since_ms, gossip::KeptMessage::kLifetimeMsMax));
+    // The record was dated by another clock.
+    const gossip::Cursor start = node_.begin_replay(
+        {.since = age + node_.config().flood.clock_skew_max, .takes_late = true});
+    cursor_ ? cursor_->rewind(start) : void(cursor_ = start);
+}
+
+gossip::Gap FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
+    // Batches and messages of one turn, which then takes about a millisecond.
+    constexpr std::size_t kLooksPerTurn = 1024;
+    follow_topics(record, now);
+    if (!has_more()) return {};
+    const auto is_job = [&](const gossip::Delivery& message) {
+        return message.created.ms >= jobs_since(record, message.topic).value_or(UINT64_MAX);
+    };
+    const gossip::ReplayFilter filter{
+        [&](std::string_view topic) { return jobs_since(record, topic).has_value(); },
+        [&](std::string_view pattern) {
+            return std::ranges::any_of(record.topics, [&](const auto& topic) {
+                return globs_overlap(topic.first, pattern);
+            });
+        }};
+    gossip::Gap gap;
+    std::vector<JobBatch> batches;
+    std::vector<bool> are_awaited;
+    for (std::size_t looks = kLooksPerTurn; looks > 0 && has_more();) {
+        const gossip::ReplayStep step = node_.replay(*cursor_, filter, looks);
+        gap.add(step.gap);
+        if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
+        const gossip::Delivery& first = step.messages.front();
+        const auto publisher = publishers.find(first.publisher);
+        const bool is_awaited =
+            publisher != publishers.end() && publisher->second == wire::run_of(first.epoch);
+        const auto opened =
+            node_.open_batch(node_.export_batch(first.id.uid).value_or(Bytes()), false);
+        auto batch = opened == nullptr ? std::nullopt : jobs_in(*opened, is_job);
+        if (!batch) continue;
+        looks -= std::min(looks, batch->jobs.size() + batch->bytes.size() / 1024);
+        batches.push_back(std::move(*batch));
+        are_awaited.push_back(is_awaited);
+    }
+    if (!batches.empty()) store(std::move(batches), std::move(are_awaited));
+    return gap;
+}
+
+void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awaited) {
+    struct Stored {
+        std::map<crypto::NodeId, std::vector<BatchHead>> awaited;
+        bool is_whole = true;
+    };
+    std::size_t size = 0;
+    for (const JobBatch& batch : batches) size += batch.bytes.size();
+    auto save = [batches = std::move(batches), are_awaited = std::move(are_awaited)](JobStore& to) {
+        Stored stored;
+        for (std::size_t i = 0; i < batches.size(); ++i) {
+            const JobStore::Added added = to.add(batches[i]);
+            stored.is_whole &= added != JobStore::Added::no_room;
+            if (added == JobStore::Added::is_new && are_awaited[i])
+                stored.awaited[batches[i].publisher].push_back(batches[i].head);
+        }
+        return stored;
+    };
+    const auto on_saved = [this](std::optional<Stored> stored) {
+        has_failed_ |= !stored || !stored->is_whole;
+        if (!stored) return;
+        for (auto& [publisher, heads] : stored->awaited)
+            replicator_.acknowledge(publisher, std::move(heads));
+    };
+    database_.query(std::move(save), on_saved, size);
+}
+
+}  // namespace hearsay::host

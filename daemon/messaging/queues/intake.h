@@ -1,0 +1,96 @@
+#pragma once
+
+#include <deque>
+
+#include "daemon/messaging/queues/replicator.h"
+
+// How new jobs get into a database: from this host's publishers, and from the flood.
+namespace hearsay::host {
+
+// On how many disks a batch of this host is, when its publisher is answered.
+struct JobCopies {
+    std::uint64_t count = 0;
+    std::string problem = {};  // if there is none
+};
+
+// Stores this host's own jobs, and waits for a second disk.
+class OwnJobs {
+public:
+    // For a holder that is alive and does not answer. That is longer than it takes to see one fail.
+    static constexpr Duration kSecondCopyWaitMax = std::chrono::seconds(5);
+    static constexpr Duration kFirstCopyWaitMax = std::chrono::seconds(30);
+
+    using OnStored = std::function<void(const JobCopies&)>;
+
+    OwnJobs(QueueDatabase& database, const Holders& holders, SendToHost send)
+        : database_(database), holders_(holders), send_(std::move(send)) {}
+
+    // A job has been published, and add() will follow.
+    void expect(std::size_t size);
+    // Those that no count of a holder includes yet.
+    std::uint64_t uncounted_jobs() const { return uncounted_jobs_; }
+    std::uint64_t uncounted_bytes() const { return uncounted_bytes_; }
+
+    // `on_stored` is called in the order of these calls. A batch that `is_addressed` is sent to the
+    // holders, as they do not get it from the flood.
+    void add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now);
+    bool waits_for(const crypto::Uid& batch) const;
+    void note_stored(const crypto::NodeId& holder, const std::vector<BatchHead>& heads);
+    void serve(Instant now, Alarm& alarm);
+    // Nothing more will be stored.
+    void give_up(const std::string& problem);
+
+private:
+    struct Waiting {
+        BatchHead head;
+        crypto::Uid uid;
+        std::uint64_t jobs = 0;  // while they are uncounted, as are the bytes
+        std::uint64_t bytes = 0;
+        Instant since;
+        OnStored on_stored;
+        std::optional<bool> is_here{};  // nullopt: it is being written
+        std::set<crypto::NodeId> holders{};
+    };
+
+    void count(Waiting& waiting);
+    bool awaits_holder(const Waiting& waiting) const;
+
+    QueueDatabase& database_;
+    const Holders& holders_;
+    SendToHost send_;
+    std::deque<Waiting> waiting_;
+    std::map<std::uint64_t, std::uint64_t> last_seq_;  // of its jobs, by stream
+    std::uint64_t uncounted_jobs_ = 0;
+    std::uint64_t uncounted_bytes_ = 0;
+};
+
+// A holder takes the jobs from its message store, as the flood brings them. That is the quickest
+// way, and the only one for a publisher that does not know the queue.
+class FloodedJobs {
+public:
+    FloodedJobs(NodePort& node, QueueDatabase& database, Replicator& replicator, const OwnJobs& own)
+        : node_(node), database_(database), replicator_(replicator), own_(own) {}
+
+    // The publishers that wait for this host's word, with their epochs.
+    std::map<crypto::NodeId, std::uint64_t> publishers;
+
+    void stop() { cursor_.reset(); }
+    bool has_more() const;
+    // Returns what was missing from the store.
+    gossip::Gap read(const api::QueueRecord& record, WallTime now);
+
+private:
+    void follow_topics(const api::QueueRecord& record, WallTime now);
+    void store(std::vector<JobBatch> batches, std::vector<bool> are_awaited);
+
+    NodePort& node_;
+    QueueDatabase& database_;
+    Replicator& replicator_;
+    const OwnJobs& own_;
+    std::optional<gossip::Cursor> cursor_;
+    api::Entries<std::uint64_t> topics_;  // that it has read so far
+    std::uint64_t resets_ = 0;
+    bool has_failed_ = false;  // to store some, which it has to read again
+};
+
+}  // namespace hearsay::host

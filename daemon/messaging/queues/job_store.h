@@ -1,0 +1,214 @@
+#pragma once
+
+#include <functional>
+
+#include "api/queues.h"
+#include "base/time.h"
+#include "daemon/messaging/groups/update.h"
+
+// One queue's database on one host, as daemon/messaging sees it. daemon/job_store implements it.
+//
+// A job has a number in its publisher's stream: the batch's `seq`, shifted, plus its index. Jobs
+// that are done are deleted, and their numbers are remembered as ranges. A struct that travels
+// between hosts lists in fields() what does.
+namespace hearsay::host {
+
+inline constexpr unsigned kJobIndexBits = 19;
+static_assert(JobRange::kIndexEnd == 1 << kJobIndexBits);
+// So that every number fits a signed integer of 64 bits.
+inline constexpr std::uint64_t kJobSeqEnd = std::uint64_t{1} << 43;
+
+struct BatchHead {
+    std::uint64_t stream = 0;  // a hash of its publisher and epoch
+    std::uint64_t seq = 0;
+    // The publisher says that no batch between this one and `seq` has jobs of the queue. That lets
+    // the ranges of done jobs join up.
+    std::uint64_t after = 0;
+    std::uint32_t count = 0;  // of its messages
+
+    bool is(const BatchHead& other) const { return stream == other.stream && seq == other.seq; }
+    static void fields(auto& io, auto& self) { io(self.stream, self.seq, self.after, self.count); }
+};
+
+struct StoredJob {
+    std::uint32_t index = 0;
+    JobState state{};
+    JobFailure failure{};
+
+    // These follow from its message.
+    std::string topic{};
+    std::uint64_t expires_ms = 0;      // 0: never
+    std::optional<crypto::Uid> key{};  // the hash of its id against duplicates
+
+    static void fields(auto& io, auto& self) { io(self.index, self.state, self.failure); }
+};
+
+// A signed batch, and those of its jobs that are not done.
+struct JobBatch {
+    BatchHead head;
+    Bytes bytes;  // daemon/gossip/told/portable_batch.h
+    std::vector<StoredJob> jobs;
+
+    // These follow from the bytes.
+    crypto::Uid uid{};
+    crypto::NodeId publisher{};
+    std::uint64_t created_ms = 0;
+
+    static void fields(auto& io, auto& self) { io(self.head, self.bytes, self.jobs); }
+};
+
+// What has changed in a database, but for new batches. Changes merge in any order, and twice.
+struct JobChanges {
+    struct Done {
+        std::uint64_t stream = 0;
+        std::uint64_t first = 0;
+        std::uint64_t last = 0;
+        std::uint64_t at_ms = 0;
+        static void fields(auto& io, auto& self) {
+            io(self.stream, self.first, self.last, self.at_ms);
+        }
+    };
+    struct UsedKey {
+        crypto::Uid key;
+        std::uint64_t at_ms = 0;
+        static void fields(auto& io, auto& self) { io(self.key, self.at_ms); }
+    };
+    struct State {
+        JobId id;
+        JobState state;
+        JobFailure failure;
+        static void fields(auto& io, auto& self) { io(self.id, self.state, self.failure); }
+    };
+
+    std::vector<Done> done;
+    std::vector<UsedKey> keys;
+    std::vector<State> states;
+    bool is_last = false;   // there are no more
+    std::uint64_t end = 0;  // the revision up to which they go
+
+    static void fields(auto& io, auto& self) {
+        io(self.done, self.keys, self.states, self.is_last);
+    }
+};
+
+enum class JobPhase : std::uint8_t { any, waiting, delayed, failed };
+
+struct JobQuery {
+    JobPhase phase = JobPhase::any;
+    std::vector<JobId> ids{};  // none: all, by their position
+    std::uint64_t after = 0;   // a position
+    std::uint32_t limit = 0;
+
+    static void fields(auto& io, auto& self) { io(self.phase, self.ids, self.after, self.limit); }
+};
+
+struct ListedJob {
+    JobId id;
+    std::uint64_t position = 0;  // the number of its batch in this database, shifted, and its index
+    crypto::NodeId publisher;
+    std::uint64_t created_ms = 0;
+    std::string topic;
+    JobPhase phase{};
+    JobState state;
+    JobFailure failure;
+
+    static void fields(auto& io, auto& self) {
+        io(self.id, self.position, self.publisher, self.created_ms, self.topic, self.phase,
+           self.state, self.failure);
+    }
+};
+
+struct StoreStatus {
+    api::QueueCounts counts;  // without the causes
+    std::uint64_t revision = 0;
+    std::uint64_t last_batch = 0;      // batches are numbered as they are stored
+    std::uint64_t last_place = 0;      // jobs get a place as they become due, also once more
+    std::uint64_t chores_ms = kNever;  // when do_chores() has work
+    bool has_room = true;              // for new batches
+};
+
+// All calls of one piece of work are one transaction. If one fails, the work ends there.
+class JobStore {
+public:
+    // Only so many ranges are remembered, and as many keys: the oldest are forgotten. A holder that
+    // was away for all that time may repeat their jobs.
+    static constexpr std::size_t kRememberedMax = 131'072;
+    static constexpr Duration kKeyKeptFor = std::chrono::hours(24);
+
+    enum class Added : std::uint8_t { is_new, is_known, no_room };
+    struct ReadyJobs {
+        std::vector<JobBatch> batches;
+        std::uint64_t end = 0;  // the place up to which it has looked
+    };
+
+    virtual ~JobStore() = default;
+
+    // The first call of each piece of work.
+    virtual void set_time(WallTime now) = 0;
+
+    // Leaves out the jobs that are done, and those whose key has been used.
+    virtual Added add(const JobBatch& batch) = 0;
+    // Whether the batch is here, or all of it is done.
+    virtual bool has(const BatchHead& head) = 0;
+    virtual std::optional<JobBatch> load(const BatchHead& head) = 0;
+    // Those with a number above `after` and up to `until`, with their numbers.
+    virtual std::vector<std::pair<std::uint64_t, BatchHead>> heads(std::uint64_t after,
+                                                                   std::uint64_t until,
+                                                                   std::size_t limit) = 0;
+    virtual std::uint64_t count_jobs(std::uint64_t after, std::uint64_t until) = 0;
+    // Deletes the first few batches up to that number, which others have. Returns whether it is
+    // through.
+    virtual bool drop(std::uint64_t until) = 0;
+
+    // Finishes the jobs, or takes their state if it is newer. Unknown ones are ignored.
+    virtual void apply(const JobRange& jobs) = 0;
+    virtual void note_failure(const JobId& id, const JobFailure& failure) = 0;
+    virtual JobChanges changes(std::uint64_t after) = 0;
+    virtual void merge(const JobChanges& changes) = 0;
+
+    // A page of the due jobs on wanted topics, from behind that place.
+    virtual ReadyJobs read(std::uint64_t after,
+                           const std::function<bool(std::string_view topic)>& wants) = 0;
+    // What has become of jobs that read() may have yielded, since the last call.
+    virtual JobRanges take_news() = 0;
+
+    virtual std::vector<ListedJob> list(const JobQuery& query) = 0;
+    // Of the batch with that job; empty if there is none.
+    virtual Bytes bytes_of(const JobId& id) = 0;
+    virtual api::Entries<std::uint64_t> causes() = 0;
+
+    // A bounded step: makes delayed jobs due, fails expired ones, forgets, and frees disk space.
+    virtual void do_chores() = 0;
+    virtual StoreStatus status() = 0;
+};
+
+// Which database is meant.
+struct QueueFile {
+    crypto::NetworkId network;
+    std::string name;
+    // As in the queue's record. A database of a queue that has been deleted is removed.
+    std::uint64_t created = 0;
+    std::uint64_t deleted = 0;
+    bool may_create = false;
+};
+
+// The databases of a host. Work is done in the order in which it was given, away from the loop.
+class QueueDisk {
+public:
+    struct Outcome {
+        bool is_saved = false;  // otherwise there is no database, or a problem
+        bool is_reset = false;  // the database was damaged, and has been set aside
+        std::string problem = {};
+        std::string notice = {};  // of earlier damage
+    };
+    // It may touch only what it owns.
+    using Work = std::function<void(JobStore&)>;
+
+    // `on_done` follows in a later turn, once the work is on disk or has failed.
+    virtual void run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) = 0;
+
+protected:
+    ~QueueDisk() = default;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,121 @@
+#pragma once
+
+#include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/queues/commands.h"
+#include "daemon/messaging/queues/intake.h"
+#include "daemon/messaging/queues/window.h"
+
+namespace hearsay::host {
+
+// What all queues of a host use.
+struct QueueServices {
+    NodePort& node;
+    const ApiClock& now;
+    QueueDisk* disk;
+    Dispatch& dispatch;
+    MemberNames& names;
+    QueueMail mail{node};
+    std::shared_ptr<std::size_t> window_bytes = std::make_shared<std::size_t>(0);
+    std::uint64_t left = 0;  // see api::GroupRecord
+    WallTime crashed_by{};   // the daemon's last run has; 0: it has stopped cleanly
+    bool is_changed = true;  // the queues have to be served
+};
+
+// One queue on this host, which may publish its jobs, hold them, work on them, or only know of it.
+class LocalQueue {
+public:
+    // Between two values with a holder's counts, which every host of the network receives.
+    static constexpr Duration kStatePause = std::chrono::seconds(2);
+    // A host that is no holder stays a member for so long after its last worker.
+    static constexpr Duration kIdleMemberFor = std::chrono::seconds(10);
+
+    // This host's part in handing out jobs. Holders have one too, to learn how the jobs end.
+    struct Seat {
+        Seat(QueueServices& services, const GroupName& name, SendToHost send)
+            : member(services.node, name, services.dispatch.budget, services.left),
+              window(services.node, member.group(), services.window_bytes, std::move(send)) {}
+
+        LocalMember member;
+        JobWindow window;
+    };
+
+    // `record` outlives this.
+    LocalQueue(QueueServices& services, const std::string& name, api::QueueRecord& record);
+    LocalQueue(const LocalQueue&) = delete;
+    LocalQueue& operator=(const LocalQueue&) = delete;
+
+    // It may change the holders in the record. Returns when it has to be called again.
+    std::optional<Instant> follow(const Rosters& rosters, std::optional<Instant> others_known_at);
+    const std::string& name() const { return name_.name; }
+    const Holders& holders() const { return holders_; }
+    bool has_candidates(const Rosters& rosters) const;
+
+    Seat& join();
+    // Null: this host is no member.
+    Seat* seat() { return seat_ ? &*seat_ : nullptr; }
+
+    // Why a job of this size is not taken. `copies`: on so many disks it has to be.
+    std::optional<ApiError> refuse(std::size_t size, std::uint64_t copies) const;
+    OwnJobs& own_jobs() { return own_jobs_; }
+    // Whether any other host could have a copy.
+    bool has_company() const { return has_company_; }
+
+    std::optional<ApiError> ask(JobCommand command, JobCommands::OnResult on_result);
+    void handle_mail(QueueMail::Incoming mail);
+    void serve(Alarm& alarm);
+    bool has_work() const { return flooded_jobs_.has_more(); }
+
+    void describe(api::Queue& listed, const Rosters& rosters) const;
+    // The jobs that this host still has to hand over; at least 1 until it may go.
+    std::uint64_t count_to_hand_over() const;
+
+    // The daemon stops.
+    void leave();
+    void flush();
+    // The queue has been deleted, or this host has left its network. Nothing else may follow.
+    void close(const std::string& why);
+
+private:
+    SendToHost sender();
+    std::optional<crypto::NodeId> choose_source() const;
+    const api::QueueCounts* counts() const;
+    std::uint64_t count_only_here() const;
+    bool is_full(std::size_t more) const;
+    void serve_seat(Now now, Alarm& alarm);
+    void save_changes();
+    void give_up_seat(Now now);
+    void survey(Instant now, Alarm& alarm);
+    api::HolderState own_state() const;
+    void warn(const std::string& sentence) const;
+
+    QueueServices& services_;
+    GroupName name_;
+    api::QueueRecord& record_;
+    HolderChoice choice_{name_};
+    Holders holders_;
+    bool has_company_ = false;
+    bool has_old_hosts_ = false;
+
+    QueueDatabase database_;
+    Replicator replicator_;
+    OwnJobs own_jobs_{database_, holders_, sender()};
+    FloodedJobs flooded_jobs_{services_.node, database_, replicator_, own_jobs_};
+    JobServer server_{database_, sender()};
+    JobCommands commands_{database_, holders_, sender()};
+    std::optional<Seat> seat_;
+    Instant needed_at_{};  // when the seat last was
+    bool has_stopped_ = false;
+
+    OwnValue state_value_;
+    // What a holder has last said in its value or in an acknowledgement: its jobs and its bytes.
+    std::pair<std::uint64_t, std::uint64_t> load_{};
+    api::QueueCounts told_counts_;
+    // These two take a query, so they are up to kStatePause old.
+    api::Entries<std::uint64_t> causes_;
+    std::uint64_t uncopied_jobs_ = 0;
+    std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
+    std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way
+    std::string problem_;                                  // that the log has
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,100 @@
+#pragma once
+
+#include <variant>
+
+#include "daemon/messaging/queues/job_store.h"
+
+// What hosts tell each other about the databases of a queue (docs/PROTOCOL.md, "Durable queues").
+// Each struct is written as its fields() in order. Handing jobs out is in groups/update.h.
+namespace hearsay::host {
+
+// The next part of what the sender has and the receiver may lack.
+struct SyncPage {
+    std::uint64_t serial = 0;    // 0: it only brings a new batch, which the flood does not
+    std::uint64_t session = 0;   // changes when the sender may have lost what it had acknowledged
+    bool wants_changes = false;  // the receiver is to send a page even if it has no news
+    JobChanges changes{};
+    std::vector<BatchHead> heads{};
+    bool has_more_heads = false;
+    std::vector<JobBatch> batches{};
+
+    static void fields(auto& io, auto& self) {
+        io(self.serial, self.session, self.wants_changes, self.changes, self.heads,
+           self.has_more_heads, self.batches);
+    }
+};
+
+// That page is on disk.
+struct SyncAck {
+    std::uint64_t serial = 0;  // 0: it only tells a publisher that its batches are
+    std::uint64_t session = 0;
+    std::uint64_t term = 0;          // of the holders, if the sender is one; else 0
+    std::vector<BatchHead> heads{};  // those of the page that it lacks, or those batches
+    // All that it has of the queue.
+    std::uint64_t jobs = 0;
+    std::uint64_t bytes = 0;
+
+    static void fields(auto& io, auto& self) {
+        io(self.serial, self.session, self.term, self.heads, self.jobs, self.bytes);
+    }
+};
+
+// Asks a holder for the next due jobs on these topics. It answers once there are any.
+struct JobRead {
+    std::uint64_t reader = 0;
+    std::uint64_t after = 0;  // a place in that holder's database
+    std::vector<std::string> patterns{};
+
+    static void fields(auto& io, auto& self) { io(self.reader, self.after, self.patterns); }
+};
+
+struct JobPage {
+    std::uint64_t reader = 0;
+    std::uint64_t session = 0;
+    std::uint64_t after = 0;
+    std::uint64_t end = 0;
+    std::vector<JobBatch> batches{};
+
+    static void fields(auto& io, auto& self) {
+        io(self.reader, self.session, self.after, self.end, self.batches);
+    }
+};
+
+// What an operator wants of a holder.
+struct JobCommand {
+    enum class Verb : std::uint8_t { list, retry, cancel };
+
+    std::uint64_t serial = 0;
+    Verb verb{};
+    JobQuery query{};
+
+    static void fields(auto& io, auto& self) { io(self.serial, self.verb, self.query); }
+};
+
+struct CommandResult {
+    std::uint64_t serial = 0;
+    std::string problem{};    // empty: it is done
+    std::uint64_t count = 0;  // of the jobs that it has changed
+    std::vector<ListedJob> jobs{};
+    Bytes batch{};  // if one job was asked for
+
+    static void fields(auto& io, auto& self) {
+        io(self.serial, self.problem, self.count, self.jobs, self.batch);
+    }
+};
+
+struct QueueMessage {
+    using Body = std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult>;
+
+    std::string queue;
+    // Of the sender's record, which tell a queue from an earlier one of its name.
+    std::uint64_t created = 0;
+    std::uint64_t deleted = 0;
+    Body body;
+};
+
+Bytes encode_queue_message(const QueueMessage& message);
+// nullopt: it is damaged, or of a later format. Bytes after its end are ignored.
+std::optional<QueueMessage> decode_queue_message(ByteView bytes);
+
+}  // namespace hearsay::host

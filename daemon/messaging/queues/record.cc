@@ -1,0 +1,175 @@
+#include "daemon/messaging/queues/record.h"
+
+#include <algorithm>
+
+#include "base/deadline.h"
+#include "crypto/hash.h"
+#include "daemon/messaging/port/glob.h"
+
+namespace hearsay::host {
+namespace {
+
+const gossip::KeepingSnapshot::Host* decided_on(const Rosters& rosters, const crypto::NodeId& id) {
+    const auto found =
+        std::ranges::find(rosters.keeping.hosts, id, &gossip::KeepingSnapshot::Host::id);
+    return found == rosters.keeping.hosts.end() ? nullptr : &*found;
+}
+
+// It is likely to go, or to have a slow link.
+bool is_transient(const Rosters& rosters, const crypto::NodeId& id) {
+    const auto* const decided = decided_on(rosters, id);
+    return rosters.member(id)->is_leaf || (decided != nullptr && decided->is_passing);
+}
+
+}  // namespace
+
+api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other) {
+    const std::uint64_t deleted = std::max(one.deleted, other.deleted);
+    const bool has_one = one.created > deleted;
+    const bool has_other = other.created > deleted;
+    api::QueueRecord result = has_one ? one : has_other ? other : api::QueueRecord{deleted};
+    result.deleted = deleted;
+    if (!has_one || !has_other) return result;
+
+    result.created = std::max(one.created, other.created);
+    std::map<std::string, std::uint64_t> topics(one.topics.begin(), one.topics.end());
+    for (const auto& [pattern, since] : other.topics) {
+        std::uint64_t& known = topics.try_emplace(pattern, since).first->second;
+        known = std::min(known, since);
+    }
+    result.topics.assign(topics.begin(), topics.end());
+    const auto limits = [](auto& of) {
+        return std::tie(of.limits_version, of.max_jobs, of.max_bytes);
+    };
+    if (limits(other) > limits(one)) limits(result) = limits(other);
+    const auto holders = [](auto& of) {
+        return std::tie(of.choice, of.term, of.is_named, of.holders);
+    };
+    if (holders(other) > holders(one)) holders(result) = holders(other);
+    return result;
+}
+
+// A queue on `*` must not keep hearsay's own orders and offers.
+std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic) {
+    std::optional<std::uint64_t> first;
+    for (const auto& [pattern, since] : record.topics)
+        if (glob_matches(pattern, topic)) first = std::min(since, first.value_or(since));
+    return first && !glob_matches(api::kOwnTopics, topic) ? first : std::nullopt;
+}
+
+std::string holder_name(const crypto::NodeId& host) {
+    return gossip::key_prefix_text(gossip::first_bytes_of(host));
+}
+
+// The low bits keep apart the terms of hosts that act at the same time.
+void set_holders(api::QueueRecord& record, api::Texts holders, const crypto::NodeId& by) {
+    constexpr std::uint64_t kStep = 1 << 16;
+    record.term = (record.term / kStep + 1) * kStep + gossip::first_bytes_of(by) % kStep;
+    record.holders = std::move(holders);
+}
+
+std::size_t Holders::count_able_others() const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        all, [](const Holder& one) { return one.is_able() && !one.is_self; }));
+}
+
+bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
+    const auto* const decided = decided_on(rosters, host);
+    return rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue_) ||
+           (decided != nullptr && decided->standing != gossip::Standing::in);
+}
+
+std::vector<crypto::NodeId> HolderChoice::candidates(const Rosters& rosters) const {
+    std::vector<std::tuple<bool, bool, crypto::Hash, crypto::NodeId>> ranked;
+    for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
+        if (host.is_gone() || !host.knows_queues || is_barred(rosters, host.id)) continue;
+        const bool has_workers =
+            std::ranges::any_of(rosters.of(queue_).members, [&](const GroupMember& member) {
+                return member.host == host.id && member.workers > 0;
+            });
+        ranked.emplace_back(is_transient(rosters, host.id), !has_workers,
+                            crypto::blake2b({bytes_of(queue_.name), host.id.view()}), host.id);
+    }
+    std::sort(ranked.begin(), ranked.end());
+    std::vector<crypto::NodeId> hosts;
+    hosts.reserve(ranked.size());
+    for (const auto& entry : ranked) hosts.push_back(std::get<crypto::NodeId>(entry));
+    return hosts;
+}
+
+Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& rosters) const {
+    Holders holders{{}, record.term};
+    const auto& states = rosters.of(queue_).states;
+    for (const std::string& name : record.holders) {
+        Holders::Holder& holder = holders.all.emplace_back(Holders::Holder{name});
+        for (const auto& host : rosters.keeping.hosts)  // also one that is banned
+            if (holder_name(host.id) == name) holder.id = host.id;
+        const gossip::MemberSnapshot* const member = rosters.member(holder.id);
+        if (member == nullptr) continue;
+        holder.epoch = member->epoch;
+        holder.is_self = member->is_self;
+        holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
+                                              may_join(rosters.keeping, member->id, queue_));
+        if (const auto state = states.find(holder.id); state != states.end())
+            holder.state = api::read_leniently<api::HolderState>(state->second);
+        holders.has_self |= holder.is_self;
+    }
+    if (holders.all.size() == 1 && (record.is_named || is_barred(rosters, rosters.snapshot.self)))
+        holders.needed = 1;
+    return holders;
+}
+
+Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, bool are_known,
+                             Instant now) {
+    Holders holders = resolve(record, rosters);
+    std::map<std::string, Instant> away;
+    for (const Holders::Holder& holder : holders.all)
+        if (!holder.is_alive)
+            away[holder.name] = away_since_.try_emplace(holder.name, now).first->second;
+    away_since_ = std::move(away);
+    // A host that may not announce a choice would be alone with it.
+    if (are_known && !record.is_named && may_join(rosters.keeping, rosters.snapshot.self, queue_))
+        choose(record, holders, rosters, now);
+    if (record.term != holders.term) holders = resolve(record, rosters);
+    holders.are_known = are_known;
+    return holders;
+}
+
+// The first living holder acts. If all are lost, the best candidate does.
+void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
+                          Instant now) const {
+    api::Texts chosen;
+    api::Texts lost;  // they stay listed until they are replaced or forgotten
+    std::optional<crypto::NodeId> actor;
+    for (const Holders::Holder& holder : holders.all) {
+        if (!holder.id.is_zero() && is_barred(rosters, holder.id)) continue;
+        if (holder.is_alive) actor = actor.value_or(holder.id);
+        if (holder.is_alive || now - away_since_.at(holder.name) < kReplaceAfter)
+            chosen.push_back(holder.name);
+        else if (rosters.member(holder.id) != nullptr)
+            lost.push_back(holder.name);
+    }
+    const bool is_whole = chosen == record.holders && chosen.size() >= kWanted;
+    if (is_whole || (!actor && !chosen.empty()) || (actor && actor != rosters.snapshot.self))
+        return;
+    const std::vector<crypto::NodeId> best = candidates(rosters);
+    if (best.empty() || (!actor && !holders.all.empty() && best.front() != rosters.snapshot.self))
+        return;
+    for (const crypto::NodeId& host : best)
+        if (chosen.size() < (is_transient(rosters, host) ? 2 : kWanted) &&
+            std::ranges::count(chosen, holder_name(host)) == 0)
+            chosen.push_back(holder_name(host));
+    for (std::string& name : lost)
+        if (chosen.size() < kWanted) chosen.push_back(std::move(name));
+    if (!std::ranges::is_permutation(chosen, record.holders))
+        set_holders(record, std::move(chosen), rosters.snapshot.self);
+}
+
+std::optional<Instant> HolderChoice::next_deadline(Instant now) const {
+    std::optional<Instant> next;
+    for (const auto& [name, since] : away_since_)
+        if (since + kReplaceAfter > now) next = earliest(next, since + kReplaceAfter);
+    return next;
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,70 @@
+#pragma once
+
+#include "daemon/messaging/groups/roster.h"
+
+// A queue's record, and who holds its jobs.
+namespace hearsay::host {
+
+// The result does not depend on the order of merging. Two queues of one name that were created
+// apart become one, unless one of them has been deleted.
+api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other);
+
+// Since when messages on the topic are its jobs; nullopt: they are not.
+std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic);
+
+// How the record names a holder.
+std::string holder_name(const crypto::NodeId& host);
+void set_holders(api::QueueRecord& record, api::Texts holders, const crypto::NodeId& by);
+
+// The holders of a record, as this host sees them.
+struct Holders {
+    struct Holder {
+        std::string name;
+        crypto::NodeId id{};  // zero: no member has that name
+        std::uint64_t epoch = 0;
+        bool is_self = false;
+        bool is_alive = false;
+        std::optional<api::HolderState> state{};
+
+        bool is_other() const { return is_alive && !is_self; }
+        bool is_able() const { return is_alive && !(state && state->is_failing); }
+    };
+
+    std::vector<Holder> all;
+    std::uint64_t term = 0;
+    bool has_self = false;
+    bool are_known = false;  // this host has had time to hear of them
+    // So many of them need a job before this host, if it is none of them, drops its copy.
+    std::size_t needed = 2;
+
+    std::size_t count_able_others() const;
+};
+
+// Keeps three living hosts among the holders. All hosts run it, and by its rules one of them acts.
+class HolderChoice {
+public:
+    static constexpr std::size_t kWanted = 3;
+    static constexpr std::size_t kNamedMax = 5;
+    // Longer than a reboot, which should move no jobs.
+    static constexpr Duration kReplaceAfter = std::chrono::minutes(5);
+
+    explicit HolderChoice(GroupName queue) : queue_(std::move(queue)) {}
+
+    // `are_known`: this host knows the others, so it may change the record.
+    Holders update(api::QueueRecord& record, const Rosters& rosters, bool are_known, Instant now);
+    // When a holder will have been away for too long.
+    std::optional<Instant> next_deadline(Instant now) const;
+    // The hosts that could hold the queue, best first.
+    std::vector<crypto::NodeId> candidates(const Rosters& rosters) const;
+
+private:
+    bool is_barred(const Rosters& rosters, const crypto::NodeId& host) const;
+    Holders resolve(const api::QueueRecord& record, const Rosters& rosters) const;
+    void choose(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
+                Instant now) const;
+
+    GroupName queue_;
+    std::map<std::string, Instant> away_since_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,319 @@
+#include "daemon/messaging/queues/replicator.h"
+
+#include <algorithm>
+
+#include "daemon/messaging/queues/job_batch.h"
+
+namespace hearsay::host {
+namespace {
+
+// About what it takes in a page.
+std::size_t size_in_page(const JobBatch& batch) {
+    std::size_t size = batch.bytes.size();
+    for (const StoredJob& job : batch.jobs) size += 64 + job.failure.error.size();
+    return size;
+}
+
+}  // namespace
+
+// An acknowledgement counts only in its own term. So a host that drops a job always relies on hosts
+// that were holders later than it was, and no two drop it relying on each other.
+void Replicator::follow(std::uint64_t epoch) {
+    epoch_ = epoch;
+    last_serial_ = std::max(last_serial_, epoch << 16 & kNever);
+    if (std::exchange(term_, holders_.term) != holders_.term) peers_.clear();
+    for (auto& [host, peer] : peers_) peer.is_holder = false;
+    for (const Holders::Holder& holder : holders_.all) {
+        if (holder.is_self || holder.id.is_zero()) continue;
+        Peer& peer = peers_[holder.id];
+        if (peer.epoch != holder.epoch && peer.epoch != 0) peer = {};
+        if (!peer.is_alive)
+            peer = {.session = peer.session,
+                    .changes = peer.changes,
+                    .batches = peer.batches,
+                    .has_asked = peer.has_asked,
+                    .heard_at = now_().monotonic};
+        peer.is_holder = true;
+        peer.is_alive = holder.is_alive;
+        peer.epoch = holder.epoch;
+    }
+}
+
+void Replicator::compare_again() {
+    for (auto& [host, peer] : peers_) {
+        peer.has_compared = false;
+        peer.next_at = peer.heard_at = now_().monotonic;
+    }
+}
+
+bool Replicator::has_compared() const {
+    return holders_.are_known && std::ranges::all_of(peers_, [&](const auto& entry) {
+               const Peer& peer = entry.second;
+               return !peer.is_holder || !peer.is_alive || peer.has_compared ||
+                      now_().monotonic >= peer.heard_at + kCompareWaitMax;
+           });
+}
+
+bool Replicator::is_filling() const {
+    return !has_compared() || std::ranges::any_of(peers_, [](const auto& entry) {
+        return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
+    });
+}
+
+std::pair<std::uint64_t, std::uint64_t> Replicator::uncopied() const {
+    if (holders_.count_able_others() == 0) return {0, database_.status().last_batch};
+    std::uint64_t copied = 0;
+    for (const auto& [host, peer] : peers_)
+        if (peer.is_holder && peer.is_alive) copied = std::max(copied, peer.batches);
+    return {copied, offered_};
+}
+
+std::uint64_t Replicator::acknowledged(std::uint64_t Peer::*cursor) const {
+    std::vector<std::uint64_t> all;
+    for (const auto& [host, peer] : peers_)
+        if (peer.is_holder) all.push_back(peer.*cursor);
+    std::ranges::sort(all, std::greater<>());
+    return all.size() < holders_.needed ? 0 : all[holders_.needed - 1];
+}
+
+bool Replicator::has_handed_over() const {
+    const StoreStatus& status = database_.status();
+    return database_.is_known() && !holders_.has_self && status.counts.jobs() == 0 &&
+           acknowledged(&Peer::changes) >= status.revision;
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+void Replicator::serve(Alarm& alarm) {
+    const Instant now = now_().monotonic;
+    if (std::exchange(resets_, database_.resets()) != database_.resets()) {
+        peers_.clear();
+        offered_ = dropped_ = 0;
+        next_offer_.reset();
+        follow(epoch_);
+    }
+    if (next_offer_ && next_offer_->first <= now)
+        offered_ = std::exchange(next_offer_, std::nullopt)->second;
+    if (!next_offer_ && offered_ < database_.status().last_batch)
+        next_offer_ = {now + kFloodLead, database_.status().last_batch};
+    if (next_offer_) alarm.set(next_offer_->first);
+
+    std::erase_if(peers_, [&](const auto& entry) {
+        return !entry.second.is_holder && entry.second.subscribed_until <= now;
+    });
+    if (!database_.exists()) return;
+    for (auto& [host, peer] : peers_)
+        if (peer.is_alive || !peer.is_holder) serve(host, peer, alarm);
+    drop_handed_over();
+}
+
+// A host that cannot hand its jobs over has to learn which of them are done.
+bool Replicator::wants_changes(const Peer& peer) const {
+    if (!peer.is_holder) return false;
+    if (holders_.has_self) return !peer.has_compared;
+    return database_.status().counts.jobs() > 0 && holders_.count_able_others() < holders_.needed &&
+           now_().monotonic >= peer.subscribed_until - kSubscribedFor / 2;
+}
+
+void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
+    const Instant now = now_().monotonic;
+    const auto wake_at = [&](Instant at) { at > now ? alarm.set(at) : void(); };
+    if (peer.is_holder && holders_.has_self && !peer.has_compared)
+        wake_at(peer.heard_at + kCompareWaitMax);
+    if (peer.is_holder && !holders_.has_self && database_.status().counts.jobs() > 0)
+        wake_at(peer.subscribed_until - kSubscribedFor / 2);
+    if (peer.sent && now >= peer.sent->at + peer.patience) {
+        peer.patience = std::min(2 * peer.patience, kPatienceMax);
+        peer.sent.reset();
+        peer.serial = 0;
+        peer.has_asked = true;
+    }
+    if (peer.sent) alarm.set(peer.sent->at + peer.patience);
+    const bool has_news =
+        peer.changes < database_.status().revision || (peer.is_holder && peer.batches < offered_);
+    if (peer.serial != 0 || !(has_news || peer.has_asked || wants_changes(peer))) return;
+    now < peer.next_at ? alarm.set(peer.next_at) : send_page(host, peer);
+}
+
+void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
+    SyncPage begun{peer.serial = ++last_serial_, session(), wants_changes(peer)};
+    if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
+    peer.has_asked = false;
+    const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
+                       until = peer.is_holder ? offered_ : 0](JobStore& store) {
+        SyncPage page = begun;
+        page.changes = store.changes(changes);
+        Sent sent{page.serial, page.changes.end, batches, {}, true};
+        if (!page.changes.is_last) return std::pair(std::move(page), std::move(sent));
+        std::size_t size = 0;
+        for (const BatchHead& head : wanted) {
+            auto batch = size < kBytesPerPage ? store.load(head) : std::nullopt;
+            if (batch) size += size_in_page(page.batches.emplace_back(std::move(*batch)));
+        }
+        // While batches travel, each page gets only a little further.
+        const std::size_t limit = wanted.empty() ? kHeadsPerPage : 2 * kBatchesPerPage;
+        sent.heads = store.heads(batches, until, limit);
+        sent.has_more = page.has_more_heads = sent.heads.size() == limit;
+        sent.batches_end = sent.has_more ? sent.heads.back().first : std::max(batches, until);
+        for (const auto& [number, head] : sent.heads) page.heads.push_back(head);
+        return std::pair(std::move(page), std::move(sent));
+    };
+    database_.query(read, [this, host, serial = peer.serial](auto result) {
+        const auto found = peers_.find(host);
+        if (found == peers_.end() || found->second.serial != serial) return;
+        if (!result) return void(found->second.serial = 0);
+        result->second.at = now_().monotonic;
+        found->second.sent = std::move(result->second);
+        send_(host, std::move(result->first));
+    });
+}
+
+void Replicator::note_session(Peer& peer, std::uint64_t session) const {
+    if (const std::uint64_t before = std::exchange(peer.session, session);
+        before == 0 || before == session)
+        return;
+    peer.changes = peer.batches = peer.serial = 0;
+    peer.wanted.clear();
+    peer.sent.reset();
+    peer.next_at = now_().monotonic;
+}
+
+void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
+    const auto found = peers_.find(sender);
+    if (found == peers_.end()) return;
+    Peer& peer = found->second;
+    if (ack.serial == 0) return peer.is_holder ? on_stored(sender, ack.heads) : void();
+    if (ack.serial != peer.serial) return;
+    note_session(peer, ack.session);
+    if (!peer.sent) return;
+    const Instant now = now_().monotonic;
+    const Sent sent = *std::exchange(peer.sent, std::nullopt);
+    peer.serial = 0;
+    peer.patience = std::clamp(3 * (now - sent.at), kPatienceMin, kPatienceMax);
+    peer.changes = sent.changes_end;
+    peer.next_at = sent.has_more ? now : now + kPause;
+    if (!peer.is_holder) return;
+    if (ack.term != term_) return void(peer.next_at = now + kPause);
+
+    // What it lacks is in the order of the page.
+    const bool has_sent_batches = !std::exchange(peer.wanted, {}).empty();
+    std::uint64_t end = sent.batches_end;
+    std::vector<BatchHead> stored;
+    auto lacking = ack.heads.begin();
+    for (const auto& [number, head] : sent.heads) {
+        if (lacking == ack.heads.end() || !lacking->is(head)) {
+            stored.push_back(head);
+            continue;
+        }
+        ++lacking;
+        end = std::min(end, number - 1);
+        if (peer.wanted.size() < kBatchesPerPage) peer.wanted.push_back(head);
+    }
+    const bool is_refused = has_sent_batches && end == peer.batches;
+    if (!peer.wanted.empty()) peer.next_at = is_refused ? now + kPatienceMin : now;
+    peer.batches = end;
+    on_stored(sender, stored);
+}
+
+void Replicator::drop_handed_over() {
+    const std::uint64_t until = holders_.has_self ? 0 : acknowledged(&Peer::batches);
+    if (until <= dropped_ || std::exchange(is_dropping_, true)) return;
+    database_.query([until](JobStore& store) { return store.drop(until); },
+                    [this, until](std::optional<bool> is_through) {
+                        is_dropping_ = false;
+                        if (is_through.value_or(false)) dropped_ = until;
+                    });
+}
+
+// ---- receiving ----------------------------------------------------------------------------------
+
+// Leaves in the page what is proven and what its sender may say. A host that may not work on the
+// queue can only bring its own jobs, as it has published them.
+void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
+                            SyncPage& page) const {
+    const bool is_trusted = node_.allows(sender, key_);
+    if (!is_trusted) page.changes = {};
+    page.batches.resize(holders_.has_self ? std::min(page.batches.size(), kBatchesPerPage) : 0);
+    if (!holders_.has_self) page.heads.clear();
+    std::erase_if(page.heads, [](const BatchHead& head) { return head.seq == 0; });
+    if (!is_trusted) {
+        const std::array own{job_stream_of(sender, epoch, false),
+                             job_stream_of(sender, epoch | wire::kLetterEpoch, false)};
+        for (BatchHead& head : page.heads)
+            if (std::ranges::count(own, head.stream) == 0) head.after = head.seq - 1;
+    }
+
+    for (JobBatch& brought : std::exchange(page.batches, {})) {
+        const auto opened = node_.open_batch(std::move(brought.bytes), true);
+        if (opened == nullptr) continue;
+        std::map<std::uint32_t, StoredJob*> open;
+        for (StoredJob& job : brought.jobs) open[job.index] = &job;
+        auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
+            return open.contains(message.id.index) &&
+                   (is_trusted ||
+                    (message.publisher == sender && jobs_since(record_, message.topic)));
+        });
+        if (!batch || !batch->head.is(brought.head)) continue;
+        batch->head.after = brought.head.after;
+        for (StoredJob& job : batch->jobs) {
+            StoredJob& told = *open.at(job.index);
+            if (!is_trusted || told.state.version == 0) continue;
+            job.state = told.state;
+            job.failure = std::move(told.failure);
+        }
+        page.batches.push_back(std::move(*batch));
+    }
+}
+
+void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page) {
+    if (database_.is_backed_up()) return;
+    check_page(sender, epoch, page);
+    if (page.serial != 0 && (page.wants_changes || peers_.contains(sender))) {
+        Peer& peer = peers_[sender];
+        note_session(peer, page.session);
+        peer.heard_at = now_().monotonic;
+        if (page.wants_changes) {
+            peer.has_asked = true;
+            peer.next_at = peer.heard_at;
+            if (!peer.is_holder) peer.subscribed_until = peer.heard_at + kSubscribedFor;
+        }
+    }
+    std::size_t size = sizeof(SyncPage);
+    for (const JobBatch& batch : page.batches) size += size_in_page(batch);
+    const auto on_saved = [this, sender, serial = page.serial, is_last = page.changes.is_last,
+                           has_more = page.has_more_heads,
+                           term = holders_.has_self ? term_ : 0](auto heads) {
+        if (!heads) return;
+        if (serial == 0) return acknowledge(sender, std::move(*heads));
+        if (const auto peer = peers_.find(sender); peer != peers_.end()) {
+            peer->second.has_compared |= is_last;
+            if (is_last && (!has_more || !heads->empty())) peer->second.has_more = has_more;
+        }
+        const api::QueueCounts& counts = database_.status().counts;
+        send_(sender, SyncAck{serial, session(), term == term_ ? term : 0, std::move(*heads),
+                              counts.jobs(), counts.bytes});
+    };
+    auto save = [page = std::move(page)](JobStore& store) {
+        store.merge(page.changes);
+        std::vector<BatchHead> stored;
+        for (const JobBatch& batch : page.batches)
+            if (store.add(batch) != JobStore::Added::no_room) stored.push_back(batch.head);
+        if (page.serial == 0) return stored;
+        std::vector<BatchHead> lacking;
+        for (const BatchHead& head : page.heads)
+            if (std::ranges::none_of(stored, [&](const BatchHead& one) { return one.is(head); }) &&
+                !store.has(head))
+                lacking.push_back(head);
+        return lacking;
+    };
+    database_.query(std::move(save), on_saved, size);
+}
+
+void Replicator::acknowledge(const crypto::NodeId& publisher, std::vector<BatchHead> heads) {
+    const api::QueueCounts& counts = database_.status().counts;
+    if (!heads.empty())
+        send_(publisher,
+              SyncAck{0, session(), term_, std::move(heads), counts.jobs(), counts.bytes});
+}
+
+}  // namespace hearsay::host

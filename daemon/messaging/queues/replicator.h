@@ -1,0 +1,127 @@
+#pragma once
+
+#include "daemon/messaging/queues/database.h"
+#include "daemon/messaging/queues/mail.h"
+#include "daemon/messaging/queues/record.h"
+
+namespace hearsay::host {
+
+// Brings what this host's database has to the holders, and takes what they bring.
+//
+// The flood and the updates of the members normally get there first, so this mostly confirms. It
+// walks through the database once for each holder, a page at a time: first the changes, then the
+// heads of the batches, and the batches that the holder says it lacks. Nothing of that is saved: it
+// begins anew when either host has restarted, or the holders have changed.
+class Replicator {
+public:
+    // A new batch is offered only after this, as the flood is probably bringing it.
+    static constexpr Duration kFloodLead = std::chrono::milliseconds(100);
+    // Between two pages, once a holder has caught up.
+    static constexpr Duration kPause = std::chrono::milliseconds(200);
+    static constexpr Duration kPatienceMin = std::chrono::seconds(1);
+    static constexpr Duration kPatienceMax = std::chrono::seconds(30);
+    // A living holder that sends nothing for so long is not waited for.
+    static constexpr Duration kCompareWaitMax = std::chrono::seconds(10);
+    // A host that is no holder gets changes for so long after it has asked.
+    static constexpr Duration kSubscribedFor = std::chrono::seconds(30);
+    static constexpr std::size_t kHeadsPerPage = 1024;
+    // Their signatures are checked on the loop, in about 3 ms.
+    static constexpr std::size_t kBatchesPerPage = 64;
+    static constexpr std::size_t kBytesPerPage = std::size_t{384} << 10;
+
+    // `record` and `holders` outlive this, and are kept up to date.
+    Replicator(NodePort& node, const ApiClock& now, QueueDatabase& database, const GroupName& queue,
+               const api::QueueRecord& record, const Holders& holders, SendToHost send)
+        : node_(node),
+          now_(now),
+          database_(database),
+          key_(queue.key()),
+          record_(record),
+          holders_(holders),
+          send_(std::move(send)) {}
+
+    // That holder has these batches on its disk, or their jobs are done.
+    std::function<void(const crypto::NodeId& holder, const std::vector<BatchHead>& heads)>
+        on_stored;
+
+    // To be called after the holders have been read again. `epoch` is this host's.
+    void follow(std::uint64_t epoch);
+    // This host may have missed something.
+    void compare_again();
+    void handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page);
+    void handle_ack(const crypto::NodeId& sender, const SyncAck& ack);
+    // Tells a publisher that this holder has stored its batches.
+    void acknowledge(const crypto::NodeId& publisher, std::vector<BatchHead> heads);
+    void serve(Alarm& alarm);
+
+    std::uint64_t session() const { return epoch_ + database_.resets(); }
+    // Whether this holder knows all that the living ones have called done.
+    bool has_compared() const;
+    bool is_filling() const;
+    // The batches above the first number, and up to the second, are old enough to have reached a
+    // living holder, and none is known to have them.
+    std::pair<std::uint64_t, std::uint64_t> uncopied() const;
+    // Whether enough holders have all that this host has.
+    bool has_handed_over() const;
+
+private:
+    struct Sent {
+        std::uint64_t serial = 0;
+        std::uint64_t changes_end = 0;
+        std::uint64_t batches_end = 0;
+        std::vector<std::pair<std::uint64_t, BatchHead>> heads{};
+        bool has_more = false;
+        Instant at{};
+    };
+    struct Peer {
+        bool is_holder = false;
+        bool is_alive = false;
+        std::uint64_t epoch = 0;
+        std::uint64_t session = 0;  // 0: not heard yet
+        Instant subscribed_until{};
+
+        // What it has acknowledged: a revision, and the number of a batch.
+        std::uint64_t changes = 0;
+        std::uint64_t batches = 0;
+        std::vector<BatchHead> wanted{};
+        std::uint64_t serial = 0;  // of the page that is being read or is under way; 0: none
+        std::optional<Sent> sent{};
+        Duration patience = kPatienceMin;
+        Instant next_at{};
+        bool has_asked = false;
+
+        // What it has brought.
+        bool has_compared = false;
+        bool has_more = false;
+        Instant heard_at{};
+    };
+
+    void note_session(Peer& peer, std::uint64_t session) const;
+    bool wants_changes(const Peer& peer) const;
+    void serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm);
+    void send_page(const crypto::NodeId& host, Peer& peer);
+    void check_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage& page) const;
+    // The highest that Holders::needed holders have acknowledged.
+    std::uint64_t acknowledged(std::uint64_t Peer::*cursor) const;
+    void drop_handed_over();
+
+    NodePort& node_;
+    const ApiClock& now_;
+    QueueDatabase& database_;
+    std::string key_;
+    const api::QueueRecord& record_;
+    const Holders& holders_;
+    SendToHost send_;
+
+    std::map<crypto::NodeId, Peer> peers_;
+    std::uint64_t epoch_ = 0;
+    std::uint64_t term_ = 0;
+    std::uint64_t resets_ = 0;
+    std::uint64_t last_serial_ = 0;
+    std::uint64_t offered_ = 0;  // the batches up to this number may be
+    std::optional<std::pair<Instant, std::uint64_t>> next_offer_;
+    std::uint64_t dropped_ = 0;
+    bool is_dropping_ = false;
+};
+
+}  // namespace hearsay::host

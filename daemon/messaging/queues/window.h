@@ -1,0 +1,88 @@
+#pragma once
+
+#include "daemon/messaging/groups/group.h"
+#include "daemon/messaging/queues/database.h"
+#include "daemon/messaging/queues/mail.h"
+
+namespace hearsay::host {
+
+// Keeps the JobTable of a queue filled with the oldest due jobs that this host's workers take. It
+// reads them from one holder, which may be this host. Workers with other patterns have a reader of
+// their own, so a backlog on one topic does not hide the jobs of another.
+class JobWindow final : public JobSource {
+public:
+    // A reader reads on while fewer jobs than this are ready, and all windows have less than
+    // kBytesMax. It always reads as many as its workers have room for.
+    static constexpr std::size_t kReadyMin = 1024;
+    static constexpr std::size_t kBytesMax = std::size_t{16} << 20;
+    // Longer than a holder waits for jobs: JobServer::kWaitMax.
+    static constexpr Duration kPatience = std::chrono::seconds(15);
+    // A reader at the end begins again after this, in case a job was passed over that can be taken
+    // by now. The pause doubles while that finds nothing.
+    static constexpr Duration kRewindPauseMin = std::chrono::seconds(30);
+    static constexpr Duration kRewindPauseMax = std::chrono::minutes(10);
+
+    // `bytes`: of the batches in all windows of this host.
+    JobWindow(NodePort& node, Group& group, std::shared_ptr<std::size_t> bytes, SendToHost send)
+        : node_(node), group_(group), bytes_(std::move(bytes)), send_(std::move(send)) {}
+
+    // What it has read may be done by now, or other jobs may be wanted.
+    void read_again();
+    void handle_page(const crypto::NodeId& sender, JobPage page, Now now);
+    // `source`: the holder to read from, if there is one.
+    void serve(const std::optional<crypto::NodeId>& source, Now now, Alarm& alarm);
+
+    std::optional<const gossip::Delivery*> find(const Job& job) override;
+
+private:
+    struct Reader {
+        std::uint64_t number = 0;  // 0: it begins at the first job
+        std::uint64_t session = 0;
+        std::uint64_t after = 0;
+        std::optional<Instant> asked_at{};
+        Instant found_at{};
+        Duration rewind_pause = kRewindPauseMin;
+    };
+
+    bool wants_more(const JobTable::Queue& queue, Instant now) const;
+    bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
+
+    NodePort& node_;
+    Group& group_;
+    std::shared_ptr<std::size_t> bytes_;
+    SendToHost send_;
+    std::optional<crypto::NodeId> source_;
+    std::map<std::string, Reader> readers_;  // by the key of their workers
+    std::uint64_t last_number_ = 0;
+};
+
+// A holder's side of that: it answers each read once it has jobs for it.
+class JobServer {
+public:
+    static constexpr Duration kWaitMax = std::chrono::seconds(10);
+    static constexpr std::size_t kReadsMax = 4096;
+
+    JobServer(QueueDatabase& database, SendToHost send)
+        : database_(database), send_(std::move(send)) {}
+
+    void handle_read(const crypto::NodeId& sender, JobRead read, Instant now);
+    // `may_read`: the database has no jobs that another is known to have finished.
+    void serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm);
+
+private:
+    using Name = std::pair<crypto::NodeId, std::uint64_t>;  // a host and its reader
+    struct Waiting {
+        JobRead read;
+        std::uint64_t looked_to = 0;
+        Instant until;
+        bool is_reading = false;
+    };
+
+    void read_for(const Name& name, Waiting& waiting, std::uint64_t session);
+
+    QueueDatabase& database_;
+    SendToHost send_;
+    std::map<Name, Waiting> waiting_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,180 @@
+#include "tests/sim/queues/queue_hosts.h"
+
+#include <iostream>
+
+#include "api/names.h"
+#include "base/insist.h"
+#include "daemon/gossip/told/headers.h"
+#include "tests/sim/load/workload.h"
+
+namespace hearsay::sim {
+
+QueueHosts::QueueHosts(Options options) : network_(with_tenant(std::move(options))) {
+    INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
+    network_.run_for(3s);
+}
+
+// Connections end before their daemons, and those before their engines.
+QueueHosts::~QueueHosts() {
+    workers.clear();
+    hosts_.clear();
+}
+
+Options QueueHosts::with_tenant(Options options) {
+    options.tenant = this;
+    return options;
+}
+
+void QueueHosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
+    setup.values = hosts_[node].disk.values;
+    setup.kept = hosts_[node].disk.kept;
+}
+
+void QueueHosts::handle_start(std::size_t node) {
+    Host& host = hosts_[node];
+    Daemon& daemon = *(host.daemon = std::make_unique<Daemon>(network_, node, host.disk));
+    daemon.on_turn = [this, node, &daemon] {
+        for (Worker& worker : workers)
+            if (worker.host == node) take_turn(worker, daemon);
+    };
+    daemon.messaging().workers().on_report = [](const auto&, auto, const auto&) {};
+    daemon.messaging().workers().on_warning = [node](std::string_view sentence) {
+        if (is_verbose()) std::cout << "host " << node << ": " << sentence << '\n';
+    };
+    daemon.wake();
+}
+
+void QueueHosts::handle_end(std::size_t node, bool is_crash) {
+    hosts_[node].daemon->handle_end(is_crash);
+    for (Worker& worker : workers)
+        if (worker.host == node) worker.connection.reset();
+    hosts_[node].daemon.reset();
+}
+
+void QueueHosts::wake(std::size_t host) {
+    if (hosts_[host].daemon) hosts_[host].daemon->wake();
+}
+
+// ---- operators ----------------------------------------------------------------------------------
+
+void QueueHosts::create(std::size_t host, host::QueueOrder order) {
+    INSIST(!queues(host).create(order));
+    network_.settle(host);
+}
+
+api::Queue QueueHosts::describe(std::size_t host) {
+    api::Queues all = queues(host).list();
+    network_.settle(host);
+    return all.queues.empty() ? api::Queue{} : std::move(all.queues.front());
+}
+
+std::vector<std::size_t> QueueHosts::holders(std::size_t seen_by) {
+    std::vector<std::size_t> found;
+    for (const api::QueueHolder& holder : describe(seen_by).holders)
+        for (std::size_t host = 0; host < network_.size(); ++host)
+            if (crypto::to_text(network_.node(host).id).starts_with(holder.id))
+                found.push_back(host);
+    return found;
+}
+
+std::optional<host::CommandResult> QueueHosts::command(std::size_t host, host::JobCommand command) {
+    const auto answer = std::make_shared<std::optional<std::optional<host::CommandResult>>>();
+    if (queues(host).ask(kQueue, std::move(command),
+                         [answer](auto result) { answer->emplace(std::move(result)); }))
+        return std::nullopt;
+    network_.settle(host);
+    network_.run_until([&] { return answer->has_value(); }, 3min);
+    return answer->value_or(std::nullopt);
+}
+
+api::QueueCounts QueueHosts::stored(std::size_t host) {
+    host::SqliteJobStore* const store = disk(host).find(kQueue);
+    return store == nullptr ? api::QueueCounts{} : store->status().counts;
+}
+
+// ---- publishers ---------------------------------------------------------------------------------
+
+std::string QueueHosts::publish(std::size_t host, Job job) {
+    Daemon* const daemon = hosts_[host].daemon.get();
+    if (daemon == nullptr || network_.node(host).is_paused) return "unreachable";
+    host::DurableQueues& all = daemon->messaging().queues();
+    if (!all.takes(kTopic)) return "no_queue";
+    const std::size_t number = jobs.size();
+    std::string payload = std::to_string(number);
+    payload.resize(std::max(payload.size(), job.size), ' ');
+    if (const auto error = all.refuse_job(kTopic, payload.size(), 1))
+        return std::string(error->code);
+
+    gossip::Headers headers;
+    if (job.delay > 0s) headers.emplace_back(api::kDelayHeader, std::to_string(job.delay / 1s));
+    if (!job.key.empty()) headers.emplace_back(api::kJobIdHeader, job.key);
+    const Bytes encoded = *gossip::encode_headers(headers);
+    gossip::PublishTicket ticket = 0;
+    if (daemon->publish(kTopic, bytes_of(payload), {{}, {}, 1, encoded, {}, true}, ticket))
+        return "refused";
+    all.expect_job(kTopic, payload.size());
+    job.published = network_.time();
+    jobs.push_back(std::move(job));
+    daemon->when_accepted(ticket, [this, number, &all](const gossip::Event& accepted) {
+        jobs[number].id = accepted.id;
+        all.when_stored(accepted.id.uid, [this, number](const host::StoredJobs& stored) {
+            jobs[number].copies = stored.copies;
+        });
+    });
+    network_.settle(host);
+    return "";
+}
+
+// ---- workers ------------------------------------------------------------------------------------
+
+QueueHosts::Worker& QueueHosts::add_worker(Worker worker) {
+    wake(worker.host);
+    return workers.emplace_back(std::move(worker));
+}
+
+void QueueHosts::connect(Worker& worker, Daemon& daemon) {
+    host::Messaging& messaging = daemon.messaging();
+    worker.connection = std::make_unique<Connection>(daemon, 256, [](std::size_t) {});
+    if (messaging.queues().subscribe(
+            {{kQueue, true}, {"jobs/*"}, {}, worker.limit, 10s, worker.attempts},
+            *worker.connection)) {
+        worker.connection.reset();
+        worker.dead_until = network_.time() + 1s;
+        daemon.after(1s, [&daemon] { daemon.wake(); });
+    } else if (messaging.workers().worker_of(*worker.connection)->is_unsaved) {
+        messaging.workers().when_saved(*worker.connection, messaging.queues().confirmations(),
+                                       [](const std::string&) {});
+    }
+}
+
+void QueueHosts::take_turn(Worker& worker, Daemon& daemon) {
+    if (worker.is_stopped || network_.time() < worker.dead_until) return worker.connection.reset();
+    if (!worker.connection && !daemon.is_stopping()) connect(worker, daemon);
+    if (!worker.connection) return;
+    for (const Connection::Item& item : std::exchange(worker.connection->inbox, {})) {
+        Job& job = jobs.at(item.number);
+        job.starts.push_back(network_.time());
+        job.unflagged_starts += item.may_repeat ? 0 : 1;
+        if (on_start) on_start(item.number);
+        if (worker.habit != Habit::hangs)
+            worker.connection->after(worker.job_time,
+                                     [this, &worker, item] { finish(worker, item); });
+    }
+}
+
+void QueueHosts::finish(Worker& worker, const Connection::Item& item) {
+    Job& job = jobs.at(item.number);
+    Daemon& daemon = worker.connection->daemon();
+    host::WorkerConnections& all = daemon.messaging().workers();
+    if (job.kills) {
+        worker.connection.reset();
+        worker.dead_until = network_.time() + 1s;
+        daemon.after(1s, [&daemon] { daemon.wake(); });
+    } else if (worker.habit == Habit::fails || job.starts.size() <= job.failures) {
+        all.release(item.id, {{}, true, "it has failed"}, *worker.connection);
+    } else if (all.confirm(item.id, *worker.connection) && !job.confirmed) {
+        job.confirmed = network_.time();
+    }
+}
+
+}  // namespace hearsay::sim

@@ -1,0 +1,99 @@
+#pragma once
+
+#include <list>
+
+#include "tests/sim/programs/connection.h"
+
+namespace hearsay::sim {
+
+// A network that may grow, with one durable queue and its publishers and workers. It writes down
+// what happens to each job, as an observer outside hearsay would.
+class QueueHosts final : private Tenant {
+public:
+    static constexpr const char* kQueue = "work";
+    static constexpr const char* kTopic = "jobs/a";
+
+    struct Job {
+        // What its publisher asks for.
+        std::size_t size = 0;
+        Duration delay{};
+        std::string key{};
+        // What it does to a healthy worker.
+        std::size_t failures = 0;  // before it succeeds
+        bool kills = false;
+
+        Instant published{};
+        std::uint64_t copies = 0;  // as its publisher was told; 0: it was not accepted
+        std::optional<gossip::MessageId> id{};
+        std::vector<Instant> starts{};
+        std::size_t unflagged_starts = 0;
+        std::optional<Instant> confirmed{};
+    };
+    enum class Habit : std::uint8_t { healthy, fails, hangs };
+    // It connects whenever its daemon runs, and a second after it has died.
+    struct Worker {
+        std::size_t host = 0;
+        std::uint64_t limit = 8;
+        Duration job_time = std::chrono::milliseconds(5);
+        std::optional<std::uint64_t> attempts{};
+        Habit habit = Habit::healthy;
+        bool is_stopped = false;
+        Instant dead_until{};
+        std::unique_ptr<Connection> connection{};
+    };
+
+    // Returns once the network has formed.
+    explicit QueueHosts(Options options);
+    ~QueueHosts();
+    QueueHosts(const QueueHosts&) = delete;
+    QueueHosts& operator=(const QueueHosts&) = delete;
+
+    Network& network() { return network_; }
+    JobDisk& disk(std::size_t host) { return hosts_[host].disk.jobs; }
+    // Precondition of these four: its daemon runs.
+    host::DurableQueues& queues(std::size_t host) {
+        return hosts_[host].daemon->messaging().queues();
+    }
+    void create(std::size_t host, host::QueueOrder order = {kQueue, {"jobs/*"}});
+    api::Queue describe(std::size_t host);
+    // Lets time pass until the answer comes.
+    std::optional<host::CommandResult> command(std::size_t host, host::JobCommand command);
+    // The jobs in a host's database.
+    api::QueueCounts stored(std::size_t host);
+    std::vector<std::size_t> holders(std::size_t seen_by);
+
+    // Returns the code of a refusal, or nothing.
+    std::string publish(std::size_t host, Job job);
+    Worker& add_worker(Worker worker);
+    // To be called after a worker has been changed.
+    void wake(std::size_t host);
+
+    std::deque<Job> jobs;
+    std::list<Worker> workers;
+    std::function<void(std::size_t job)> on_start;
+
+private:
+    struct Host {
+        Disk disk;
+        std::unique_ptr<Daemon> daemon;
+    };
+
+    void prepare_start(std::size_t node, gossip::EngineSetup& setup) override;
+    void handle_start(std::size_t node) override;
+    void handle_outputs(std::size_t node, const gossip::Outputs& outputs) override {
+        hosts_[node].daemon->handle_outputs(outputs);
+    }
+    void end_turn(std::size_t node) override { hosts_[node].daemon->end_turn(); }
+    void handle_stop(std::size_t node) override { hosts_[node].daemon->handle_stop(); }
+    void handle_end(std::size_t node, bool is_crash) override;
+    Options with_tenant(Options options);
+
+    void take_turn(Worker& worker, Daemon& daemon);
+    void connect(Worker& worker, Daemon& daemon);
+    void finish(Worker& worker, const Connection::Item& item);
+
+    std::map<std::size_t, Host> hosts_;
+    Network network_;  // starts the daemons, so it comes after all that they need
+};
+
+}  // namespace hearsay::sim
