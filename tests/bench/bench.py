@@ -19,6 +19,7 @@ sys.path[:0] = [str(ROOT / "tests" / name) for name in ("web", "bench/asking", "
 import ask  # noqa: E402
 import at_once  # noqa: E402
 import before_after  # noqa: E402
+import backlog  # noqa: E402
 import catch_up  # noqa: E402
 import churn  # noqa: E402
 import cliffs  # noqa: E402
@@ -73,13 +74,13 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "run_all": run_all, "headline": headline, "variants": variants, "cliffs": cliffs, "sealing": sealing,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable, "groups": groups,
-              "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
+              "backlog": backlog, "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
               "socket_io": socket_io}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
+LONG = {"backlog", "groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
         "socket_io"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:

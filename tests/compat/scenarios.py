@@ -10,6 +10,7 @@ import tempfile
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from confirmed_names import confirmed_names
 from conversation import broken_answers
+from durable_queues import durable_queues
 from earlier_setups import earlier_setups
 from exit_codes import exit_codes
 from file_store import file_store
@@ -142,5 +143,5 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
-             headers, queue_groups, one_reply, confirmed_names, needed_files, planned_network, lasting_network,
-             upgraded_two_lans]
+             headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
+             lasting_network, upgraded_two_lans]

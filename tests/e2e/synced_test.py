@@ -13,6 +13,7 @@ from support.api import Refused
 from support.bad_days import DAY, findings, switch_off
 from support.harness import HEARSAY
 from support.host import ROOT
+from support.jobs import queue_on
 from support.kept import keep, kept, limit_files
 from support.python_client import hearsay
 from support.runs import RunCase
@@ -29,7 +30,7 @@ PERIODIC = {"members", "hosts"}
 # Operation, keys, and the files that it promises. A word in angle brackets is that key of an earlier reply.
 OPERATIONS = [
     *((op, {}, "") for op in """ping version status members links key topics config.show doctor tags select runs get
-                                kept groups events rights reload network.show network.rules network.token""".split()),
+                                kept groups queues events rights reload network.show network.rules network.token""".split()),
     ("recipients", {"to": ["<beta>"]}, ""),
     ("member.ping", {"member": "beta"}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
@@ -84,6 +85,8 @@ OPERATIONS = [
 ]
 # On a worker's connection. What it says about a job is saved later, and promised to nobody.
 WORKER_OPERATIONS = ["extend", "release", "confirm"]
+QUEUE_OPERATIONS = ["queue.create", "queue.jobs", "queue.retry", "queue.cancel", "queue.purge", "queue.retire",
+                    "queue.delete"]
 # The loop may wait for the disk only while it has no neighbours.
 WITHOUT_NEIGHBOURS = {"network.leave", "network.open", "network.create", "network.join", "leave"}
 
@@ -121,7 +124,8 @@ class Synced(RunCase):
 
     def test_the_table_has_every_operation(self):
         defined = re.findall(r'^ {8}\{"([a-z.]+)",', (ROOT / "daemon/api/operations.cc").read_text(), re.M)
-        self.assertEqual({op for op, _, _ in OPERATIONS} | {*WORKER_OPERATIONS, "group.leave"}, set(defined))
+        self.assertEqual({op for op, _, _ in OPERATIONS} | {*WORKER_OPERATIONS, *QUEUE_OPERATIONS, "group.leave"},
+                         set(defined))
 
     def test_each_operation_syncs_what_it_promises_and_writes_nothing_else(self):
         a, b, c, _ = self.network_of("alpha", "beta", "gamma", "delta")
@@ -149,6 +153,8 @@ class Synced(RunCase):
                     self.assertTrue(api.call("ping"))  # a later turn, in which a write would have begun
                     written = {os.path.basename(path).removesuffix(".new") for path in disk.read().changed
                                if path.startswith(str(a.state))}
+                    # beta's receipt for a durable message of an earlier row may come at any time.
+                    written -= {"kept"} if "message" in known and op.startswith("network.") else set()
                     self.assertEqual(written - PERIODIC, set(), f"{op} writes, so its row needs these files")
 
     def test_a_new_group_is_on_disk_before_the_reply(self):
@@ -165,6 +171,28 @@ class Synced(RunCase):
             with self.promise(disk, "group.leave", "alpha/state/groups"):
                 worker.call("group.leave", group="workers")
             self.assertNotIn(a.process.pid, [thread for thread, _ in disk.read().syncs])
+
+    def test_a_job_is_on_two_disks_before_the_reply(self):
+        a, b = self.network_of("alpha", "beta")
+        logs = [f"{name}/state/jobs/*/work.db-wal" for name in ("alpha", "beta")]
+        with self.trace(a.process, b.process) as disk, a.api() as api:
+            with self.promise(disk, "queue.create", "alpha/state/queues"):
+                api.call("queue.create", queue="work", topics=["jobs"])
+            for host in (a, b):
+                eventually(lambda h=host: [one["state"] for one in queue_on(h).get("holders", [])] == ["ok"] * 2,
+                           "both holders")
+            with self.promise(disk, "publish", *logs):
+                job = api.call("publish", b"x", topic="jobs", delay=DAY)["message"]
+            api.call("publish", b"x", topic="jobs")
+            self.assertEqual(len(api.call("queue.jobs", queue="work")["jobs"]), 2)
+            for op, keys in (("retry", {"messages": [job]}), ("cancel", {"messages": [job]}), ("purge", {})):
+                with self.promise(disk, op, logs[0]):
+                    self.assertEqual(api.call(f"queue.{op}", queue="work", **keys)["count"], 1)
+            with self.promise(disk, "queue.retire", "alpha/state/values"):
+                api.call("queue.retire")
+            with self.promise(disk, "queue.delete", "alpha/state/queues"):
+                api.call("queue.delete", queue="work")
+            self.assertFalse({a.process.pid, b.process.pid} & {thread for thread, _ in disk.read().syncs})
 
     def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):
         a, _ = self.network_of("alpha", "beta")

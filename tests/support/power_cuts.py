@@ -18,6 +18,7 @@ import unittest
 from support.api import Refused
 from support.bad_days import findings, link
 from support.handlers import HandlersCase
+from support.jobs import count_on, queue_on
 from support.kept import keep, kept
 from support.sharing import FileHost
 from support.waiting import PATIENCE, SLACK, becomes_true, eventually
@@ -26,7 +27,7 @@ CLONE_NEWNS = 0x20000
 # FS_IOC_SHUTDOWN with NOLOGFLUSH, as xfstests use it: from then on nothing reaches the disk, not even the journal.
 SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 SIZE = 320 << 20  # XFS takes no less than 300 MB
-REFUSALS = ("cannot_write_state", "not_saved")
+REFUSALS = ("cannot_write_state", "not_saved", "queue_full")
 
 
 class LoopDisk:
@@ -155,6 +156,30 @@ class Jobs:
         assert max(unflagged.values(), default=1) == 1, f"run twice without the flag: {unflagged.most_common(1)}"
 
 
+class Queue:
+    """A durable queue that this host alone holds. Some of its jobs are cancelled."""
+
+    def __init__(self, host):
+        self.host, self.waiting, self.cancelled = host, [], set()
+        host.call("queue.create", queue="work", topics=["work"], holders=[host.name])
+
+    def step(self, draw):
+        if len(self.waiting) > 20:
+            job = self.waiting.pop(draw.randrange(len(self.waiting)))
+            self.host.call("queue.cancel", queue="work", messages=[job])
+            self.cancelled.add(job)
+        else:
+            payload = draw.randbytes(draw.choice([10, 3000, 60_000]))
+            self.waiting.append(self.host.call("publish", payload, topic="work")["message"])
+
+    def check(self):
+        eventually(lambda: count_on(self.host, "waiting") is not None, "the database to open")
+        here = {job["id"] for job in self.host.call("queue.jobs", queue="work", limit=1000)["jobs"]}
+        assert not (lost := {*self.waiting} - here), f"lost: {lost}"
+        assert not (back := self.cancelled & here), f"cancelled, and back: {back}"
+        assert not (problem := queue_on(self.host).get("problem")), problem
+
+
 class PowerCuts(HandlersCase):
     """alpha keeps the network and has the disk. beta shares files with it."""
 
@@ -174,7 +199,7 @@ class PowerCuts(HandlersCase):
         self.files.configure(folder=str(self.files.folder))
         self.sender.configure()
         self.sender.start()
-        self.jobs, self.shared = Jobs(a, self.service), {}
+        self.jobs, self.queue, self.shared = Jobs(a, self.service), Queue(a), {}
         a.call("subscribe", topics=["jobs"], name="worker")
         self.registers = [
             Register(lambda value: a.call("set", key="k", value=value),
@@ -221,7 +246,8 @@ class PowerCuts(HandlersCase):
                 except Exception as error:
                     return failures.append(error)
 
-        steps = [self.jobs.publish, self.jobs.publish_for_handler, self.share, *(one.step for one in self.registers)]
+        steps = [self.jobs.publish, self.jobs.publish_for_handler, self.queue.step, self.share,
+                 *(one.step for one in self.registers)]
         self.writers = [threading.Thread(target=repeat, args=(step, draw.random())) for step in steps]
         reader = threading.Thread(target=repeat, args=(lambda _: self.jobs.read(), 0))
         for thread in (*self.writers, reader):
@@ -252,7 +278,7 @@ class PowerCuts(HandlersCase):
         for name, content in self.shared.items():
             self.assertTrue(content is None or (self.files.folder / name).read_bytes() == content, name)
         self.a.start()
-        for checked in (self.jobs, *self.registers):
+        for checked in (self.jobs, self.queue, *self.registers):
             checked.check()
         self.jobs.read(until=set(self.jobs.waiting))
         self.b.process.send_signal(signal.SIGCONT)
@@ -268,7 +294,7 @@ class PowerCuts(HandlersCase):
             self.files.start()
             with self.work(draw):
                 # On a slow machine, a few short rounds would end before the first one.
-                eventually(lambda: self.jobs.withdrawn, "a withdrawal")
+                eventually(lambda: self.jobs.withdrawn and self.queue.cancelled, "a withdrawal")
                 time.sleep(draw.uniform(0.05, 0.8))
                 if number % 3 != 0:
                     self.disk.fill()

@@ -1,9 +1,12 @@
-"""groups: queue groups, beside a JetStream work queue with 3 replicas.
+"""groups: queue groups and durable queues, each beside a JetStream work queue with 3 replicas.
 
 Each system has 3 nodes with default settings. Its clients are Python processes on plain sockets, which read what
-has come and answer it in one write. JetStream keeps its stream in memory, as hearsay keeps these jobs.
+has come and answer it in one write. Beside a group JetStream keeps its stream in memory, and beside a queue in files,
+which it does not sync before it answers.
 
   throughput  One publisher, and on each node a worker with 256 unconfirmed jobs at most. The rounds alternate.
+  durable     The same with a queue, whose publisher is answered when two disks have synced.
+  one publish The time to the answer for one job of that queue, with idle workers.
   slow        Workers with the default limit of 64 take 1 ms for a job, but one of them 10 ms. The ideal is the
               number of jobs over the sum of the workers' measured rates. The slow one is on each node in turn.
   bystander   What a fourth host without workers pays for each job, without and with a group on the other three.
@@ -67,6 +70,8 @@ class Client:
 
 
 class HearsayClient(Client):
+    place = "group"
+
     def cut(self, line: bytes) -> tuple[int, Any]:
         head = json.loads(line)
         if head.get("ok") is False:
@@ -81,13 +86,18 @@ class HearsayClient(Client):
         self.read()
 
     def work(self, limit: int) -> None:
-        self.send(op="subscribe", topics=["jobs"], group="workers", limit=limit)
+        options: dict[str, Any] = {self.place: "workers", "limit": limit}
+        self.send(op="subscribe", topics=["jobs"], **options)
 
     def take(self) -> list[str]:
         return [head["id"] for head, _ in self.read() if head.get("event") == "message"]
 
     def confirm(self, jobs: list[str]) -> None:
         self.send(op="confirm", messages=jobs)
+
+
+class QueueClient(HearsayClient):
+    place = "queue"
 
 
 class NatsClient(Client):
@@ -134,19 +144,29 @@ class NatsClient(Client):
 Connect = Callable[[int], Any]  # to the node with that number
 
 
-def start_hearsay(lab: Any, namespace: str, nodes: int) -> tuple[list[Any], Connect]:
+def start_hearsay(lab: Any, namespace: str, nodes: int,
+                  client: type[HearsayClient] = HearsayClient) -> tuple[list[Any], Connect]:
     for old in list(lab.hosts.values()):
         lab.remove_host(old)
     system = Hearsay(lab, namespace, nodes)
     system.start()
-    return system.hosts, lambda node: HearsayClient(connect(system.hosts[node].socket, 5))
+    return system.hosts, lambda node: client(connect(system.hosts[node].socket, 5))
 
 
-def start_nats(lab: Any, namespace: str) -> Connect:
-    addresses = [f"127.0.0.{node + 1}" for node in range(NODES)]
+def start_queue(lab: Any, namespace: str) -> tuple[list[Any], Connect]:
+    hosts, connect_to = start_hearsay(lab, namespace, NODES, QueueClient)
+    with Api(hosts[0].socket) as api:
+        api.call("queue.create", queue="workers", topics=["jobs"])
+        eventually(lambda: [one["state"] for one in api.call("queues")["queues"][0]["holders"]] == ["ok"] * NODES,
+                   "the holders")
+    return hosts, connect_to
+
+
+def start_nats(lab: Any, namespace: str, storage: str) -> Connect:
+    addresses = [f"127.0.{int(storage == 'file')}.{node + 1}" for node in range(NODES)]
     for node, address in enumerate(addresses):
         lab.start_program(namespace, "nats-server", "-js", "-a", address, "-n", f"n{node}",
-                          "-sd", lab.folder / f"js{node}",
+                          "-sd", lab.folder / f"js-{storage}{node}",
                           "--cluster_name", "bench", "--cluster", f"nats://{address}:6222", "--cluster_advertise",
                           f"{address}:6222", "--routes", ",".join(f"nats://{each}:6222" for each in addresses))
 
@@ -164,7 +184,7 @@ def start_nats(lab: Any, namespace: str) -> Connect:
             return False
 
     eventually(lambda: creates(b"STREAM.CREATE.jobs", name="jobs", subjects=["jobs"], retention="workqueue",
-                               storage="memory", num_replicas=NODES), "JetStream's stream")
+                               storage=storage, num_replicas=NODES), "JetStream's stream")
     consumer = {"durable_name": "workers", "ack_policy": "explicit"}
     eventually(lambda: creates(b"CONSUMER.DURABLE.CREATE.jobs.workers", stream_name="jobs", config=consumer),
                "JetStream's consumer")
@@ -205,17 +225,18 @@ class Processes:
 
 
 def run_jobs(connect_to: Connect, count: int, limit: int, job_seconds: list[float],
-             publish: Callable[[], None] | None = None) -> tuple[float, float]:
-    """The seconds from the first publish to the last confirmation, and the ideal for them."""
+             publish: Callable[[], None] | None = None, patience: float = PATIENCE) -> tuple[float, float, float]:
+    """The seconds from the first publish to the last confirmation, the ideal for them, and the time of that."""
     figures = [FORK.RawArray("d", 3) for _ in job_seconds]
     with Processes(connect_to, range(NODES), lambda client, n: work(client, limit, job_seconds[n], figures[n])):
         begun = time.monotonic()
         publish() if publish else publish_all(connect_to, count, WINDOW)
-        eventually(lambda: sum(each[0] for each in figures) >= count, "all jobs to be done", PATIENCE)
+        eventually(lambda: sum(each[0] for each in figures) >= count, "all jobs to be done", patience)
         time.sleep(0.2)  # the last confirmations reach their nodes
     if (done := sum(each[0] for each in figures)) != count:
         raise RuntimeError(f"{done:.0f} jobs were done for {count}")
-    return max(each[1] for each in figures) - begun, count / sum(each[0] / each[2] for each in figures if each[0])
+    ended = max(each[1] for each in figures)
+    return ended - begun, count / sum(each[0] / each[2] for each in figures if each[0]), ended
 
 
 def publish_all(connect_to: Connect, count: int, window: int, pause: float = 0) -> None:
@@ -238,9 +259,26 @@ def jobs_per_second(connect_to: Connect, _: int) -> float:
     return count / run_jobs(connect_to, count, 256, [0] * NODES)[0]
 
 
+def publish_ms(connect_to: Connect, _: int) -> float:
+    times = []
+
+    def publish() -> None:
+        client = connect_to(0)
+        with client.sock:
+            for _ in range(count):
+                begun = time.monotonic()
+                client.publish(1)
+                times.append(time.monotonic() - begun)
+                time.sleep(0.01)
+
+    count = max(int(100 * SCALE), 1)
+    run_jobs(connect_to, count, 256, [0] * NODES, publish)
+    return 1000 * statistics.median(times)
+
+
 def time_over_ideal(connect_to: Connect, turn: int) -> float:
     job_seconds = [0.01 if node == turn % NODES else 0.001 for node in range(NODES)]
-    took, ideal = run_jobs(connect_to, int(12_000 * SCALE), 64, job_seconds)
+    took, ideal, _ = run_jobs(connect_to, int(12_000 * SCALE), 64, job_seconds)
     return took / ideal
 
 
@@ -274,9 +312,14 @@ def run(lab: Any, namespace: str) -> list[Row]:
     rows = list(bystander(lab, namespace))
     systems = {"hearsay": start_hearsay(lab, namespace, NODES)[1]}
     if shutil.which("nats-server"):
-        systems["nats"] = start_nats(lab, namespace)
+        systems["nats"] = start_nats(lab, namespace, "memory")
     rows += compare(systems, "throughput", "jobs/s", jobs_per_second)
     rows += compare(systems, "slow", "time/ideal", time_over_ideal)
+    systems = {"hearsay": start_queue(lab, namespace)[1]}
+    if shutil.which("nats-server"):
+        systems["nats"] = start_nats(lab, namespace, "file")
+    rows += compare(systems, "durable", "jobs/s", jobs_per_second)
+    rows += compare(systems, "one publish", "ms", publish_ms)
     return rows
 
 
@@ -286,5 +329,5 @@ def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     yield f"with one worker ten times slower, at most 1.2 times the ideal: {slow:.2f}", slow <= 1.2
     for (case, system), theirs in medians.items():
         ratio = medians[case, "hearsay"] / theirs if system == "nats" else None
-        if ratio and case == "throughput":
-            yield f"at least JetStream's jobs a second: {ratio:.2f} times", ratio >= 1
+        if ratio and case in ("throughput", "durable"):
+            yield f"{case}: at least JetStream's jobs a second: {ratio:.2f} times", ratio >= 1

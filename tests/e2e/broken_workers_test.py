@@ -1,0 +1,110 @@
+"""A broken worker or a bad job costs no other job, in groups and in durable queues."""
+import signal
+import threading
+import time
+import unittest
+
+from support.bad_days import findings
+from support.harness import alive
+from support.jobs import Crash, JobsCase, done_by, fail, publish, queue_on
+from support.waiting import eventually
+
+
+def group_on(host):
+    return next(iter(host.call("groups")["groups"]), {})
+
+
+class InGroup(JobsCase):
+    place = {"group": "work"}
+    listed = staticmethod(group_on)
+
+    def await_workers(self, hosts, count):
+        for host in hosts:
+            eventually(lambda h=host: self.listed(h).get("workers") == count, f"{count} workers on {host.name}")
+
+    def test_one_worker_of_three_fails_at_once(self):
+        hosts = self.network_of("a", "b", "c")
+        healthy = [self.worker(host, lambda _: time.sleep(0.01), limit=1, **self.place) for host in hosts[:2]]
+        self.worker(hosts[2], fail, **self.place)
+        self.await_workers(hosts, 3)
+        publish(hosts[0], range(200))
+        self.assert_done(healthy, range(200))
+
+    def test_a_host_that_was_cut_off_from_everything_cancels_nothing(self):
+        a, b, c = self.network_of("a", "b", "c")
+        may_work = threading.Event()
+        self.addCleanup(may_work.set)
+
+        def wait(_):
+            may_work.wait()
+        healthy = [self.worker(host, wait, limit=1, **self.place) for host in (a, b)]
+        is_cut = threading.Event()
+        self.addCleanup(is_cut.set)
+        cut_off = self.worker(c, lambda number: (is_cut.wait(), fail(number)), attempts=2, **self.place)
+        self.await_workers([a, b, c], 3)
+        publish(a, range(100))
+        eventually(lambda: cut_off.starts, "c to work")
+        for host in (a, b):
+            host.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: alive(c) == {"c"}, "c to be alone")
+        is_cut.set()
+        eventually(lambda: len(cut_off.starts) >= 180, "c to use up the attempts")
+        cut_off.stop()
+        for host in (a, b):
+            host.process.send_signal(signal.SIGCONT)
+        eventually(lambda: len(alive(c)) == len(alive(a)) == 3, "c to be back")
+        may_work.set()
+        self.assert_done(healthy, range(100), once=False)
+
+    def test_a_job_that_kills_its_worker_takes_no_other_along(self):
+        a, = self.network_of("a")
+
+        def work(number):
+            if number == 2:
+                raise Crash
+        worker = self.worker(a, work, limit=4, attempts=5, **self.place)
+        with a.api() as watcher:
+            watcher.call("events")
+            publish(a, range(10))
+            self.assert_done([worker], [0, 1, *range(3, 10)], once=False)
+            watcher.next_event("job_failed")
+        self.assertEqual(sum(start.number == 2 for start in worker.starts), 5)
+
+    def test_a_job_that_outlasts_the_timeout_succeeds(self):
+        a, b = self.network_of("a", "b")
+        workers = [self.worker(host, lambda _: time.sleep(2.5), timeout=1, **self.place) for host in (a, b)]
+        self.await_workers([a, b], 2)
+        publish(a, [1])
+        eventually(lambda: done_by(*workers), "the job")
+        time.sleep(1.5)
+        self.assertLessEqual(sum(len(worker.starts) for worker in workers), 2)
+        self.assertEqual([event for worker in workers for event in worker.events], [])
+
+
+class InQueue(InGroup):
+    place = {}
+    listed = staticmethod(queue_on)
+
+
+class GroupsSpeakUp(JobsCase):
+    def test_another_host_has_the_counts(self):
+        a, b = self.network_of("a", "b")
+        self.worker(a, group="work").stop()
+        publish(b, range(7))
+        eventually(lambda: group_on(b).get("waiting") == 7, "b to have the count")
+
+    def test_a_new_group_says_what_its_predecessor_has_left(self):
+        a, old, new = self.network_of("a", "old", "new")
+        self.worker(old, group="work").stop()
+        eventually(lambda: group_on(new), "the group to be known")
+        publish(a, range(100))
+        old.stop()
+        eventually(lambda: "old" not in alive(new), "the old host to be gone")
+        new.call("member.forget", member="old")
+        worker = self.worker(new, group="work")
+        eventually(lambda: len(worker.done) == 100 or group_on(new).get("left_behind") == 100, "the jobs, or a word")
+        self.assertTrue(worker.done or "--queue" in new.log, findings(new))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

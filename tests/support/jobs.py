@@ -1,0 +1,153 @@
+"""Workers and publishers of durable queues and groups, on real daemons."""
+import collections
+import contextlib
+import json
+import signal
+import socket
+import threading
+import time
+
+from support.api import Refused
+from support.harness import Case, alive
+from support.waiting import PATIENCE, eventually
+
+Start = collections.namedtuple("Start", "number head at")
+
+
+class Crash(Exception):
+    """Ends the worker's connection, as a segmentation fault would."""
+
+
+class Worker(threading.Thread):
+    """Does each job with work(number), which may raise. It connects again whenever it has lost its daemon."""
+
+    def __init__(self, host, work=lambda number: None, **options):
+        super().__init__(daemon=True)
+        self.host, self.work = host, work
+        self.options = {"topics": ["jobs/*"], **({} if "group" in options else {"queue": "work"}), **options}
+        self.starts, self.done, self.events = [], [], []
+        self.is_stopped = False
+        self.api = self.connect()
+        self.start()
+
+    def connect(self):
+        api = self.host.api()
+        try:
+            api.call("subscribe", **self.options)
+        except Exception:
+            api.close()
+            raise
+        api.sock.settimeout(None)
+        return api
+
+    def send(self, **request):
+        self.api.sock.sendall(json.dumps(request).encode() + b"\n")
+
+    def serve(self):
+        while event := self.api.read_event():
+            head, payload = event
+            if head.get("event") != "message":
+                self.events += [head] if "event" in head else []
+                continue
+            number = int(payload.split()[0])
+            self.starts.append(Start(number, head, time.monotonic()))
+            try:
+                self.work(number)
+            except RuntimeError as error:
+                cause = {"error": str(error)} if "queue" in self.options else {"delay": 0.05}
+                self.send(op="release", message=head["id"], failed=True, **cause)
+            else:
+                self.done.append(number)
+                self.send(op="confirm", message=head["id"])
+
+    def run(self):
+        while not self.is_stopped:
+            try:
+                self.api = self.api or self.connect()
+                self.serve()
+            except (Crash, OSError, Refused):
+                time.sleep(0.05)
+            api, self.api = self.api, None
+            if api:
+                api.close()
+
+    def stop(self):
+        self.is_stopped = True
+        with contextlib.suppress(AttributeError, OSError):  # it has no connection just now
+            self.api.sock.shutdown(socket.SHUT_RDWR)
+        self.join(PATIENCE)
+
+
+def fail(_):
+    raise RuntimeError("the database is down")
+
+
+def publish(host, numbers, size=0, topic="jobs/a", **options):
+    """Returns the last reply."""
+    payloads = [(b"%d" % number).ljust(size) for number in numbers]
+    with host.api() as api:
+        for begin in range(0, len(payloads), 250):
+            part = payloads[begin:begin + 250]
+            reply = api.ask(b"".join(part), op="publish", topic=topic, sizes=[len(each) for each in part], **options)
+    return reply
+
+
+def done_by(*workers):
+    return sorted(number for worker in workers for number in list(worker.done))
+
+
+def queue_on(host):
+    return next(iter(host.call("queues")["queues"]), {})
+
+
+def count_on(host, key):
+    return (queue_on(host).get("counts") or {}).get(key)
+
+
+class JobsCase(Case):
+    def tearDown(self):
+        for worker in getattr(self, "workers", []):
+            worker.stop()
+        super().tearDown()
+
+    def worker(self, host, *arguments, **options):
+        self.workers = [*getattr(self, "workers", []), Worker(host, *arguments, **options)]
+        return self.workers[-1]
+
+    def queue_network(self, *names, config="", **options):
+        """The hosts keep their ports, so they find each other again after a restart."""
+        hosts = self.network_of(*names, config=config)
+        for host in hosts:
+            host.write_config(config, listen=f'addresses = ["127.0.0.1"]\nport = {host.port()}\n')
+        hosts[0].call("queue.create", queue="work", topics=["jobs/*"], **options)
+        self.await_holders(hosts, len(options.get("holders", hosts[:3])))
+        return hosts
+
+    def join(self, name, member):
+        host = self.daemon(name).start()
+        host.call("network.join", token=member.call("network.invite")["token"], seeds=[member.address()])
+        eventually(lambda: name in alive(member) and queue_on(host), f"{name} to know the queue")
+        return host
+
+    def await_holders(self, hosts, count):
+        for host in hosts:
+            eventually(lambda h=host: [one["state"] for one in queue_on(h).get("holders", [])].count("ok") == count,
+                       f"{host.name} to see {count} holders")
+
+    def await_count(self, hosts, **counts):
+        for host in hosts:
+            eventually(lambda h=host: all(count_on(h, key) == count for key, count in counts.items()),
+                       f"{counts} on {host.name}")
+
+    def assert_done(self, workers, numbers, once=True):
+        eventually(lambda: set(done_by(*workers)) >= set(numbers), "all jobs to be done")
+        done = done_by(*workers)
+        self.assertEqual(done if once else sorted(set(done)), list(numbers))
+
+    def restart(self, *hosts, number=signal.SIGTERM):
+        for host in hosts:
+            host.process.send_signal(number)
+        for host in hosts:
+            host.stop(number)
+        for host in hosts:
+            host.start()
