@@ -21,6 +21,7 @@ import at_once  # noqa: E402
 import before_after  # noqa: E402
 import backlog  # noqa: E402
 import catch_up  # noqa: E402
+import celery_tasks  # noqa: E402
 import churn  # noqa: E402
 import cliffs  # noqa: E402
 import codecs_bench  # noqa: E402
@@ -78,10 +79,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
-              "socket_io": socket_io}
+              "socket_io": socket_io, "celery": celery_tasks}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"backlog", "groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
-        "socket_io"}
+        "socket_io", "celery"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

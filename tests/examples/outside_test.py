@@ -69,6 +69,13 @@ console.log((await client.members())[0].name, "says", await heard);
 await Promise.all([first.close(), second.close()]);
 await client.close();
 """
+KOMBU = """
+import hearsay.kombu, kombu
+
+with kombu.Connection("hearsay://") as connection, connection.SimpleQueue("greetings") as queue:
+    queue.put("hello")
+    print(queue.get(timeout=10).payload)
+"""
 
 
 class Outside(Case):
@@ -125,6 +132,9 @@ class Outside(Case):
             self.typed(f"{line} --no-build-isolation --no-index")
         self.assertIn("/env/lib/", self.typed("env/bin/python -Ic 'import hearsay; print(hearsay.__file__)'"))
         self.assertEqual(self.typed("env/bin/python -I listen.py"), "alpha says hello\n")
+        if "HEARSAY_PYTHON" not in os.environ:  # that of another architecture has no kombu
+            (pathlib.Path(self.folder) / "tasks.py").write_text(KOMBU)
+            self.assertEqual(self.typed("env/bin/python -I tasks.py"), "hello\n")
 
     def test_installed_by_pip(self):
         self.listen_after_pip("env/bin/python -m pip install git+file:///path/to/hearsay")
