@@ -229,6 +229,8 @@ class _Worker(_Feed[Job]):
     def _end(self, is_in_order: bool) -> None:
         """Leaves in order also after an exception, so that only the jobs at hand are repeated."""
         try:
+            if (connection := self._connection) is not None and not connection.is_ours():
+                return  # after a fork the jobs are the parent's
             self.drain()
             deadline = _deadline(_LEAVE_TIMEOUT)
             with contextlib.suppress(Error):
