@@ -225,5 +225,28 @@ class Extension(Case):
         self.assertIn("cancelled after 0.1 s", log.output[0])
 
 
+class Queues(Case):
+    def test_run_passes_an_error_on_and_the_job_can_be_shown_and_retried(self):
+        def work(job):
+            if job.attempt == 2:
+                jobs.drain()
+            raise OSError("ä" * 300)
+
+        with self.assertLogs("hearsay"), hearsay.jobs("t", queue="q", attempts=2, path=self.path) as jobs:
+            sent = self.client.publish("t", "payload", headers={"k": "v"})
+            jobs.run(work, retry_delay=0)
+        eventually(lambda: self.client.queue_jobs("q", state="failed"), "the job to fail")
+        job = self.client.queue_job("q", sent)
+        self.assertEqual((job["error"], job["payload"], job["headers"]),
+                         ("OSError: " + "ä" * 95, b"payload", {"k": "v"}))
+        self.assertEqual((self.client.retry_jobs("q", []), self.client.retry_jobs("q", sent)), (0, 1))
+
+    def test_more_jobs_are_listed_and_cancelled_than_fit_one_request(self):
+        self.client.create_queue("q", "t")
+        sent = self.client.publish_many("t", [""] * 2100, delay=3600)
+        self.assertEqual([job["id"] for job in self.client.queue_jobs("q", state="delayed", limit=5000)], sent)
+        self.assertEqual(self.client.cancel_jobs("q", sent), 2100)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

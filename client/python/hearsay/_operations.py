@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._errors import Refused, TooOld
-from ._protocol import PUBLISH_MAX, _bytes_of, _headers, _parts_of, _selection, _tell_too_old, _topic, _words
+from ._protocol import _bytes_of, _headers, _parts_of, _selection, _tell_too_old, _topic, _words
 from ._records import Kept, Value, _kept_of, _value_of
 
 if TYPE_CHECKING:
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     _Arguments = ParamSpec("_Arguments")
 
 _Result = TypeVar("_Result")
+
+_JOBS_MAX = 1000  # in one request or reply
 
 
 def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, _Result]],
@@ -208,7 +210,7 @@ class _Operations:
         jobs: list[dict[str, Any]] = []
         after = None
         while len(jobs) < limit:
-            reply = await self._call("queue.jobs", queue=queue, state=state, limit=min(limit - len(jobs), 1000),
+            reply = await self._call("queue.jobs", queue=queue, state=state, limit=min(limit - len(jobs), _JOBS_MAX),
                                      after=after)
             jobs += reply["jobs"]
             if not (after := reply.get("next")):
@@ -239,8 +241,8 @@ class _Operations:
 async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | Iterable[str]) -> int:
     """No ids make no request, which would mean all jobs."""
     ids, count = _words(jobs), 0
-    for at in range(0, len(ids), PUBLISH_MAX):
-        count += (await client._call(op, queue=queue, messages=ids[at:at + PUBLISH_MAX]))["count"]
+    for at in range(0, len(ids), _JOBS_MAX):
+        count += (await client._call(op, queue=queue, messages=ids[at:at + _JOBS_MAX]))["count"]
     return count
 
 
