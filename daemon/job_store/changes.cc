@@ -95,14 +95,16 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
          row.next();)
         found.keys.push_back({row.fixed<crypto::Uid>(0), row.number(1)});
     for (SqliteRows row = database_.query(
-             "SELECT uid, idx, version, attempts, flags, due, host, error FROM jobs CROSS JOIN "
-             "batches ON number = batch WHERE revision > ? AND revision <= ?",
+             "SELECT uid, idx, version, attempts, flags, due, host, error, batch FROM jobs "
+             "CROSS JOIN batches ON number = batch WHERE revision > ? AND revision <= ?",
              after, found.end);
-         row.next();)
+         row.next();) {
+        found.last_batch = std::max(found.last_batch, row.number(8));
         found.states.push_back(
             {{row.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(row.number(1))},
              state_in(row, 2),
              failure_in(row, 6)});
+    }
     return found;
 }
 

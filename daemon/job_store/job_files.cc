@@ -5,6 +5,7 @@
 
 #include <cstdio>
 
+#include "crypto/network.h"
 #include "os/atomic_file.h"
 
 namespace hearsay::host {
@@ -59,8 +60,9 @@ SqliteJobStore* JobFiles::open(const QueueFile& file, const std::string& path) {
 }
 
 QueueDisk::Outcome JobFiles::run(const QueueFile& file, const QueueDisk::Work& work) {
-    const std::string path =
-        folder_ + '/' + crypto::to_hex(file.network.view().first(8)) + '/' + file.name + ".db";
+    Bytes network;  // as `hearsay network show` prints it
+    ByteWriter(network).u64(crypto::network_tag(file.network));
+    const std::string path = folder_ + '/' + crypto::to_hex(network) + '/' + file.name + ".db";
     QueueDisk::Outcome outcome;
     try {
         if (SqliteJobStore* const store = open(file, path)) {

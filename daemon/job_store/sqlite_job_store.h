@@ -7,7 +7,7 @@ namespace hearsay::host {
 
 // A queue's jobs in SQLite; docs/decisions/0090 has the reasons. Every method throws SqliteError.
 // After that the object is to be destroyed, which rolls its transaction back.
-class SqliteJobStore final : public JobStore {
+class SqliteJobStore : public JobStore {
 public:
     static constexpr std::uint64_t kSchemaVersion = 1;
     // One step of anything looks at so many rows, which takes some tens of milliseconds at most.

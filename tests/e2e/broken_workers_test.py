@@ -32,14 +32,8 @@ class InGroup(JobsCase):
 
     def test_a_host_that_was_cut_off_from_everything_cancels_nothing(self):
         a, b, c = self.network_of("a", "b", "c")
-        may_work = threading.Event()
-        self.addCleanup(may_work.set)
-
-        def wait(_):
-            may_work.wait()
-        healthy = [self.worker(host, wait, limit=1, **self.place) for host in (a, b)]
-        is_cut = threading.Event()
-        self.addCleanup(is_cut.set)
+        may_work, is_cut = threading.Event(), threading.Event()
+        healthy = [self.worker(host, lambda _: may_work.wait(), limit=1, **self.place) for host in (a, b)]
         cut_off = self.worker(c, lambda number: (is_cut.wait(), fail(number)), attempts=2, **self.place)
         self.await_workers([a, b, c], 3)
         publish(a, range(100))

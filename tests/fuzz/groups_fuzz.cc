@@ -134,7 +134,7 @@ void run(ByteView bytes) {
     ByteWriter writer(saved);
     group.save(writer);
     ByteReader reader(saved);
-    INSIST(Group({}).restore(reader, now));
+    INSIST(Group({}, budget, group.jobs().is_durable()).restore(reader, now));
 }
 
 }  // namespace

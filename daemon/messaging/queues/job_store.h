@@ -85,6 +85,7 @@ struct JobChanges {
     std::vector<State> states;
     bool is_last = false;   // there are no more
     std::uint64_t end = 0;  // the revision up to which they go
+    std::uint64_t last_batch = 0;  // the highest number of a batch of `states`
 
     static void fields(auto& io, auto& self) {
         io(self.done, self.keys, self.states, self.is_last);

@@ -31,6 +31,7 @@ void Replicator::follow(std::uint64_t epoch) {
             peer = {.session = peer.session,
                     .changes = peer.changes,
                     .batches = peer.batches,
+                    .early = peer.early,
                     .has_asked = peer.has_asked,
                     .heard_at = now_().monotonic};
         peer.is_holder = true;
@@ -144,6 +145,7 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         SyncPage page = begun;
         page.changes = store.changes(changes);
         Sent sent{page.serial, page.changes.end, batches, {}, true};
+        if (page.changes.last_batch > batches) sent.early = {changes, page.changes.last_batch};
         if (!page.changes.is_last) return std::pair(std::move(page), std::move(sent));
         std::size_t size = 0;
         for (const BatchHead& head : wanted) {
@@ -173,6 +175,7 @@ void Replicator::note_session(Peer& peer, std::uint64_t session) const {
         before == 0 || before == session)
         return;
     peer.changes = peer.batches = peer.serial = 0;
+    peer.early.reset();
     peer.wanted.clear();
     peer.sent.reset();
     peer.next_at = now_().monotonic;
@@ -193,6 +196,11 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     peer.changes = sent.changes_end;
     peer.next_at = sent.has_more ? now : now + kPause;
     if (!peer.is_holder) return;
+    if (sent.early) {
+        const Early before = peer.early.value_or(*sent.early);
+        peer.early = {std::min(before.revision, sent.early->revision),
+                      std::max(before.batch, sent.early->batch)};
+    }
     if (ack.term != term_) return void(peer.next_at = now + kPause);
 
     // What it lacks is in the order of the page.
@@ -212,6 +220,8 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     const bool is_refused = has_sent_batches && end == peer.batches;
     if (!peer.wanted.empty()) peer.next_at = is_refused ? now + kPatienceMin : now;
     peer.batches = end;
+    if (peer.early && peer.early->batch <= end)
+        peer.changes = std::exchange(peer.early, std::nullopt)->revision;
     on_stored(sender, stored);
 }
 

@@ -65,6 +65,13 @@ public:
     bool has_handed_over() const;
 
 private:
+    // A holder ignores the state of a job that it lacks, and the flood may bring that job later
+    // without it. So the changes behind `revision` are sent again once it has the batches to
+    // `batch`.
+    struct Early {
+        std::uint64_t revision = 0;
+        std::uint64_t batch = 0;
+    };
     struct Sent {
         std::uint64_t serial = 0;
         std::uint64_t changes_end = 0;
@@ -72,6 +79,7 @@ private:
         std::vector<std::pair<std::uint64_t, BatchHead>> heads{};
         bool has_more = false;
         Instant at{};
+        std::optional<Early> early{};
     };
     struct Peer {
         bool is_holder = false;
@@ -83,6 +91,7 @@ private:
         // What it has acknowledged: a revision, and the number of a batch.
         std::uint64_t changes = 0;
         std::uint64_t batches = 0;
+        std::optional<Early> early{};
         std::vector<BatchHead> wanted{};
         std::uint64_t serial = 0;  // of the page that is being read or is under way; 0: none
         std::optional<Sent> sent{};

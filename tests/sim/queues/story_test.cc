@@ -353,7 +353,8 @@ TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", 
         QueueStory story(seed);
         story.tell();
         for (const auto& [rule, what] : story.breaches)
-            FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed));
+            FAIL_CHECK(rule << ": " << what << "; replay with HEARSAY_SIM_SEED=" << seed
+                            << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
     }
 }
 

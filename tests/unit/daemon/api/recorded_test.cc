@@ -81,14 +81,35 @@ void fill_rules(gossip::KeepingSnapshot& keeping) {
     keeping.keeper = recorded_key(9);
     keeping.is_proven = keeping.is_keeper = keeping.is_closed = keeping.has_compared = true;
     keeping.needs_recovery_line = true;
-    keeping.hosts = {
-        {recorded_key(1), "alpha", in, DecidedBy::keeper, 0, {"ops"}, true, true, false, false,
-         HasSecret::same, "alpha"},
-        {recorded_key(2), "beta", in, DecidedBy::person, kRecordedMs, {"ops", "web"}, false, true,
-         true, false, HasSecret::no, "beta"},
-        {recorded_key(3), "gamma", in, DecidedBy::invitation, kRecordedMs, {}},
-        {recorded_key(5), "", waiting, DecidedBy::nobody, 0, {}},
-        {recorded_key(6), "thief", out, DecidedBy::person, kRecordedMs, {}}};
+    keeping.hosts = {{recorded_key(1),
+                      "alpha",
+                      in,
+                      DecidedBy::keeper,
+                      0,
+                      {"ops"},
+                      true,
+                      true,
+                      false,
+                      false,
+                      false,
+                      HasSecret::same,
+                      "alpha"},
+                     {recorded_key(2),
+                      "beta",
+                      in,
+                      DecidedBy::person,
+                      kRecordedMs,
+                      {"ops", "web"},
+                      false,
+                      true,
+                      false,
+                      true,
+                      false,
+                      HasSecret::no,
+                      "beta"},
+                     {recorded_key(3), "gamma", in, DecidedBy::invitation, kRecordedMs, {}},
+                     {recorded_key(5), "", waiting, DecidedBy::nobody, 0, {}},
+                     {recorded_key(6), "thief", out, DecidedBy::person, kRecordedMs, {}}};
     keeping.rules = {{"deploy/*", {"ops"}}};
     keeping.invitations = {{recorded_key(7), {"web"}, kRecordedMs, kRecordedMs + 86'400'000, true}};
     keeping.claims = {{recorded_key(8), {recorded_key(2)}}};

@@ -25,7 +25,7 @@ TEST_CASE("a table that is full of jobs without a message reports them to make r
 
 TEST_CASE("an update is read back, and refused if it is cut short or out of bounds", "[groups]") {
     const JobRange held{{{{7}}, 3}, 2, 99, {5, JobStatus::held, 11, 2, true, 17}};
-    GroupUpdate update{1, 2, 3, true, {{3, 4}}, {5}, {{6, 7}}, {{8, {held}}}, {held}};
+    GroupUpdate update{1, 2, 3, true, {{3, 4}}, {5}, {{6, 7}}, {{8, {held}}}, {held}, {}};
     update.jobs.push_back({held.at(2), 1, 99});
     const Bytes bytes = encode_update(update);
     CHECK(decode_update(bytes) == update);
