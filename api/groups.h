@@ -36,7 +36,7 @@ struct Group {
     GroupCount expired;
     // Jobs that were given up, expired or did not fit within the last ten minutes.
     std::uint64_t recently_lost = 0;
-    // Messages that an earlier group of this name has left undone, and that are no jobs of this one.
+    // Messages that an earlier group of this name has left undone. They are no jobs of this one.
     std::uint64_t left_behind = 0;
     std::string json = {};
 

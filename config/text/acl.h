@@ -27,11 +27,14 @@ inline constexpr std::string_view kAclWholeFileTopic = "hearsay/files/whole";
 
 // api::kRetiredKey, by which a host only declines to store jobs.
 inline constexpr std::string_view kAclRetiredKey = "hearsay/queue/!retired";
+// api::kGroupPrefix and api::kQueuePrefix. A member's counts go by the ACL of its group or queue.
+inline constexpr std::string_view kAclGroupPrefix = "hearsay/group/";
+inline constexpr std::string_view kAclQueuePrefix = "hearsay/queue/";
 
 // The topic by which the ACLs judge a value. None applies to the empty one.
 constexpr std::string_view acl_topic_of_key(std::string_view key) {
     constexpr std::string_view kState = "/state";  // api::kStateSuffix
-    if ((key.starts_with("hearsay/group/") || key.starts_with("hearsay/queue/")) &&
+    if ((key.starts_with(kAclGroupPrefix) || key.starts_with(kAclQueuePrefix)) &&
         key.ends_with(kState))
         return key.substr(0, key.size() - kState.size());
     return key == kAclFilesKey || key == kAclRetiredKey ? "" : key;

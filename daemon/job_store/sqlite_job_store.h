@@ -78,7 +78,6 @@ private:
     static JobState state_in(const SqliteRows& row, int column);
     static JobFailure failure_in(const SqliteRows& row, int column);
 
-    // jobs.cc
     void create_tables();
     std::optional<Batch> find(const crypto::Uid& uid);
     std::optional<Batch> find(const BatchHead& head);
@@ -92,7 +91,6 @@ private:
     void set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                    const JobFailure* failure);
 
-    // changes.cc
     bool is_done(std::uint64_t stream, std::uint64_t first, std::uint64_t last);
     void note_done(JobChanges::Done done);
     void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);
@@ -101,7 +99,6 @@ private:
     bool is_key_used(const crypto::Uid& key);
     void forget_oldest();
 
-    // chores.cc
     std::uint64_t next_chores_ms();
     bool has_pages_to_free();
 

@@ -210,7 +210,8 @@ class OneHost(Groups):
         self.worker(small).leave()
         for count in range(1, 25):
             small.call("publish", bytes(1 << 20), topic="jobs/a")
-            self.await_count(small, "waiting", count)
+            eventually(lambda n=count: (now := listed(small))["waiting"] + now.get("recently_lost", 0) == n, "the job")
+        self.assertLess(listed(small)["waiting"], 16)
         worker = self.worker(small, limit=1)
         eventually(lambda: len(worker.done) + sum(gap["messages"] for gap in worker.events) == 24, "a gap")
         self.assertEqual({(gap["event"], gap["reason"]) for gap in worker.events}, {("gap", "dropped")})

@@ -61,8 +61,8 @@ class Keys(SharedNetwork):
                                   ("subscribe", None, {"topics": ["t"], "name": "durable"}),
                                   ("subscribe", None, {"topics": ["t"], "group": "workers"})):
             with self.subTest(op, **keys), self.keeper.api() as api:
-                warnings = api.call(op, payload, delay=5, hosts=["db1"], **keys)["warnings"]
-                self.assertEqual(warnings[-1], f'{op} does not take, and has ignored: "delay", "hosts"')
+                warnings = api.call(op, payload, failed=True, hosts=["db1"], **keys)["warnings"]
+                self.assertEqual(warnings[-1], f'{op} does not take, and has ignored: "failed", "hosts"')
                 self.assertEqual(len(warnings), 2 if "a=b" in keys.get("to", []) or op == "get" else 1)
                 self.assertNotIn("warnings", api.call("ping"))
 

@@ -8,6 +8,10 @@
 
 namespace hearsay::host {
 
+static_assert(config::kAclGroupPrefix == api::kGroupPrefix &&
+              config::kAclQueuePrefix == api::kQueuePrefix &&
+              config::kAclRetiredKey == api::kRetiredKey);
+
 MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left) {
     return std::max<MemberId>(gossip::first_bytes_of(host) + epoch + (left << 48), 1);
 }

@@ -37,8 +37,11 @@ struct MemoryStore : SqliteJobStore {
         return all;
     }
     void learn_from(MemoryStore& other) {
-        for (const auto& [number, head] : other.heads(0, kNever, 100'000))
-            if (!has(head)) add(other.load(head).value());
+        for (const auto& [number, head] : other.heads(0, kNever, 100'000)) {
+            JobBatch batch = other.load(head).value();
+            batch.uid = batch_of(head.seq, 1).uid;
+            add(batch);
+        }
         for (JobChanges page; !page.is_last; merge(page)) page = other.changes(page.end);
     }
 };

@@ -1,0 +1,649 @@
+#include "daemon/job_store/sqlite_job_store.h"
+
+#include "crypto/short_hash.h"
+#include "daemon/gossip/told/kept.h"
+#include "daemon/messaging/port/unset_clock.h"
+
+namespace hearsay::host {
+namespace {
+
+// The lock is held for good, so there is no shared memory that a full disk could tear. Freed pages
+// are not overwritten, which would double what is written.
+constexpr const char* kSettings = R"(
+    PRAGMA locking_mode = EXCLUSIVE;
+    PRAGMA auto_vacuum = INCREMENTAL;
+    PRAGMA journal_mode = WAL;
+    PRAGMA synchronous = FULL;
+    PRAGMA journal_size_limit = 8388608;
+    PRAGMA secure_delete = FAST;
+    PRAGMA temp_store = MEMORY;
+)";
+
+// A job has a `place` while it is due. Without one it is delayed until `due`, or has failed if that
+// is kNever. It has a `revision` once it has a state or a failure that other hosts have to learn.
+constexpr const char* kTables = R"(
+    CREATE TABLE totals(created, revision, last_batch, last_place, waiting, delayed, failed, bytes,
+                        done, done_floor, keys_floor);
+    INSERT INTO totals VALUES (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+    CREATE TABLE batches(number INTEGER PRIMARY KEY, stream, seq, after, count, uid UNIQUE, size,
+                         publisher, created, UNIQUE(stream, seq));
+    CREATE TABLE bodies(batch INTEGER PRIMARY KEY, checksum, bytes);
+    CREATE TABLE jobs(batch, idx, topic, place, expires, key, revision, version, attempts, flags,
+                      due, host, error, PRIMARY KEY(batch, idx)) WITHOUT ROWID;
+    CREATE INDEX jobs_by_place ON jobs(place) WHERE place IS NOT NULL;
+    CREATE INDEX jobs_by_due ON jobs(due) WHERE place IS NULL;
+    CREATE INDEX jobs_by_expiry ON jobs(expires)
+        WHERE expires IS NOT NULL AND due < 9223372036854775807;
+    CREATE INDEX jobs_by_key ON jobs(key) WHERE key IS NOT NULL;
+    CREATE INDEX jobs_by_revision ON jobs(revision) WHERE revision IS NOT NULL;
+    CREATE TABLE done(stream, first, last, at, revision, PRIMARY KEY(stream, first)) WITHOUT ROWID;
+    CREATE INDEX done_by_revision ON done(revision);
+    CREATE TABLE keys(key PRIMARY KEY, at, revision) WITHOUT ROWID;
+    CREATE INDEX keys_by_revision ON keys(revision);
+    PRAGMA user_version = 1;
+)";
+
+// SQLite does not notice damage within a value.
+std::uint64_t checksum_of(ByteView bytes) { return crypto::short_hash({}, bytes); }
+
+std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
+    return number == 0 ? std::nullopt : std::optional(number);
+}
+
+constexpr std::uint64_t kIndexMask = JobRange::kIndexEnd - 1;
+constexpr auto kKeyKeptForMs =
+    static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
+
+// No delay is longer, so a job that is due still later was dated by a wrong clock.
+constexpr std::uint64_t kDelayMsMax =
+    gossip::KeptMessage::kLifetimeMsMax + std::uint64_t{86'400'000};
+// 4 MiB. Less is left for the next jobs.
+constexpr std::uint64_t kFreePagesMin = 1024;
+
+}  // namespace
+
+// ---- how jobs enter and leave the tables --------------------------------------------------------
+
+SqliteJobStore::SqliteJobStore(const std::string& path, std::function<bool()> has_room,
+                               std::size_t remembered_max)
+    : database_(path), has_room_(std::move(has_room)), remembered_max_(remembered_max) {
+    database_.run_script(kSettings);
+    const std::uint64_t version = database_.number("PRAGMA user_version").value_or(0);
+    if (version > kSchemaVersion) throw SqliteError("a newer hearsay has written it", false);
+    if (version == 0) create_tables();
+    SqliteRows row = database_.query("SELECT * FROM totals");
+    if (!row.next()) throw SqliteError("its totals are missing", true);
+    totals_ = {row.number(0), row.number(1), row.number(2), row.number(3),
+               row.number(4), row.number(5), row.number(6), row.number(7),
+               row.number(8), row.number(9), row.number(10)};
+}
+
+void SqliteJobStore::create_tables() {
+    database_.run("BEGIN");
+    database_.run_script(kTables);
+    database_.run("COMMIT");
+}
+
+// The first transaction writes in any case, so it shows whether a disk that has failed works again.
+void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work) {
+    const Totals before = totals_;
+    database_.run("BEGIN");
+    totals_.created = created;
+    if (std::exchange(is_unwritten_, false)) ++totals_.revision;
+    work(*this);
+    if (const Totals& now = totals_; now != before)
+        database_.run(
+            "UPDATE totals SET (created, revision, last_batch, last_place, waiting, "
+            "delayed, failed, bytes, done, done_floor, keys_floor) = "
+            "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            now.created, now.revision, now.last_batch, now.last_place, now.waiting, now.delayed,
+            now.failed, now.bytes, now.done, now.done_floor_ms, now.keys_floor_ms);
+    database_.run("COMMIT");
+}
+
+SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column) {
+    return {row.number(column),
+            {row.number(column + 1), row.number(column + 2), row.number(column + 3),
+             static_cast<std::uint32_t>(row.number(column + 4))},
+            row.fixed<crypto::Uid>(column + 5),
+            row.number(column + 6)};
+}
+
+// Of the columns version, attempts, flags and due.
+JobState SqliteJobStore::state_in(const SqliteRows& row, int column) {
+    JobState state{.version = static_cast<std::uint32_t>(row.number(column)),
+                   .attempts = static_cast<std::uint32_t>(row.number(column + 1)),
+                   .due_ms = row.number(column + 3)};
+    state.set_flags(static_cast<std::uint8_t>(row.number(column + 2)));
+    return state;
+}
+
+JobFailure SqliteJobStore::failure_in(const SqliteRows& row, int column) {
+    return {row.fixed<crypto::NodeId>(column), error_line(row.text(column + 1))};
+}
+
+std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const crypto::Uid& uid) {
+    SqliteRows row = database_.query("SELECT * FROM batches WHERE uid = ?", uid.view());
+    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+}
+
+std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const BatchHead& head) {
+    SqliteRows row = database_.query("SELECT * FROM batches WHERE stream = ? AND seq = ?",
+                                     head.stream, head.seq);
+    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+}
+
+Bytes SqliteJobStore::body_of(std::uint64_t batch) {
+    SqliteRows row = database_.query("SELECT checksum, bytes FROM bodies WHERE batch = ?", batch);
+    if (!row.next() || checksum_of(row.bytes(1)) != row.number(0))
+        throw SqliteError("a job is not as it was written", true);
+    return {row.bytes(1).begin(), row.bytes(1).end()};
+}
+
+std::uint64_t& SqliteJobStore::count_of(bool has_place, std::uint64_t due_ms) {
+    return has_place ? totals_.waiting : due_ms == kNever ? totals_.failed : totals_.delayed;
+}
+
+JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
+    const BatchHead& head = batch.head;
+    if (has(head)) return Added::is_known;
+    if (!has_room_()) return Added::no_room;
+    const std::uint64_t base = head.seq << kJobIndexBits;
+    const bool is_partly_done = database_.number(
+                                    "SELECT last FROM done WHERE stream = ? AND first < ? "
+                                    "ORDER BY first DESC LIMIT 1",
+                                    head.stream, base + head.count) >= base;
+    const Batch added{totals_.last_batch + 1, head, batch.uid, batch.bytes.size()};
+    bool has_jobs = false;
+    for (const StoredJob& job : batch.jobs) {
+        if ((is_partly_done && is_done(head.stream, base + job.index, base + job.index)) ||
+            (job.key && is_duplicate(batch, job)))
+            continue;
+        insert(added.number, job);
+        has_jobs = true;
+    }
+    if (!has_jobs) return Added::is_new;
+    database_.run("INSERT INTO batches VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", ++totals_.last_batch,
+                  head.stream, head.seq, head.after, head.count, batch.uid.view(), added.size,
+                  batch.publisher.view(), batch.created_ms);
+    database_.run("INSERT INTO bodies VALUES (?, ?, ?)", added.number, checksum_of(batch.bytes),
+                  ByteView(batch.bytes));
+    totals_.bytes += added.size;
+    return Added::is_new;
+}
+
+// Of two open jobs with one key each host keeps the older, unless workers may have the other. The
+// loser does not count as done, or two hosts that chose differently would delete both.
+bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
+    if (is_key_used(*job.key)) {
+        note_done(batch.head, job.index, job.index);
+        return true;
+    }
+    Batch twins;
+    std::uint32_t index = 0;
+    {
+        SqliteRows twin = database_.query(
+            "SELECT idx, place, created, batches.* FROM jobs LEFT JOIN batches "
+            "ON number = batch WHERE key = ?",
+            job.key->view());
+        if (!twin.next()) return false;
+        const bool is_offered = !twin.is_null(1) && twin.number(1) <= read_to_;
+        twins = batch_in(twin, 3);
+        index = static_cast<std::uint32_t>(twin.number(0));
+        if (is_offered || std::tuple(twin.number(2), twins.head.stream, twins.head.seq) <
+                              std::tuple(batch.created_ms, batch.head.stream, batch.head.seq))
+            return true;
+    }
+    erase(twins, index, index, Erasure::dropped);
+    return false;
+}
+
+void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
+    const JobState& state = job.state;
+    const bool is_due = state.due_ms <= now_ms_;
+    const bool has_failure = !job.failure.error.empty();
+    database_.run("INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", batch,
+                  job.index, std::string_view(job.topic),
+                  unless_zero(is_due ? ++totals_.last_place : 0),
+                  unless_zero(state.is_retried ? 0 : job.expires_ms),
+                  job.key ? std::optional(job.key->view()) : std::nullopt,
+                  unless_zero(state.version > 0 ? ++totals_.revision : 0), state.version,
+                  state.attempts, state.flags(), state.due_ms,
+                  has_failure ? std::optional(job.failure.host.view()) : std::nullopt,
+                  has_failure ? std::optional(std::string_view(job.failure.error)) : std::nullopt);
+    ++count_of(is_due, state.due_ms);
+}
+
+std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std::uint32_t last,
+                                    Erasure why) {
+    const bool is_finished = why == Erasure::finished;
+    std::uint64_t count = 0;
+    std::vector<crypto::Uid> keys;
+    for (SqliteRows job = database_.query("SELECT idx, place, due, key FROM jobs "
+                                          "WHERE batch = ? AND idx BETWEEN ? AND ?",
+                                          batch.number, first, last);
+         job.next(); ++count) {
+        --count_of(!job.is_null(1), job.number(2));
+        if (is_finished && !job.is_null(3)) keys.push_back(job.fixed<crypto::Uid>(3));
+        if (is_finished && !job.is_null(1) && job.number(1) <= read_to_)
+            append_jobs(news_, {{batch.uid, static_cast<std::uint32_t>(job.number(0))},
+                                1,
+                                kNever,
+                                {.status = JobStatus::finished}});
+    }
+    if (count == 0) return 0;
+    database_.run("DELETE FROM jobs WHERE batch = ? AND idx BETWEEN ? AND ?", batch.number, first,
+                  last);
+    if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? LIMIT 1", batch.number)) {
+        database_.run("DELETE FROM batches WHERE number = ?", batch.number);
+        database_.run("DELETE FROM bodies WHERE batch = ?", batch.number);
+        totals_.bytes -= batch.size;
+    }
+    if (is_finished) totals_.done += count;
+    for (const crypto::Uid& key : keys) use_key(key, now_ms_);
+    return count;
+}
+
+void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32_t last) {
+    if (erase(batch, first, last, Erasure::finished) > 0) note_done(batch.head, first, last);
+}
+
+bool SqliteJobStore::drop(std::uint64_t until) {
+    for (std::uint64_t rows = 0; rows < kRowsPerStep;) {
+        Batch batch;
+        if (SqliteRows row =
+                database_.query("SELECT * FROM batches WHERE number <= ? LIMIT 1", until);
+            row.next())
+            batch = batch_in(row);
+        else
+            return true;
+        const std::uint64_t count = erase(batch, 0, batch.head.count, Erasure::dropped);
+        if (count == 0) throw SqliteError("a batch has lost its jobs", true);
+        rows += count;
+    }
+    return false;
+}
+
+void SqliteJobStore::apply(const JobRange& jobs) {
+    const auto batch = find(jobs.first.uid);
+    if (!batch || jobs.first.index >= batch->head.count) return;
+    const std::uint32_t last = std::min(jobs.first.index + jobs.count, batch->head.count) - 1;
+    if (jobs.state.is_finished()) return finish(*batch, jobs.first.index, last);
+    for (std::uint32_t index = jobs.first.index; index <= last; ++index)
+        set_state(*batch, index, jobs.state, nullptr);
+}
+
+// A job with a delay loses its place even if the delay is over, as windows drop it and have to read
+// it again.
+void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const JobState& state,
+                               const JobFailure* failure) {
+    std::uint64_t place = 0;
+    JobState before;
+    {
+        SqliteRows job = database_.query(
+            "SELECT place, version, attempts, flags, due FROM jobs "
+            "WHERE batch = ? AND idx = ?",
+            batch.number, index);
+        if (!job.next()) return;
+        place = job.number(0);
+        before = state_in(job, 1);
+    }
+    if (state.status != JobStatus::waiting || state <= before) return;
+    if (place != 0 && place <= read_to_) append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
+    --count_of(place != 0, before.due_ms);
+    if (state.due_ms != 0)
+        place = 0;
+    else if (place == 0)
+        place = ++totals_.last_place;
+    ++count_of(place != 0, state.due_ms);
+    database_.run(
+        "UPDATE jobs SET (place, revision, version, attempts, flags, due) = "
+        "(?3, ?4, ?5, ?6, ?7, ?8), expires = iif(?9, NULL, expires) "
+        "WHERE batch = ?1 AND idx = ?2",
+        batch.number, index, unless_zero(place), ++totals_.revision, state.version, state.attempts,
+        state.flags(), state.due_ms, state.is_retried);
+    if (failure != nullptr && !failure->error.empty()) note_failure({batch.uid, index}, *failure);
+}
+
+void SqliteJobStore::note_failure(const JobId& id, const JobFailure& failure) {
+    database_.run(
+        "UPDATE jobs SET (host, error, revision) = (?, ?, ?) "
+        "WHERE batch = (SELECT number FROM batches WHERE uid = ?) AND idx = ?",
+        failure.host.view(), std::string_view(failure.error), totals_.revision + 1, id.uid.view(),
+        id.index);
+    totals_.revision += database_.changes();
+}
+
+// ---- what is done, and how databases learn from each other --------------------------------------
+
+bool SqliteJobStore::is_done(std::uint64_t stream, std::uint64_t first, std::uint64_t last) {
+    return database_.number(
+               "SELECT last FROM done WHERE stream = ? AND first <= ? ORDER BY first DESC LIMIT 1",
+               stream, first) >= last;
+}
+
+// Ranges that touch become one, with a new revision.
+void SqliteJobStore::note_done(JobChanges::Done done) {
+    for (SqliteRows range = database_.query("SELECT first, last, at FROM done WHERE stream = ? "
+                                            "AND first <= ? ORDER BY first DESC",
+                                            done.stream, done.last + 1);
+         range.next() && range.number(1) + 1 >= done.first;) {
+        if (range.number(0) <= done.first && range.number(1) >= done.last &&
+            range.number(2) >= done.at_ms)
+            return;
+        done = {done.stream, std::min(done.first, range.number(0)),
+                std::max(done.last, range.number(1)), std::max(done.at_ms, range.number(2))};
+    }
+    database_.run("DELETE FROM done WHERE stream = ? AND first BETWEEN ? AND ?", done.stream,
+                  done.first, done.last);
+    database_.run("INSERT INTO done VALUES (?, ?, ?, ?, ?)", done.stream, done.first, done.last,
+                  std::max(done.at_ms, totals_.done_floor_ms + 1), ++totals_.revision);
+}
+
+// With its first job go the batches before it that have none, and with its last the unused indexes.
+void SqliteJobStore::note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last) {
+    const std::uint64_t base = head.seq << kJobIndexBits;
+    note_done({head.stream, first == 0 ? (head.after + 1) << kJobIndexBits : base + first,
+               base + (last + 1 == head.count ? kIndexMask : last), now_ms_});
+}
+
+bool SqliteJobStore::has(const BatchHead& head) {
+    const std::uint64_t base = head.seq << kJobIndexBits;
+    const auto batch = find(head);
+    if (batch && batch->head.after <= head.after) return true;
+    // A holder that has taken a batch from the flood learns only now what came before it.
+    const std::uint64_t first = (head.after + 1) << kJobIndexBits;
+    if (first < base && is_done(head.stream, base, base) && !is_done(head.stream, first, base))
+        note_done({head.stream, first, base, now_ms_});
+    if (!batch) return is_done(head.stream, base, base + head.count - 1);
+    database_.run("UPDATE batches SET after = ? WHERE number = ?", head.after, batch->number);
+    return true;
+}
+
+bool SqliteJobStore::is_key_used(const crypto::Uid& key) {
+    const auto at_ms = database_.number("SELECT at FROM keys WHERE key = ?", key.view());
+    return at_ms && *at_ms + kKeyKeptForMs > now_ms_;
+}
+
+// Another host may have done a twin of the job that is open here.
+void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
+    if (is_key_used(key)) return;
+    database_.run("INSERT OR REPLACE INTO keys VALUES (?, ?, ?)", key.view(), at_ms,
+                  ++totals_.revision);
+    Batch batch;
+    std::uint32_t index = 0;
+    {
+        SqliteRows twin = database_.query(
+            "SELECT idx, batches.* FROM jobs JOIN batches ON number = batch WHERE key = ?",
+            key.view());
+        if (!twin.next()) return;
+        index = static_cast<std::uint32_t>(twin.number(0));
+        batch = batch_in(twin, 1);
+    }
+    finish(batch, index, index);
+}
+
+JobChanges SqliteJobStore::changes(std::uint64_t after) {
+    JobChanges found;
+    const auto end = database_.number(
+        "SELECT revision FROM done WHERE revision > ?1 UNION ALL "
+        "SELECT revision FROM keys WHERE revision > ?1 UNION ALL "
+        "SELECT revision FROM jobs WHERE revision > ?1 ORDER BY 1 LIMIT 1 OFFSET ?2",
+        after, kRowsPerStep);
+    found.is_last = !end;
+    found.end = end.value_or(totals_.revision);
+    for (SqliteRows row = database_.query("SELECT * FROM done WHERE revision > ? AND revision <= ?",
+                                          after, found.end);
+         row.next();)
+        found.done.push_back({row.number(0), row.number(1), row.number(2), row.number(3)});
+    for (SqliteRows row = database_.query("SELECT * FROM keys WHERE revision > ? AND revision <= ?",
+                                          after, found.end);
+         row.next();)
+        found.keys.push_back({row.fixed<crypto::Uid>(0), row.number(1)});
+    for (SqliteRows row = database_.query(
+             "SELECT uid, idx, version, attempts, flags, due, host, error, batch FROM jobs "
+             "CROSS JOIN batches ON number = batch WHERE revision > ? AND revision <= ?",
+             after, found.end);
+         row.next();) {
+        found.last_batch = std::max(found.last_batch, row.number(8));
+        found.states.push_back(
+            {{row.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(row.number(1))},
+             state_in(row, 2),
+             failure_in(row, 6)});
+    }
+    return found;
+}
+
+void SqliteJobStore::merge_done(const JobChanges::Done& done) {
+    if (done.first > done.last || done.last >= kJobSeqEnd << kJobIndexBits ||
+        is_done(done.stream, done.first, done.last))
+        return;
+    std::vector<Batch> batches;
+    for (SqliteRows row =
+             database_.query("SELECT * FROM batches WHERE stream = ? AND seq BETWEEN ? AND ?",
+                             done.stream, done.first >> kJobIndexBits, done.last >> kJobIndexBits);
+         row.next();)
+        batches.push_back(batch_in(row));
+    std::uint64_t count = 0;
+    for (const Batch& batch : batches) {
+        const std::uint64_t base = batch.head.seq << kJobIndexBits;
+        count += erase(batch, static_cast<std::uint32_t>(std::max(done.first, base) - base),
+                       static_cast<std::uint32_t>(std::min(done.last - base, kIndexMask)),
+                       Erasure::finished);
+    }
+    // Or hosts would for ever tell each other what each has just forgotten.
+    if (count > 0 || done.at_ms > totals_.done_floor_ms) note_done(done);
+}
+
+void SqliteJobStore::merge(const JobChanges& changes) {
+    for (const JobChanges::Done& done : changes.done) merge_done(done);
+    for (const auto& [key, at_ms] : changes.keys)
+        if (at_ms > totals_.keys_floor_ms && at_ms + kKeyKeptForMs > now_ms_) use_key(key, at_ms);
+    for (const auto& [id, state, failure] : changes.states)
+        if (const auto batch = find(id.uid)) set_state(*batch, id.index, state, &failure);
+}
+
+void SqliteJobStore::forget_oldest() {
+    if (const auto floor = database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?",
+                                            remembered_max_))
+        database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
+    if (const auto floor = database_.number("SELECT at FROM keys ORDER BY at DESC LIMIT 1 OFFSET ?",
+                                            remembered_max_))
+        database_.run("DELETE FROM keys WHERE at <= ?", totals_.keys_floor_ms = *floor);
+}
+
+// ---- reading jobs -------------------------------------------------------------------------------
+
+std::optional<JobBatch> SqliteJobStore::load(const BatchHead& head) {
+    const auto batch = find(head);
+    if (!batch) return std::nullopt;
+    JobBatch loaded{batch->head, body_of(batch->number), {}};
+    for (SqliteRows job = database_.query("SELECT idx, version, attempts, flags, due, host, error "
+                                          "FROM jobs WHERE batch = ?",
+                                          batch->number);
+         job.next();)
+        loaded.jobs.push_back(
+            {static_cast<std::uint32_t>(job.number(0)), state_in(job, 1), failure_in(job, 5)});
+    return loaded;
+}
+
+std::vector<std::pair<std::uint64_t, BatchHead>> SqliteJobStore::heads(std::uint64_t after,
+                                                                       std::uint64_t until,
+                                                                       std::size_t limit) {
+    std::vector<std::pair<std::uint64_t, BatchHead>> found;
+    for (SqliteRows row = database_.query(
+             "SELECT * FROM batches WHERE number > ? AND number <= ? LIMIT ?", after, until, limit);
+         row.next();)
+        found.emplace_back(row.number(0), batch_in(row).head);
+    return found;
+}
+
+std::uint64_t SqliteJobStore::count_jobs(std::uint64_t after, std::uint64_t until) {
+    return *database_.number("SELECT count(*) FROM jobs WHERE batch > ? AND batch <= ?", after,
+                             until);
+}
+
+JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
+                                         const std::function<bool(std::string_view)>& wants) {
+    ReadyJobs page{{}, after};
+    std::uint64_t last_batch = 0;
+    std::size_t rows = 0;
+    std::size_t jobs = 0;
+    std::size_t bytes = 0;
+    SqliteRows job = database_.query(
+        "SELECT place, batch, idx, topic, expires, version, attempts, flags, due "
+        "FROM jobs WHERE place > ? ORDER BY place",
+        after);
+    for (; rows < 2 * kRowsPerStep && jobs < kPageJobs; ++rows) {
+        if (!job.next()) {
+            page.end = std::max(after, totals_.last_place);
+            break;
+        }
+        if (wants(job.text(3)) && (job.is_null(4) || job.number(4) > now_ms_)) {
+            if (job.number(1) != last_batch) {
+                if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
+                page.batches.push_back({{}, body_of(last_batch = job.number(1)), {}});
+                bytes += page.batches.back().bytes.size();
+            }
+            page.batches.back().jobs.push_back(
+                {static_cast<std::uint32_t>(job.number(2)), state_in(job, 5)});
+            ++jobs;
+        }
+        page.end = job.number(0);
+    }
+    read_to_ = std::max(read_to_, std::min(page.end, totals_.last_place));
+    return page;
+}
+
+std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
+    std::vector<ListedJob> listed;
+    const auto add = [&](std::uint64_t from, std::uint64_t until_batch, std::uint64_t limit) {
+        for (SqliteRows job = database_.query(
+                 "SELECT uid, idx, batch, publisher, created, topic, "
+                 "iif(place IS NOT NULL, 1, iif(due < ?1, 2, 3)) AS phase, version, attempts, "
+                 "flags, due, host, error FROM jobs CROSS JOIN batches ON number = batch "
+                 "WHERE (batch, idx) >= (?2, ?3) AND batch <= ?4 AND ?5 IN (0, phase) "
+                 "ORDER BY batch, idx LIMIT ?6",
+                 kNever, from >> kJobIndexBits, from % JobRange::kIndexEnd, until_batch,
+                 static_cast<std::uint64_t>(query.phase), limit);
+             job.next();)
+            listed.push_back(
+                {{job.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(job.number(1))},
+                 job.number(2) << kJobIndexBits | job.number(1),
+                 job.fixed<crypto::NodeId>(3),
+                 job.number(4),
+                 std::string(job.text(5)),
+                 static_cast<JobPhase>(job.number(6)),
+                 state_in(job, 7),
+                 failure_in(job, 11)});
+    };
+    if (query.ids.empty()) add(query.after + 1, totals_.last_batch, query.limit);
+    for (const JobId& id : query.ids) {
+        const auto batch = find(id.uid);
+        if (!batch || id.index >= batch->head.count) continue;
+        const std::size_t count = listed.size();
+        add(batch->number << kJobIndexBits | id.index, batch->number, 1);
+        if (listed.size() > count && listed.back().id != id) listed.pop_back();
+    }
+    return listed;
+}
+
+Bytes SqliteJobStore::bytes_of(const JobId& id) {
+    const auto batch = find(id.uid);
+    return batch ? body_of(batch->number) : Bytes();
+}
+
+api::Entries<std::uint64_t> SqliteJobStore::causes() {
+    api::Entries<std::uint64_t> found;
+    for (SqliteRows row = database_.query(
+             "SELECT error, count(*) FROM (SELECT error, place FROM jobs INDEXED BY "
+             "jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?) "
+             "WHERE place IS NULL AND error IS NOT NULL GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3",
+             kRowsPerStep);
+         row.next();)
+        found.emplace_back(error_line(row.text(0)), row.number(1));
+    return found;
+}
+
+StoreStatus SqliteJobStore::status() {
+    const auto oldest_ms = database_.number(
+        "SELECT max(created, due) FROM jobs CROSS JOIN batches ON number = batch "
+        "WHERE place IS NOT NULL ORDER BY place LIMIT 1");
+    return {{totals_.waiting, totals_.delayed, totals_.failed, totals_.bytes, totals_.done,
+             oldest_ms.value_or(0)},
+            totals_.revision,
+            totals_.last_batch,
+            totals_.last_place,
+            next_chores_ms(),
+            has_room_()};
+}
+
+// ---- what time asks of a database ---------------------------------------------------------------
+
+// Each page that is freed while most are in use would move another.
+bool SqliteJobStore::has_pages_to_free() {
+    const std::uint64_t unused = *database_.number("PRAGMA freelist_count");
+    return unused > kFreePagesMin && 4 * unused > 3 * *database_.number("PRAGMA page_count");
+}
+
+std::uint64_t SqliteJobStore::next_chores_ms() {
+    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4 || has_pages_to_free())
+        return now_ms_;
+    const auto due_ms = database_.number("SELECT min(due) FROM jobs WHERE place IS NULL");
+    const auto expires_ms = database_.number(
+        "SELECT min(expires) FROM jobs WHERE expires IS NOT NULL AND due < 9223372036854775807");
+    return std::min(due_ms.value_or(kNever), expires_ms.value_or(kNever));
+}
+
+void SqliteJobStore::do_chores() {
+    struct Found {
+        Batch batch;
+        std::uint32_t index = 0;
+        JobState state;
+    };
+    const auto all_of = [](SqliteRows rows) {
+        std::vector<Found> found;
+        while (rows.next())
+            found.push_back(
+                {batch_in(rows, 5), static_cast<std::uint32_t>(rows.number(0)), state_in(rows, 1)});
+        return found;
+    };
+
+    const JobFailure expiry{{}, "expired"};
+    for (auto& [batch, index, state] : all_of(database_.query(
+             "SELECT idx, version, attempts, flags, due, batches.* FROM jobs CROSS JOIN batches ON "
+             "number = batch WHERE expires IS NOT NULL AND due < 9223372036854775807 "
+             "AND expires <= ? LIMIT ?",
+             now_ms_, kRowsPerStep))) {
+        ++state.version;
+        state.due_ms = kNever;
+        set_state(batch, index, state, &expiry);
+    }
+
+    const auto make_due = [&](std::uint64_t from_ms, std::uint64_t until_ms) {
+        return all_of(database_.query(
+            "SELECT idx, version, attempts, flags, due, batches.* FROM jobs CROSS JOIN batches ON "
+            "number = batch WHERE place IS NULL AND due BETWEEN ? AND ? ORDER BY due LIMIT ?",
+            from_ms, until_ms, kRowsPerStep));
+    };
+    for (const auto& [batch, index, state] : make_due(0, now_ms_)) {
+        database_.run("UPDATE jobs SET place = ? WHERE batch = ? AND idx = ?", ++totals_.last_place,
+                      batch.number, index);
+        --totals_.delayed;
+        ++totals_.waiting;
+    }
+    if (!is_of_unset_clock({now_ms_}, {kNever}))
+        for (auto& [batch, index, state] : make_due(now_ms_ + kDelayMsMax, kNever - 1)) {
+            ++state.version;
+            state.due_ms = 0;
+            set_state(batch, index, state, nullptr);
+        }
+
+    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4) {
+        forget_oldest();
+        trimmed_at_revision_ = totals_.revision;
+    }
+    if (has_pages_to_free()) database_.run("PRAGMA incremental_vacuum(4096)");
+}
+
+}  // namespace hearsay::host
