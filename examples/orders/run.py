@@ -52,14 +52,14 @@ def main(stack: contextlib.ExitStack, seconds: float) -> None:
         ready = show()
     url = ready.split()[-1]
     with hearsay.Client(hosts[1].path) as client:  # only so that both get some of these few orders
-        while [group["workers"] for group in client.groups()] != [2]:
+        while [queue["workers"] for queue in client.ask("queues")["queues"]] != [2]:
             time.sleep(0.05)
     for item in ITEMS:
         place(url, item)
     for _ in ITEMS:
         show()
     if seconds:
-        print(f"try: curl -d item=tea {url}\n     hearsay --socket {hosts[0].path} groups", flush=True)
+        print(f"try: curl -d item=tea {url}\n     hearsay --socket {hosts[0].path} queue list", flush=True)
         signal.signal(signal.SIGALRM, lambda *_: sys.exit())
         signal.setitimer(signal.ITIMER_REAL, seconds)
         while True:

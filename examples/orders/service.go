@@ -42,6 +42,7 @@ func place(ctx context.Context, client *hearsay.Client, item, trace string) (id 
 	}
 	return client.Publish(ctx, "orders/new", payload, &hearsay.PublishOptions{
 		Headers: hearsay.Headers{"traceparent": trace, "content-type": "application/json"},
+		Copies:  2, // or the order is refused
 	})
 }
 

@@ -20,7 +20,7 @@ async function ship(job) {
 async function main() {
   const client = await connect();
   const responder = await client.answer("price", price);
-  const worker = await client.work("shipping", "orders/*", ship);
+  const worker = await client.queues.work("shipping", "orders/*", ship);
   process.once("SIGTERM", () => Promise.all([responder.drain(), worker.drain()]).then(() => client.close()));
   console.log("node is ready");
 }

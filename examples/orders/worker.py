@@ -12,7 +12,7 @@ def ship(job: hearsay.Job) -> None:
     print(f"python ships {order['item']} for {order['price']}, trace {job.headers.get('traceparent')}", flush=True)
 
 
-with hearsay.jobs("orders/*", group="shipping") as jobs:
+with hearsay.jobs("orders/*", queue="shipping") as jobs:
     signal.signal(signal.SIGTERM, lambda *_: jobs.drain())
     print("python is ready", flush=True)
     jobs.run(ship)
