@@ -4,10 +4,11 @@ function(example_test NAME)
   hearsay_script("examples_${NAME}" e2e ${ARGN})
 endfunction()
 
-set(HEADINGS "Python" "A service" "Jobs" "asyncio" "Plain Python" "Shell" "Node.js" "Go" "From a program")
+set(HEADINGS "Python" "A service" "Jobs" "asyncio" "Plain Python" "Shell" "Node.js" "Go" "From a program"
+  "A service in Go" "A service in Node.js")
 # What is built outside this tree does not know of its sanitizers.
 if(NOT HEARSAY_SANITIZE)
-  list(APPEND HEADINGS "C" "C++")
+  list(APPEND HEADINGS "C" "C++" "A worker in C")
   example_test(codec codec_test.py)
   example_test(outside outside_test.py)
   # These two compile for a minute.

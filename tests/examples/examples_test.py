@@ -33,6 +33,7 @@ class Program:
     topic: str = "ci.build"  # it listens there
     publishes: bool = True   # "v2 is out", on deploy
     ends_on_signal: bool = False  # with 0, on SIGTERM
+    answers: bool = False  # "3.50", on price
     survives: bool = True  # a restart; else it ends with an error that says so
 
 
@@ -49,6 +50,12 @@ PROGRAMS = {
     "Shell": Program("sh", "example.sh", ["sh"], ["socat"], survives=False),
     "Node.js": Program("js", "example.mjs", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
+    "A service in Go": Program("go", "example.go", ["sh", "-c", 'go build -o example "$0" && exec ./example'], ["go"],
+                               topic="jobs/17", publishes=False, ends_on_signal=True, answers=True),
+    "A service in Node.js": Program("js", "example.mjs", ["node"], topic="jobs/17", publishes=False,
+                                    ends_on_signal=True, answers=True),
+    "A worker in C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", topic="jobs/17",
+                             publishes=False, ends_on_signal=True),
     "From a program": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
 }
 # The one in README.md has the socket's path in it: it sees the daemon's in that place.
@@ -82,7 +89,10 @@ class Example(Case):
                     api.sock.settimeout(90)  # go builds its library first
                     head, payload = api.next_event("message")
                     self.assertEqual((head["topic"], payload), ("deploy", b"v2 is out"))
-                eventually(lambda: self.prints("green"), "the message to be printed")
+                eventually(lambda: self.prints("green"), "the message to be printed", 90)  # go builds first
+                if PROGRAM.answers:
+                    api.call("ask", b"", topic="price")
+                    self.assertEqual(api.next_event("answer")[1], b"3.50")
                 self.alpha.stop()
                 if PROGRAM.survives:
                     os.killpg(process.pid, signal.SIGSTOP)  # so that it cannot be back in time
