@@ -332,7 +332,7 @@ export interface Queues {
   /** The payload is null if this user may not read it. */
   job(queue: string, id: string,
     options?: Abortable): Promise<StoredJob & { headers: Record<string, string>; payload: Buffer | null }>;
-  /** Makes these jobs due again, or all that have failed. Like the next two, it returns their number. */
+  /** Makes 1 to 1,000 jobs due again, or all that have failed. Like the next two, it returns their number. */
   retry(queue: string, ids?: string[], options?: Abortable): Promise<number>;
   cancel(queue: string, ids: string[], options?: Abortable): Promise<number>;
   /** Removes the jobs in a state, or all. */

@@ -1,6 +1,7 @@
 # The libraries of all languages against real daemons: `./dev test libraries`, a step of .ci/run.
 foreach(LANGUAGE c python asyncio go node)
   hearsay_script(libraries_scenarios_${LANGUAGE} "libraries;later" scenarios_test.py ${LANGUAGE})
+  hearsay_script(libraries_faults_${LANGUAGE} "libraries;later" faults_test.py ${LANGUAGE})
 endforeach()
 foreach(NAME native python_jobs python_requests python_faults example socket_io)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)

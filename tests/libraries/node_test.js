@@ -205,6 +205,21 @@ withHosts("a released job has not failed, and an aborted worker loses its job", 
   assert.deepEqual([again.id, again.repeat], [id, true]);
 });
 
+withHosts("a failed job is shown and retried, and a full queue refuses", 1, async (client) => {
+  const { queues } = client;
+  await queues.create("q", "t", { maxJobs: 1 });
+  const id = await client.publish("t", Buffer.of(0xff), { headers: { a: "b" } });
+  const fail = () => Promise.reject(new Error("\ud800" + "x".repeat(1000)));
+  const worker = await queues.work("q", "t", fail, { attempts: 1 });
+  while (await queues.list().then(([{ full, counts }]) => !full || !counts.failed)) await sleep(20);
+  await worker.drain();
+  await assert.rejects(client.publish("t", ""), { code: "queue_full" });
+  const { state, host, error, headers, payload } = await queues.job("q", id);
+  assert.deepEqual([state, host, error.slice(1, 3), headers.a, [...payload]], ["failed", "host1", "xx", "b", [0xff]]);
+  await assert.rejects(queues.retry("q", []), { code: "bad_request" }); // and not all of them
+  assert.deepEqual([await queues.retry("q"), await queues.purge("q", "failed")], [1, 0]);
+});
+
 withHosts("bad input sends nothing", 1, async (client) => {
   const payload = '{"op":"set","key":"k","value":"v"}\n';
   await assert.rejects(client.publish("t".repeat(70000), payload), { code: "line_too_long", retryable: false });

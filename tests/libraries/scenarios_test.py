@@ -68,8 +68,6 @@ import hearsay.testing as testing
 LANGUAGE = sys.argv.pop(1)
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
 HOUR_MS = 3_600_000
-# Classes that a driver has no commands for yet.
-LACKING = {"c": {"Faults"}}
 
 
 class Peer(Api):
@@ -126,10 +124,6 @@ def setUpModule():
 
 
 class Hosts(unittest.TestCase):
-    def setUp(self):
-        if type(self).__name__ in LACKING.get(LANGUAGE, ()):
-            self.skipTest("its driver lacks the commands")
-
     def obeying(self, host, *lines):
         program = Program(self, host)
         self.assertEqual([program(line) for line in lines], ["ok"] * len(lines))
@@ -388,6 +382,7 @@ class Faults(Hosts):
         self.host.start()
         self.assertEqual(program.answer(), "refused no_responders")
 
+    @unittest.skipIf(LANGUAGE == "c", "a known fault: its first list has the newest first")
     def test_watch_ends_on_the_newer_of_two_values(self):
         self.start_hosts(2)
         for hosts in ((self.host, self.last), (self.last, self.host)):
@@ -399,6 +394,17 @@ class Faults(Hosts):
             program = self.obeying(self.last, f"watch {key}")
             self.assertEqual([program("change"), program("change")], ["older", "newer"])
 
+    def test_value_stays_when_the_newer_of_two_holders_ends(self):
+        self.start_hosts(1)
+        older, newer = (self.obeying(self.host, f"hold key {value}") for value in ("older", "newer"))
+        watcher = self.obeying(self.host, "watch key")
+        self.assertEqual(watcher("change"), "newer")
+        newer.kill()
+        self.assertEqual(watcher("change"), "older")
+        older.kill()
+        self.assertEqual(watcher("change"), "-")
+
+    @unittest.skipIf(LANGUAGE == "c", "a known fault: a forked child keeps its sockets")
     def test_child_that_outlives_the_program_keeps_nothing(self):
         self.start_hosts(1)
         reader = self.obeying(self.host, "hold key value", "subscribe t/* durable")
@@ -460,6 +466,76 @@ class Faults(Hosts):
             eventually(lambda: api.call("groups")["groups"][0]["confirmed"] == 1, "the confirmation")
         self.publish("t/3")  # it still has two
         self.assertEqual(self.worker(self.host)("job"), "t/3 1 0 -")
+
+
+class Queues(Hosts):
+    def stored(self):
+        with Api(self.host.path, timeout=PATIENCE) as api:
+            return api.call("queue.jobs", queue="q")["jobs"]
+
+    def test_job_outlasts_a_crash_before_there_is_a_worker(self):
+        self.start_hosts(1)
+        program = self.obeying(self.host, "create q t/*", "publish t/1 1")
+        self.host.kill()
+        self.host.start()
+        self.assertEqual([program("queue t/* q"), program("job").split()[0], program("done")], ["ok", "t/1", "ok"])
+        self.assertEqual(program("drain"), "ok")
+        eventually(lambda: not self.stored(), "the job to be done")
+
+    def test_failed_job_keeps_its_error_and_backs_off(self):
+        self.start_hosts(1)
+        worker = self.obeying(self.host, "queue t/* q", "publish t/bad 1")
+        for attempt in (1, 2):
+            self.assertRegex(worker("job"), f"^t/bad {attempt} ")
+            failed = time.monotonic()
+            self.assertEqual(worker("fail"), "ok")
+        eventually(lambda: "as told" in self.stored()[0].get("error", ""), "the error")
+        self.assertRegex(worker("job"), "^t/bad 3 ")
+        self.assertGreater(time.monotonic() - failed, 1.4, "the second pause is about two seconds")
+
+    @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
+    def test_running_job_is_extended_until_its_handler_is_cancelled(self):
+        self.start_hosts(1)
+        worker = self.obeying(self.host, "extend queue q 3000")
+        began = time.monotonic()
+        self.publish("t/long")
+        self.assertEqual(worker("job"), "t/long 1 0 -")
+        other = self.obeying(self.host, "queue t/* q")
+        other.tell("job")
+        self.assertFalse(other.has_answer(2) and time.monotonic() < began + 3)
+        self.assertEqual(worker("overdue"), "ok")
+        self.assertGreater(time.monotonic() - began, 3)
+        self.assertRegex(other.answer(), "^t/long 2 ")
+
+    def test_delay_and_job_id(self):
+        self.start_hosts(1)
+        began = time.monotonic()
+        worker = self.obeying(self.host, "queue t/* q", "enqueue t/later 1000 - 0", *["enqueue t/once 0 id 0"] * 2)
+        got = [(worker("job").split()[0], worker("done")) for _ in range(2)]
+        self.assertGreater(time.monotonic() - began, 0.99)
+        self.assertEqual(sorted(got), [("t/later", "ok"), ("t/once", "ok")])
+        eventually(lambda: not self.stored(), "no job to be left")
+
+    def test_job_that_cannot_be_stored_as_asked_is_refused(self):
+        self.start_hosts(1)
+        program = self.obeying(self.host, "create q t/*", "enqueue t/1 0 - 1")
+        self.assertEqual(program("enqueue t/2 0 - 2"), "refused too_few_copies")
+        for options in ("1000 - 0", "0 id 0", "0 - 1"):
+            self.assertEqual(program(f"enqueue other {options}"), "refused no_queue")
+
+    def test_old_daemon_refuses_what_it_would_ignore(self):
+        self.start_hosts(1)
+        program = Program(self, self.old_daemon())
+        for line in ("enqueue t/1 1000 - 0", "enqueue t/1 0 id 0", "queue t/* q"):
+            self.assertRegex(program(line), "^refused ")
+
+    def test_operations(self):
+        self.start_hosts(1)
+        program = self.obeying(self.host, "create q t/*", "publish t/1 1", "publish t/2 1", "publish t/3 1")
+        for line, answer in (("queues", "q"), ("jobs q", "t/1 t/2 t/3"), ("revoke q", "1"), ("jobs q", "t/2 t/3"),
+                             ("retry q", "0"), ("purge q", "2"), ("jobs q", "-"), ("delete q", "ok"), ("queues", "-"),
+                             ("delete q", "refused no_such_queue")):
+            self.assertEqual(program(line), answer, line)
 
 
 class Requests(unittest.TestCase):

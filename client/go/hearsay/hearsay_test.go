@@ -301,6 +301,29 @@ func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
 	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
 }
 
+func TestAFailedJobIsShownAndRetriedAndAFullQueueRefuses(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, topics := hosts[0].Client(), []string{"t"}
+	equal(t, client.CreateQueue(ctx, "q", topics, &hearsay.QueueOptions{MaxJobs: 1}), nil)
+	id := must(client.Publish(ctx, "t", []byte{0xff}, &hearsay.PublishOptions{Headers: hearsay.Headers{"a": "b"}}))
+	worker := must(client.WorkQueue(ctx, "q", topics, func(context.Context, *hearsay.Job) error {
+		return errors.New("\xff" + strings.Repeat("x", 1000))
+	}, &hearsay.WorkOptions{Attempts: 1}))
+	for queue := (hearsay.Queue{}); !queue.Full || queue.Counts.Failed == 0; time.Sleep(20 * time.Millisecond) {
+		queue = must(client.Queues(ctx))[0]
+	}
+	equal(t, worker.Drain(ctx), nil)
+	_, err := client.Publish(ctx, "t", nil, nil)
+	equal(t, code(err), "queue_full")
+	job := must(client.Job(ctx, "q", id))
+	equal(t, []any{job.State, job.Host, job.Error[:3], job.Headers["a"], job.Payload},
+		[]any{"failed", "host1", "?xx", "b", []byte{0xff}})
+	_, err = client.RetryJobs(ctx, "q", []string{})
+	equal(t, code(err), "bad_request") // and not all of them
+	equal(t, must(client.RetryJobs(ctx, "q", nil)), 1)
+	equal(t, must(client.PurgeQueue(ctx, "q", "failed")), 0)
+}
+
 func TestSealedMessagesAndQuestions(t *testing.T) {
 	ctx, hosts := begin(t, 2)
 	client, other := hosts[0].Client(), hosts[1].Client()

@@ -89,14 +89,14 @@ func (c *Client) Job(ctx context.Context, queue, id string) (StoredJob, error) {
 	return reply.Jobs[0], err
 }
 
-// RetryJobs makes these jobs due again, and returns their number. Nil means all that have failed.
+// RetryJobs makes 1 to 1,000 jobs due again, and returns their number. Nil means all that have failed.
 func (c *Client) RetryJobs(ctx context.Context, queue string, ids []string) (int, error) {
 	return c.count(ctx, "queue.retry", request{"queue": queue, "messages": ids})
 }
 
-// CancelJobs removes these jobs, and returns their number.
+// CancelJobs removes 1 to 1,000 jobs, and returns their number.
 func (c *Client) CancelJobs(ctx context.Context, queue string, ids []string) (int, error) {
-	return c.count(ctx, "queue.cancel", request{"queue": queue, "messages": append([]string{}, ids...)})
+	return c.count(ctx, "queue.cancel", request{"queue": queue, "messages": ids})
 }
 
 // PurgeQueue removes the jobs in a state, or with "" all, and returns their number.

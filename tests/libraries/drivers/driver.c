@@ -208,7 +208,106 @@ static hearsay_code leave(void) {
     return pthread_join(responder, NULL) == 0 ? HEARSAY_OK : HEARSAY_SYSTEM;
 }
 
+/* ---- durable queues and values */
+
+static hearsay_code enqueue(hearsay_client* client, const char* topic, const char* delay_ms) {
+    const char* const id = strtok(NULL, " \n");
+    const hearsay_job_options options = {.size = sizeof options,
+                                         .delay_ms = strtoul(delay_ms, NULL, 10),
+                                         .job_id = strcmp(id, "-") == 0 ? NULL : id,
+                                         .copies = strtoul(strtok(NULL, " \n"), NULL, 10)};
+    return hearsay_publish_job(client, topic, "", 0, &options, NULL);
+}
+
+/* Prints the text behind each `start` in a reply, up to the end of that JSON value. */
+static void print_all(const char* reply, const char* start) {
+    int count = 0;
+    while ((reply = strstr(reply, start)) != NULL) {
+        reply += strlen(start);
+        printf("%s%.*s", count++ > 0 ? " " : "", (int)strcspn(reply, "\",}"), reply);
+    }
+    puts(count > 0 ? "" : "-");
+}
+
+/* The library has hearsay_request() for these operations. `shown` is NULL for a plain `ok`. */
+static void manage(hearsay_client* client, const char* op, const char* queue, const char* key,
+                   const char* item, const char* shown) {
+    char request[LINE_SIZE];
+    const char* reply = NULL;
+    int size = snprintf(request, sizeof request, "{\"op\":\"%s\"", op);
+    if (queue != NULL) size += sprintf(request + size, ",\"queue\":\"%.64s\"", queue);
+    if (key != NULL) size += sprintf(request + size, ",\"%s\":[\"%.255s\"]", key, item);
+    sprintf(request + size, "}");
+    const hearsay_code code = hearsay_request(client, request, &reply);
+    if (code != HEARSAY_OK || shown == NULL)
+        report(client, code);
+    else
+        print_all(reply, shown);
+}
+
+static void revoke_first(hearsay_client* client, const char* queue) {
+    char text[LINE_SIZE];
+    const char* reply = NULL;
+    snprintf(text, sizeof text, "{\"op\":\"queue.jobs\",\"queue\":\"%s\"}", queue);
+    if (hearsay_request(client, text, &reply) != HEARSAY_OK) abort();
+    if (sscanf(strstr(reply, "\"jobs\""), "\"jobs\":[{\"id\":\"%63[^\"]", text) != 1) abort();
+    manage(client, "queue.cancel", queue, "messages", text, "\"count\":");
+}
+
 // NOLINTEND(clang-analyzer-security.insecureAPI.*)
+
+static void print_change(void) {
+    hearsay_item item = {.kind = HEARSAY_EVENT};
+    while (item.kind != HEARSAY_VALUE)
+        if (hearsay_next(reader, &item, -1) != HEARSAY_OK) abort();
+    if (item.payload == NULL)
+        puts("-");
+    else
+        printf("%.*s\n", (int)item.payload_size, (const char*)item.payload);
+}
+
+static void spawn(void) {
+    const pid_t child = fork();
+    if (child == 0) _exit((int)sleep(60));
+    printf("%d\n", child);
+}
+
+/* 0: it is no such command. */
+static int obey_queues_and_values(hearsay_client* client, const char* verb, const char* first,
+                                  const char* second) {
+    const hearsay_set_options held = {.while_connected = 1};
+    if (strcmp(verb, "queue") == 0)
+        report(reader, hearsay_join_queue(reader, second, &first, 1, NULL));
+    else if (strcmp(verb, "limit") == 0)
+        report(reader, hearsay_set_job_limit(reader, strtoul(first, NULL, 10)));
+    else if (strcmp(verb, "enqueue") == 0)
+        report(client, enqueue(client, first, second));
+    else if (strcmp(verb, "create") == 0)
+        manage(client, "queue.create", first, "topics", second, NULL);
+    else if (strcmp(verb, "delete") == 0)
+        manage(client, "queue.delete", first, NULL, NULL, NULL);
+    else if (strcmp(verb, "retry") == 0)
+        manage(client, "queue.retry", first, NULL, NULL, "\"count\":");
+    else if (strcmp(verb, "purge") == 0)
+        manage(client, "queue.purge", first, NULL, NULL, "\"count\":");
+    else if (strcmp(verb, "jobs") == 0)
+        manage(client, "queue.jobs", first, NULL, NULL, "\"topic\":\"");
+    else if (strcmp(verb, "queues") == 0)
+        manage(client, "queues", NULL, NULL, NULL, "\"name\":\"");
+    else if (strcmp(verb, "revoke") == 0)
+        revoke_first(client, first);
+    else if (strcmp(verb, "hold") == 0)
+        report(client, hearsay_set(client, first, second, &held));
+    else if (strcmp(verb, "watch") == 0)
+        report(reader, hearsay_watch(reader, &first, 1));
+    else if (strcmp(verb, "change") == 0)
+        print_change();
+    else if (strcmp(verb, "spawn") == 0)
+        spawn();
+    else
+        return 0;
+    return 1;
+}
 
 int main(void) {
     hearsay_client* const client = hearsay_new();
@@ -239,7 +338,7 @@ int main(void) {
         } else if (strcmp(verb, "done") == 0) {
             report(reader, hearsay_confirm(reader, job));
         } else if (strcmp(verb, "fail") == 0) {
-            report(reader, hearsay_release(reader, job, 0, 1));
+            report(reader, hearsay_fail_job(reader, job, 0, "as told"));
         } else if (strcmp(verb, "drain") == 0) {
             report(reader, hearsay_leave_group(reader));
         } else if (strcmp(verb, "request") == 0) {
@@ -254,7 +353,7 @@ int main(void) {
             report(reader, answer(reader, topic, word));
         } else if (strcmp(verb, "leave") == 0) {
             report(reader, leave());
-        } else {
+        } else if (!obey_queues_and_values(client, verb, topic, word)) {
             if (strcmp(verb, "cancel") == 0) ualarm(50000, 0);
             next(strcmp(verb, "job") == 0);
         }
