@@ -2,6 +2,11 @@
 
 namespace hearsay::gossip {
 
+Duration DirectLetter::stall_max() const {
+    return letter.patience_ms == 0 ? Duration::max()
+                                   : Duration(std::chrono::milliseconds(letter.patience_ms)) / 4;
+}
+
 Letter DirectLetter::letter_at(Instant now) const {
     Letter result = letter;
     const auto waited = static_cast<std::uint64_t>(std::max(now - created.monotonic, Duration{}) /
@@ -12,6 +17,7 @@ Letter DirectLetter::letter_at(Instant now) const {
 }
 
 void BatchSender::push(DirectLetter letter) {
+    stall_max_ = std::min(bytes_ == 0 ? Duration::max() : stall_max_, letter.stall_max());
     bytes_ += letter.size();
     lanes_[letter.payload.size() <= kShortMax ? kShort : kLong].letters.push_back(
         std::move(letter));
@@ -90,19 +96,26 @@ void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
         lanes_[segments[i].is_bulk ? kLong : kShort].segments.push_front(segments[i]);
 }
 
-std::vector<DirectLetter> BatchSender::take_all(const Established& link) {
-    std::vector<DirectLetter> all;
-    const auto take = [&](DirectLetter& one, std::uint32_t batch) {
-        if (one.letter.kind == Letter::Kind::question)
-            one.letter.resent = {first_bytes_of(link.peer), link.their_session, batch, one.nonce};
-        all.push_back(std::move(one));
+std::vector<DirectLetter> BatchSender::take_urgent(Duration stall, const Established& link) {
+    std::vector<DirectLetter> urgent;
+    stall_max_ = Duration::max();
+    const auto take_from = [&](auto& letters, std::uint32_t batch) {
+        for (DirectLetter& one : std::exchange(letters, {})) {
+            if (one.stall_max() > stall) {
+                stall_max_ = std::min(stall_max_, one.stall_max());
+                letters.push_back(std::move(one));
+                continue;
+            }
+            bytes_ -= one.size();
+            if (one.letter.kind == Letter::Kind::question)
+                one.letter.resent = {first_bytes_of(link.peer), link.their_session, batch,
+                                     one.nonce};
+            urgent.push_back(std::move(one));
+        }
     };
-    for (auto& [number, batch] : std::exchange(open_, {}))
-        for (DirectLetter& letter : batch.letters) take(letter, number);
-    for (Lane& lane : lanes_)
-        for (DirectLetter& letter : std::exchange(lane, {}).letters) take(letter, 0);
-    bytes_ = 0;
-    return all;
+    for (auto& [number, batch] : open_) take_from(batch.letters, number);
+    for (Lane& lane : lanes_) take_from(lane.letters, 0);
+    return urgent;
 }
 
 }  // namespace hearsay::gossip

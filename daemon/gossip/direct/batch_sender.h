@@ -22,6 +22,9 @@ struct DirectLetter {
 
     // As it counts against the bounds.
     std::size_t size() const { return sizeof(*this) + letter.headers.size() + payload.size(); }
+    // So long it waits on a link that makes no progress: a quarter of the asker's time, since its
+    // answer may have to wait as long. Duration::max(): nobody waits for it.
+    Duration stall_max() const;
     // The asker's patience has been running while the letter waited here.
     Letter letter_at(Instant now) const;
 };
@@ -54,12 +57,19 @@ public:
               std::vector<ChunkRef>& written);
     void handle_acked(std::span<const ChunkRef> segments);
     void handle_lost(std::span<const ChunkRef> segments);
-    // When the link ends: every letter that may not have arrived. A question says how it was sent.
-    std::vector<DirectLetter> take_all(const Established& link);
+    // No letter here has a shorter DirectLetter::stall_max().
+    Duration stall_max() const { return stall_max_; }
+    // Gives up the letters that may not have arrived, and do not wait longer than `stall`. A batch
+    // that has begun is still sent whole. A question says how it was sent.
+    std::vector<DirectLetter> take_urgent(Duration stall, const Established& link);
+    // When the link ends.
+    std::vector<DirectLetter> take_all(const Established& link) {
+        return take_urgent(Duration::max(), link);
+    }
 
 private:
     struct Batch {
-        std::vector<DirectLetter> letters;
+        std::vector<DirectLetter> letters;  // but for those that were given up
         Bytes bytes;
         std::size_t unacked = 0;  // segments
     };
@@ -78,6 +88,7 @@ private:
     std::map<std::uint32_t, Batch> open_;
     std::uint32_t last_batch_ = 0;
     std::size_t bytes_ = 0;
+    Duration stall_max_ = Duration::max();
     Bytes frame_;  // scratch
 };
 

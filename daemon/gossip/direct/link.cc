@@ -18,9 +18,22 @@ Instant DirectLink::end_at() const {
     const Duration patience = std::max(kBrokenAfter, 4 * round_trip_.probe_timeout());
     if (!is_confirmed()) return channel_.opened_at() + patience;
     if (recovery.in_flight() == 0) return end;
-    const Instant since = std::max({recovery.progress_at(), heard_at_, forgiven_at_});
-    const bool is_congested = uplink_.congested_at() + kCongestionPatience > since;
-    return std::min(end, since + patience + (is_congested ? kCongestionPatience : Duration{}));
+    const Instant since = std::max(progress_at(), heard_at_);
+    return std::min(end,
+                    since + patience + (is_congested(since) ? kCongestionPatience : Duration{}));
+}
+
+// Behind a full queue the flood would only add to it.
+std::optional<Instant> DirectLink::urgent_at() const {
+    if (sender_.stall_max() >= kBrokenAfter || channel_.recovery().in_flight() == 0 ||
+        is_congested(progress_at()))
+        return std::nullopt;
+    return progress_at() + std::max(sender_.stall_max(), 2 * round_trip_.probe_timeout());
+}
+
+std::vector<DirectLetter> DirectLink::take_urgent(Instant now) {
+    if (urgent_at().value_or(Instant::max()) > now) return {};
+    return sender_.take_urgent(now - progress_at(), facts());
 }
 
 // ---- receiving ----------------------------------------------------------------------------------
@@ -169,6 +182,7 @@ void DirectLink::handle_timeout(Instant now) {
 Instant DirectLink::next_deadline() const {
     Instant next = earliest(end_at(), channel_.ack_deadline());
     next = earliest(next, channel_.auth_deadline());
+    next = earliest(next, urgent_at());
     next = earliest(next, channel_.recovery().next_deadline(round_trip_));
     return earliest(next, send_at());
 }

@@ -53,6 +53,8 @@ public:
     // `room`: for so many more bytes of incomplete batches.
     void handle_packet(const wire::Sealed& packet, std::size_t room, const TakeBatch& take,
                        wire::FrameArena& arena, Instant now);
+    // The letters that cannot wait to see whether it is broken. It goes on with the others.
+    std::vector<DirectLetter> take_urgent(Instant now);
     // Sends what is due and fits the outbox.
     void handle_timeout(Instant now);
     Instant next_deadline() const;
@@ -71,6 +73,15 @@ private:
     // False: it is not to be acknowledged.
     bool handle_segment(ByteView frame, std::size_t room, const TakeBatch& take);
     void handle_ack(const wire::Ack& ack, Instant now);
+    bool is_congested(Instant at) const {
+        return uplink_.congested_at() + kCongestionPatience > at;
+    }
+    // Other packets of the other end do not count: it may not hear this one.
+    Instant progress_at() const {
+        return std::max(channel_.recovery().progress_at(), forgiven_at_);
+    }
+    // When take_urgent() has something to look for, if no ack comes until then.
+    std::optional<Instant> urgent_at() const;
     // When segments may leave; nullopt: there are none, or an ack has to come first.
     std::optional<Instant> send_at() const;
     void add_ack(wire::PlaintextWriter& writer, Instant now);

@@ -131,8 +131,12 @@ std::optional<DirectLinks::Received> DirectLinks::handle_verdict(std::uint64_t k
 DirectLinks::Copy DirectLinks::judge(const crypto::NodeId& sender, const Letter::Resent& resent,
                                      Instant now) {
     const auto open = links_.find(resent.session);
-    if (open != links_.end() && open->second.link.facts().peer == sender)
+    if (open != links_.end() && open->second.link.facts().peer == sender) {
+        // In both cases the link may only have been slow, and cannot bring the question any more.
+        if (resent.batch == 0) return Copy::first;
+        if (open->second.link.received().contains(resent.batch)) return Copy::repeat;
         end(resent.session, wire::CloseReason::silent, now);
+    }
     const auto found = ended_.find(resent.session);
     if (found == ended_.end() || found->second.host != sender) return Copy::unknown;
     return found->second.received.contains(resent.batch) ? Copy::repeat : Copy::first;
@@ -191,6 +195,7 @@ void DirectLinks::handle_timeout(Instant now, Instant paid_up_at) {
             end(session, wire::CloseReason::silent, now);
             continue;
         }
+        std::ranges::move(entry.link.take_urgent(now), std::back_inserter(undelivered_));
         entry.link.handle_timeout(now);
         update(entry);
     }

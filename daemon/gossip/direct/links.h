@@ -60,11 +60,11 @@ public:
                   Instant now);
     // Whether a link has come since the last call.
     bool take_news() { return std::exchange(has_news_, false); }
-    // The letters of links that have ended.
+    // The letters of links that have ended, and the urgent ones of those that stall.
     std::vector<DirectLetter> take_undelivered() { return std::exchange(undelivered_, {}); }
-    // Of a flooded question that was first sent on a link. That link takes nothing more from now
-    // on, so one of the two copies is delivered. `unknown`: an earlier process may have had the
-    // link.
+    // Of a flooded question that was first sent on a link. If that link could still bring it, the
+    // link ends, so one of the two copies is delivered. `unknown`: an earlier process may have had
+    // the link.
     Copy judge(const crypto::NodeId& sender, const Letter::Resent& resent, Instant now);
 
     // `paid_up_at`: see Uplink.

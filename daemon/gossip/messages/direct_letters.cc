@@ -3,13 +3,19 @@
 namespace hearsay::gossip {
 namespace {
 
+// The asker's time or, where nobody waits, the letter's lifetime.
+Duration time_of(const DirectLetter& one) {
+    if (one.letter.patience_ms > 0) return std::chrono::milliseconds(one.letter.patience_ms);
+    return one.until - one.created.monotonic;
+}
+
 // What would be flooded all the same is not worth a delay: a short answer goes back the way that
 // its question came, and an update of a group or a reminder is short and has no patience.
 Duration dial_patience_of(const DirectLetter& one) {
-    if (one.letter.kind == Letter::Kind::answer)
-        return one.payload.size() > wire::kChunkBudget ? DirectLetters::kDialPatience : Duration{};
-    return std::min<Duration>(DirectLetters::kDialPatience,
-                              std::chrono::milliseconds(one.letter.patience_ms) / 10);
+    const bool waits = one.letter.kind == Letter::Kind::answer
+                           ? one.payload.size() > wire::kChunkBudget
+                           : one.letter.patience_ms > 0;
+    return waits ? std::min(DirectLetters::kDialPatience, time_of(one) / 10) : Duration{};
 }
 
 }  // namespace
@@ -17,7 +23,8 @@ Duration dial_patience_of(const DirectLetter& one) {
 bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                          const PublishOptions& options, PublishTicket ticket, Now now) {
     const std::uint32_t patience_ms = options.letter->patience_ms;
-    const std::chrono::milliseconds time(patience_ms > 0 ? patience_ms : lifetime_ms);
+    const bool is_request = options.letter->kind == Letter::Kind::question && patience_ms > 0;
+    const std::chrono::milliseconds time(is_request ? patience_ms : lifetime_ms);
     const std::size_t size = sizeof(DirectLetter) + options.letter->headers.size() + payload.size();
     // A caller that finds no room tries again and again, so this comes before any copy.
     if (!has_room(options.recipients, size)) return false;
@@ -50,8 +57,7 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const Direc
     const auto since = links_.hopeful_since(host);
     if (!since) return Way::flood;
     const Duration patience = dial_patience_of(letter);
-    const Duration longer =
-        std::min(kLongerPatience * patience, (letter.until - letter.created.monotonic) / 2);
+    const Duration longer = std::min(kLongerPatience * patience, time_of(letter) / 2);
     const bool waits =
         now < *since + patience || (now < *since + longer && !early_floods_.take(1, now));
     return waits ? Way::not_yet : Way::flood;

@@ -90,9 +90,12 @@ std::optional<Refusal> Questions::send(const OutgoingAnswer& answer, const gossi
         asked_.handle_answer(delivery, now);
         return std::nullopt;
     }
-    const auto refusal = node_.publish(
-        "", payload,
-        {letter_lifetime(answer.until - now), letter, program, {}, answer.recipients()}, ticket);
+    gossip::PublishOptions options{
+        letter_lifetime(answer.until - now), letter, program, {}, answer.recipients()};
+    // An answer does not carry it, but a direct link needs to know how urgent that is.
+    options.letter->patience_ms = static_cast<std::uint32_t>(
+        std::max(answer.until - now, Duration{}) / std::chrono::milliseconds(1));
+    const auto refusal = node_.publish("", payload, options, ticket);
     if (!refusal) recent_.add(answer, letter, payload, now);
     return refusal;
 }

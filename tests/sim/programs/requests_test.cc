@@ -244,6 +244,72 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
     CHECK(service.requests.at(0).runs.at(1) == 1);
 }
 
+// Host 0 has a direct link to its responder's host, which is no neighbour: the flood goes round.
+struct DistantService : Service {
+    DistantService() : Service({}, ethernet(12, base_seed())) {
+        const auto neighbours = network.snapshot(0).links;
+        while (std::ranges::count(neighbours, network.node(host).id, &gossip::LinkSnapshot::id) > 0)
+            ++host;
+        hosts.add<Responder>(host, Responder::Habits{{}, 10ms, 10ms});
+        network.run_for(2s);
+        ask(1, 0s, {0, true});
+    }
+    std::size_t run_once() const {
+        return count([&](const RequestHistory& one) {
+            return one.runs.contains(host) && one.runs.at(host) == 1;
+        });
+    }
+
+    std::size_t host = 1;
+};
+
+TEST_CASE("a firewall that closes a direct link costs no request, however short its timeout",
+          "[sim][programs][requests]") {
+    DistantService service;
+    const auto [blocks_requests, blocks_answers] =
+        GENERATE(table<bool, bool>({{true, true}, {true, false}, {false, true}}));
+    const Duration timeout = GENERATE(100ms, 900ms);
+    const std::size_t size = GENERATE(0U, 5000U);
+    CAPTURE(blocks_requests, blocks_answers, timeout.count(), size);
+    const RequestHistory request{0, true, true, timeout, {}, size};
+    service.hosts.add<Asker>(request);
+    service.network.run_for(8ms);  // it has been acknowledged, and not answered
+    if (blocks_requests) service.network.fabric().block(0, service.host);
+    if (blocks_answers) service.network.fabric().block(service.host, 0);
+    service.ask(60, 30ms, request);
+    CHECK(service.answered() == 62);
+    CHECK(service.run_once() == 62);
+}
+
+TEST_CASE("a short pause costs no direct link, and floods only what is urgent",
+          "[sim][programs][requests]") {
+    DistantService service;
+    const std::uint64_t opened = service.network.counter_total(Counter::direct_links_opened);
+    service.network.pause(service.host);
+    for (const Duration timeout : {400ms, 10'000ms})
+        service.hosts.add<Asker>(RequestHistory{0, true, true, timeout});
+    service.network.run_for(150ms);
+    service.network.resume(service.host);
+    service.ask(10, 30ms, {0, true});
+    CHECK(service.answered() == 13);
+    CHECK(service.run_once() == 13);
+    CHECK(service.network.counter_total(Counter::direct_flooded) == 1);
+    CHECK(service.network.counter_total(Counter::direct_links_opened) == opened);
+}
+
+TEST_CASE("equal responder hosts get equal shares", "[sim][programs][requests]") {
+    constexpr std::size_t kHosts = 20;
+    Service service(std::vector<Responder::Habits>(kHosts, {{}, 10ms, 30ms}));
+    // Several are open at each host, or all hosts are idle.
+    service.ask(50 * kHosts, GENERATE(Duration(200us), Duration(31ms)), {0, true});
+    CHECK(service.answered() == 50 * kHosts);
+    for (std::size_t host = 1; host <= kHosts; ++host) {
+        const std::size_t share =
+            service.count([&](const RequestHistory& one) { return one.runs.contains(host); });
+        CHECK((share >= 35 && share <= 65));
+    }
+}
+
 TEST_CASE("a responder that fails at once gets less than its share", "[sim][programs][requests]") {
     const Responder::Habits healthy{{}, 100ms, 200ms};
     Service service({healthy, healthy, {{}, 0ms, 1ms, true}});
