@@ -1,6 +1,7 @@
 #include "daemon/messaging/durable/follower.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/names.h"
 
@@ -36,7 +37,10 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
     cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
     filter_ = make_filter();
-    feed_.add_follower();
+    if (shares_tail_ && named_ == nullptr)
+        tail_ = &feed_.tail(start.in_order);
+    else
+        feed_.add_follower();
     return std::nullopt;
 }
 
@@ -120,18 +124,22 @@ gossip::ReplayFilter Follower::make_filter() {
     return filter;
 }
 
-void Follower::remember_patterns() {
+void Follower::note_patterns_changed() {
+    if (tail_ != nullptr && !cursor_) tail_->readers().set(number_, *this, topics_.texts());
     if (named_ == nullptr || named_->patterns == topics_.texts()) return;
     named_->patterns = topics_.texts();
     feed_.confirmations().urge_saving();
 }
 
 void Follower::stop() {
-    if (!cursor_) return;
+    if (!is_on()) return;
     if (named_ != nullptr) named_->leave(std::move(*cursor_), feed_.now().wall);
     named_ = nullptr;
     cursor_.reset();
-    feed_.remove_follower();
+    if (tail_ != nullptr)
+        std::exchange(tail_, nullptr)->readers().erase(number_);
+    else
+        feed_.remove_follower();
 }
 
 std::optional<ApiError> Follower::confirm(const std::optional<gossip::MessageId>& message,
@@ -172,22 +180,50 @@ bool Follower::can_follow() const {
 
 void Follower::follow() {
     if (!cursor_) return;
-    const std::size_t enough = program_.queued() + kBytesPerTurn / feed_.follower_count();
-    std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
-    while (has_room_to_follow() && program_.queued() < enough) {
+    const std::size_t count = feed_.follower_count();
+    read(1 + kLooksPerTurn / count, program_.queued() + kBytesPerTurn / count);
+}
+
+void Follower::follow(std::size_t looks) {
+    if (tail_ == nullptr) return follow();
+    if (!cursor_) return;
+    read(looks, Program::kQueuedMax);
+    if (feed_.node().state_of(*cursor_) != gossip::ReplayState::end ||
+        !tail_->admits(cursor_->position()))
+        return;
+    cursor_.reset();
+    note_patterns_changed();
+}
+
+void Follower::read(std::size_t looks, std::size_t queued_max) {
+    while (has_room_to_follow() && program_.queued() < queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
-        step.gap ? tell_gap(step.gap) : send(step);
+        if (step.gap) tell_gap(step.gap);
+        for (const gossip::Delivery& delivery : step.messages)
+            if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
     }
 }
 
-void Follower::send(const gossip::ReplayStep& step) {
-    for (const gossip::Delivery& delivery : step.messages) {
-        if (!has_room_to_follow()) return cursor_->put_back(step.position_of(delivery));
-        if (!program_.admits(delivery)) continue;
+bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
+    if (!has_room_to_follow()) return false;
+    if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
         program_.add_message(delivery);
     }
+    if (tail_ != nullptr) program_.wake();
+    return true;
+}
+
+bool Follower::take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
+    return !filter_.wants_topic(delivery.topic) || !filter_.wants_message(delivery) ||
+           send(delivery, step);
+}
+
+void Follower::fall_behind(const gossip::Cursor& cursor) {
+    cursor_ = cursor;
+    tail_->readers().erase(number_);
+    program_.wake();
 }
 
 void Follower::tell_gap(const gossip::Gap& gap) {

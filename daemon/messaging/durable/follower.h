@@ -18,11 +18,19 @@ struct FollowOptions {
 // A subscriber that asked for what came before, or for order, reads messages from the node's chunk
 // store, at its own pace and for good: so there is no seam between old and new, and the store is
 // its queue.
+//
+// One that shares the Tail and has no name gets the same messages and gaps, but has a cursor of its
+// own only while it is behind: at first, when it has had no room, and after a gap.
 class Follower {
 public:
-    // `topics` are those of the subscriber, and outlive this.
-    Follower(Feed& feed, Program& program, const TopicPatterns& topics)
-        : feed_(feed), program_(program), topics_(topics) {}
+    // `topics` are those of the subscriber, and outlive this. `number` is for TopicIndex.
+    Follower(Feed& feed, Program& program, const TopicPatterns& topics, std::uint64_t number,
+             bool shares_tail)
+        : feed_(feed),
+          program_(program),
+          topics_(topics),
+          number_(number),
+          shares_tail_(shares_tail) {}
     ~Follower() { stop(); }
     Follower(const Follower&) = delete;
     Follower& operator=(const Follower&) = delete;
@@ -36,9 +44,12 @@ public:
     // Precondition: is_unsaved().
     void when_placed(OnSaved on_placed);
     // A name goes on wanting them while nobody reads under it.
-    void remember_patterns();
+    void note_patterns_changed();
     void stop();
-    bool is_on() const { return cursor_.has_value(); }
+    bool is_on() const { return cursor_ || tail_ != nullptr; }
+    // Whether each turn has to look for more. One of the Tail is left alone while it has no room:
+    // its program calls follow() when there is some.
+    bool needs_polling() const { return cursor_ && (tail_ == nullptr || program_.has_room()); }
     // With a `name` also for a reader whose connection has ended. Unless it returns an error,
     // `on_saved` follows. `message` is nullopt if the program has given no valid id.
     std::optional<ApiError> confirm(const std::optional<gossip::MessageId>& message,
@@ -50,8 +61,13 @@ public:
     bool is_replaying() const;
     // Whether there is more to read and room for it.
     bool can_follow() const;
-    // Reads on, as far as there is room and one turn may take.
+    // Reads on, as far as there is room and one turn may take. Not for one that shares the Tail.
     void follow();
+    // For a channel, with its share of a turn's looks. It joins the Tail if it gets there.
+    void follow(std::size_t looks);
+    // These two are for the Tail. False: there is no room.
+    bool take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
+    void fall_behind(const gossip::Cursor& cursor);
     // Who reads under a name gets the rest from the next daemon: this one hears no confirmation.
     void end_named() { is_named_over_ = true; }
     // Messages that had left the store before they were read.
@@ -61,12 +77,17 @@ private:
     gossip::Cursor find_place(const FollowOptions& options);
     bool has_room_to_follow() const;
     gossip::ReplayFilter make_filter();
-    void send(const gossip::ReplayStep& step);
+    void read(std::size_t looks, std::size_t queued_max);
+    // False: there is no room.
+    bool send(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     void tell_gap(const gossip::Gap& gap);
 
     Feed& feed_;
     Program& program_;
     const TopicPatterns& topics_;
+    std::uint64_t number_;
+    bool shares_tail_;
+    Tail* tail_ = nullptr;  // while it is on, and shares that
     std::optional<gossip::Cursor> cursor_;
     gossip::ReplayFilter filter_;
     gossip::Position replay_end_;

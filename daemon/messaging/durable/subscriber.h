@@ -8,7 +8,7 @@ namespace hearsay::host {
 // Follower reads them from the store.
 class Subscriber {
 public:
-    // One that `shares_tail` reads from the store with a TailReader, unless it has a name.
+    // `shares_tail`: see Follower.
     Subscriber(Feed& feed, Program& program, bool shares_tail = false);
     ~Subscriber();
     Subscriber(const Subscriber&) = delete;
@@ -26,11 +26,11 @@ public:
     // Messages never reached this host. Their topics are unknown, so every subscriber is told.
     void tell_loss(std::uint64_t messages);
 
-    // These four are as in Follower, for both kinds of reader. `looks` is for a TailReader.
-    bool is_replaying() const;
-    bool can_follow() const;
+    // These four are as in Follower.
+    bool is_replaying() const { return follower_.is_replaying(); }
+    bool can_follow() const { return follower_.can_follow(); }
     void follow(std::size_t looks);
-    std::uint64_t missed() const { return follower_.missed() + missed_; }
+    std::uint64_t missed() const { return follower_.missed(); }
 
     const TopicPatterns& topics() const { return topics_; }
     Follower& follower() { return follower_; }
@@ -38,19 +38,15 @@ public:
     Program& program() { return program_; }
 
 private:
-    bool reads_store() const { return follower_.is_on() || tail_reader_; }
     void note_patterns_changed();
     void update_polling();
 
     Feed& feed_;
     Program& program_;
-    bool shares_tail_;
     std::uint64_t number_;
     std::list<Subscriber*>::iterator place_;  // in Feed::subscribers()
     TopicPatterns topics_;
     Follower follower_;
-    std::optional<TailReader> tail_reader_;
-    std::uint64_t missed_ = 0;  // by tail readers
     // The message that was last offered. The next of its batch and topic needs no check.
     std::optional<gossip::MessageId> offered_;
 };
