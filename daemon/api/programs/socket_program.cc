@@ -14,6 +14,8 @@ constexpr std::size_t kAnswerRoom = std::size_t{256} << 20;
 constexpr std::size_t kRestrictedAnswerRoom = std::size_t{32} << 20;  // with an allow list
 constexpr std::size_t kNoticeRoom = kAnswerRoom + (std::size_t{16} << 20);
 constexpr std::size_t kNoticeSizeMax = 128;
+// Enough for a usual event of a request, which would otherwise grow in five steps.
+constexpr std::size_t kLineSize = 384;
 
 // The last keys of a question and of an answer.
 void end_with_size(JsonWriter& json, ByteView headers, std::size_t size) {
@@ -77,6 +79,7 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& g
 
 bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now) {
     std::string line;
+    line.reserve(kLineSize);
     JsonWriter json(line);
     json.begin_object().key("event").text("question");
     json.key("question").text(message_id_text(question.id)).key("topic").text(question.topic);
@@ -86,12 +89,13 @@ bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now)
     if (question.is_sealed) json.key("sealed").flag(true);
     if (!question.user.empty()) json.key("user").text(question.user);
     end_with_size(json, question.headers, question.payload.size());
-    return output_.hand(line + '\n', question.payload);
+    return output_.hand(line += '\n', question.payload);
 }
 
 bool SocketProgram::hand_answer(const HostAnswer& answer) {
     const MeantHost& host = answer.host;
     std::string line;
+    line.reserve(kLineSize);
     JsonWriter json(line);
     json.begin_object().key("event").text("answer");
     json.key("question").text(message_id_text(answer.question));
@@ -103,7 +107,7 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
     if (answer.is_retryable) json.key("retryable").flag(true);
     end_with_size(json, answer.headers, answer.payload.size());
     const std::size_t room = may(ApiRight::crowd, "") ? kAnswerRoom : kRestrictedAnswerRoom;
-    return output_.hand(line + '\n', answer.payload,
+    return output_.hand(line += '\n', answer.payload,
                         answer.payload.size() > kNoticeSizeMax ? room : kNoticeRoom);
 }
 
@@ -112,18 +116,19 @@ void SocketProgram::cancel_question(const gossip::MessageId& id) {
     JsonWriter json(line);
     json.begin_object().key("event").text("cancelled");
     json.key("question").text(message_id_text(id)).end_object();
-    output_.hand(line + '\n', {}, kNoticeRoom);
+    output_.hand(line += '\n', {}, kNoticeRoom);
 }
 
 void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSummary& summary) {
     std::string line;
+    line.reserve(kLineSize);
     JsonWriter json(line);
     json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
     json.key("ok").number(summary.answered);
     write_texts(json, "missing", summary.missing);
     write_texts(json, "left", summary.left);
     json.end_object();
-    output_.hand(line + '\n', {}, kNoticeRoom);
+    output_.hand(line += '\n', {}, kNoticeRoom);
 }
 
 }  // namespace hearsay::host
