@@ -13,25 +13,7 @@ from support.runs import RunCase
 from support.waiting import PATIENCE
 
 
-def processor_ticks(daemon):
-    fields = pathlib.Path(f"/proc/{daemon.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return int(fields[11]) + int(fields[12])
-
-
 class Bounds(RunCase):
-    def test_unknown_keys_cost_about_as_much_as_known_ones(self):
-        a = self.daemon("alpha").start()
-
-        def cost(key_of):
-            line = ('{"op":"ping",' + ",".join(f'"{key_of(number)}":1' for number in range(5000)) + "}\n").encode()
-            before = processor_ticks(a)
-            with a.api() as api:
-                for _ in range(20):
-                    api.sock.sendall(line)
-                    self.assertEqual(api.read()[0]["error"]["code"], "bad_request")
-            return processor_ticks(a) - before
-        self.assertLess(cost("topi{:04}".format), 4 * cost(lambda _: "lifetime") + 5)
-
     def test_json_has_no_raw_control_characters(self):
         a, = self.network_of("alpha")
         text = "a\x9b31m\x7f\x85é"

@@ -6,6 +6,8 @@
 
 #include "daemon/api/conversation.h"
 #include "tests/catch.h"
+#include "tests/support/allocations.h"
+#include "tests/support/skip.h"
 
 namespace hearsay::host {
 namespace {
@@ -335,6 +337,19 @@ TEST_CASE("a whole number may be written with a fraction of zero") {
 TEST_CASE("fractions of a second are lifetimes") {
     CHECK(good(R"({"op":"publish","topic":"t","size":0,"lifetime":1.25})")
               .value_or("lifetime", Duration()) == std::chrono::milliseconds(1250));
+}
+
+// A suggestion allocates once for each known key, so that counts the work without a clock.
+TEST_CASE("thousands of unknown keys get one suggestion", "[api]") {
+    SKIP_UNLESS(test::counts_allocations(), "a sanitizer has its own operator new");
+    constexpr std::size_t kKeys = 5000;
+    std::string line = R"({"op":"ping","topik":1)";
+    for (std::size_t i = 1; i < kKeys; ++i) line += ",\"topi" + std::to_string(i) + "\":1";
+    line += '}';
+    const std::size_t before = test::allocations();
+    const ApiProblem problem = bad(line);
+    CHECK(test::allocations() - before < 10 * kKeys);
+    CHECK_THAT(problem.message, Catch::Contains(R"(did you mean "topic"?)"));
 }
 
 }  // namespace hearsay::host
