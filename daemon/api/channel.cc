@@ -29,6 +29,12 @@ void ApiChannel::stop_listening() {
     output_.wake();  // to see whether it is finished
 }
 
+void ApiChannel::bar(std::string_view reason) {
+    why_barred_ = reason;
+    hub_.values().stop_watching(output_);
+    stop_listening();
+}
+
 ApiChannel::Awaited ApiChannel::awaited() {
     api::Texts jobs;
     api::Texts groups;
@@ -59,9 +65,7 @@ void ApiChannel::check_rights() {
             entry.add("topic", subject).set_result("forbidden");
             // There can be thousands of channels, and the log has a bound for refusals.
             output_.is_channel() ? caller_.record_refusal(entry) : caller_.record(entry);
-            is_barred_ = true;
-            hub_.values().stop_watching(output_);
-            return stop_listening();
+            return bar("forbidden");
         }
 }
 

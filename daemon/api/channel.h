@@ -37,8 +37,10 @@ public:
     bool is_blocked() const;
     // Its subscriptions end; what it asked is still answered.
     void stop_listening();
-    // It has lost a right, and is to be closed.
-    bool is_barred() const { return is_barred_; }
+    // It gets nothing more, and is to be closed. `reason` is an error code, and a literal.
+    void bar(std::string_view reason);
+    bool is_barred() const { return !why_barred_.empty(); }
+    std::string_view why_barred() const { return why_barred_; }
     // Of all that it subscribes to, works on, answers and watches.
     std::size_t count_patterns();
 
@@ -59,7 +61,7 @@ private:
     std::optional<Publisher> publisher_;
     SubscriberConnection subscriber_{hub_.feed(), program_};
     ApiHub::Place place_;
-    bool is_barred_ = false;
+    std::string_view why_barred_;
 };
 
 }  // namespace hearsay::host

@@ -73,6 +73,18 @@ void ApiChannels::recount_patterns(std::uint64_t number) {
     patterns_of_user() += open.patterns;
 }
 
+// Values come and go without a request that could be refused, so the watch that passes the limit is
+// closed. It would be wrong from then on if it only left some out.
+void ApiChannels::recount_values(std::uint64_t number) {
+    Open& open = open_.at(number);
+    const std::size_t before =
+        std::exchange(open.values, hub_.values().count_told(open.channel.output()));
+    if (open.values != before) recount_patterns(number);
+    if (open.values <= before || patterns_of_user() <= kPatternsMax) return;
+    open.channel.bar("too_many_topics");
+    recount_patterns(number);
+}
+
 // Little waits in the backlog for readers of the store, so that replies do not stand behind much.
 bool ApiChannels::has_room() const {
     const ApiBacklog& backlog = carrier_.backlog();
@@ -89,10 +101,14 @@ void ApiChannels::flush() {
     for (const std::uint64_t number : std::exchange(woken_, {})) {
         ApiChannel& channel = open_.at(number).channel;
         send(number, channel.output());
-        if (!channel.is_barred()) continue;
-        erase(number);
+        if (!channel.is_barred()) {
+            recount_values(number);  // one that this bars is woken, and closed by the next flush()
+            continue;
+        }
         carrier_.backlog().add_reply(R"({"event":"closed","channel":)" + std::to_string(number) +
-                                     R"(,"reason":"forbidden"})" + '\n');
+                                     R"(,"reason":")" + std::string(channel.why_barred()) +
+                                     "\"}\n");
+        erase(number);
     }
     // Durable subscriptions that found no room are woken by the next turn.
     was_full_ = !open_.empty() && !has_room();

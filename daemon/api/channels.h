@@ -57,7 +57,7 @@ public:
     void recount_patterns(std::uint64_t number);
 
     // Reads from the store for those that are behind, sends what all have gathered, and closes
-    // those that have lost a right.
+    // those that have lost a right or watch too much.
     void flush();
     // For flush() to be called in the next turn.
     bool wants_turn() const;
@@ -72,10 +72,12 @@ private:
             : channel(all.hub_, all.caller_, all.reader_, window, &all.carrier_) {}
         ApiChannel channel;
         std::size_t patterns = 0;
+        std::size_t values = 0;  // that it watched at the last flush()
     };
 
     std::size_t& patterns_of_user() const { return hub_.patterns_of(caller_.peer().uid); }
     bool has_room() const;
+    void recount_values(std::uint64_t number);
     void catch_up();
     void send(std::uint64_t number, Output& output);
     void erase(std::uint64_t number);

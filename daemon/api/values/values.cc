@@ -179,6 +179,11 @@ std::vector<std::string> Values::watched_by(Output& client) const {
     return found == watchers_.end() ? api::Texts() : found->second.subjects();
 }
 
+std::size_t Values::count_told(Output& client) const {
+    const auto found = watchers_.find(&client);
+    return found == watchers_.end() ? 0 : found->second.count_told();
+}
+
 void Values::stop_watching(Output& client) {
     watchers_.erase(&client);
     behind_.erase(&client);

@@ -36,6 +36,8 @@ public:
 
     // The patterns and keys that it needs the right for.
     std::vector<std::string> watched_by(Output& client) const;
+    // Of the values that its watch has been told of.
+    std::size_t count_told(Output& client) const;
     void stop_watching(Output& client);
     // The next serve() unsets what it held, or restores the value of an earlier holder.
     void remove(Output& client);

@@ -21,6 +21,7 @@ public:
     void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told);
     // Its patterns, and the keys of the values that it has been told of.
     std::vector<std::string> subjects() const;
+    std::size_t count_told() const { return told_.size(); }
     // Tells what has changed since. False: not all of it, for want of room.
     bool tell(const NodePort& target, MemberNames& names, Output& reader);
 

@@ -1,6 +1,7 @@
 // Many subscriptions on one connection, each on a channel with a window of its own.
 #include <random>
 
+#include "api/names.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/accounts_fixture.h"
 #include "tests/unit/daemon/api/fixture.h"
@@ -29,6 +30,7 @@ struct ChannelFixture : Fixture {
     std::vector<Json> own;                         // what has come on the connection itself
     std::map<std::uint64_t, std::string> streams;  // and on each channel
     std::map<std::uint64_t, std::size_t> credited;
+    std::uint32_t questions = 0;
 
     void deliver(const std::string& topic, const std::string& payload) {
         store.add(topic, payload);
@@ -62,6 +64,16 @@ struct ChannelFixture : Fixture {
         REQUIRE(call("channel.open", channel, {{"window", window}})["ok"] == true);
         REQUIRE(call("subscribe", channel, keys).is_null());
         REQUIRE(lines(channel).front()["ok"] == true);
+    }
+    gossip::MessageId receive_question(const std::string& topic, std::size_t size = 0) {
+        IncomingQuestion question;
+        question.id.index = ++questions;
+        question.topic = topic;
+        question.payload.resize(size);
+        question.until = now.monotonic + 10s;
+        hub.questions().answering().ask(question, now.monotonic);
+        run();
+        return question.id;
     }
     // Returns whether there was anything to credit.
     bool credit(std::uint64_t channel) {
@@ -342,6 +354,75 @@ TEST_CASE("patterns are counted for all channels of a user", "[channels]") {
     }
     f.call("channel.close", 1);
     CHECK(is_taken("b"));
+}
+
+TEST_CASE("values count as they come and go, and close the watch that has too many", "[channels]") {
+    ChannelFixture f;
+    std::vector<std::string> patterns(256);
+    for (std::size_t i = 0; i < patterns.size(); ++i) patterns[i] = std::to_string(i);
+    for (std::uint64_t i = 0; i < 256; ++i) f.subscribe(i, 1024, on_topics(patterns));
+    f.call("unsubscribe", 0, on_topics({"0", "1", "2"}));
+    f.call("channel.open", 256);
+    f.call("get", 256, {{"keys", {"k*"}}, {"watch", true}});
+    const auto room_after = [&](const std::string& key, bool is_set) {
+        is_set ? f.target.set_value({key, "v"}) : f.target.unset_value(key);
+        f.hub.values().note_change();
+        f.hub.serve_letters();
+        f.own.clear();
+        f.run();
+        return ApiChannels::kPatternsMax - f.hub.patterns_of(kAnn);
+    };
+    CHECK(room_after("k1", true) == 1);
+    CHECK(room_after("k1", false) == 2);
+    CHECK(room_after("k2", true) == 1);
+    CHECK(room_after("k3", true) == 0);
+    CHECK(f.own.empty());
+    CHECK(room_after("k4", true) == 3);
+    REQUIRE(f.own.size() == 1);
+    CHECK(f.own[0]["channel"] == 256);
+    CHECK(f.own[0]["reason"] == "too_many_topics");
+}
+
+TEST_CASE("many responders share one announcement, and each gets its own", "[channels]") {
+    ChannelFixture f;
+    for (std::uint64_t i = 0; i < 100; ++i) {
+        f.call("channel.open", i);
+        f.call("answer", i, on_topics({std::to_string(i)}));
+    }
+    const gossip::Value& announced = f.target.own_values.at(api::kRespondersKey);
+    CHECK(announced.version == 64);
+    REQUIRE(f.hub.has_letters());
+    f.hub.serve_letters();
+    CHECK(announced.version == 65);
+    CHECK(std::ranges::count(announced.text, '\n') == 99);
+    for (std::uint64_t i = 0; i < 100; ++i) f.receive_question(std::to_string(i));
+    for (std::uint64_t i = 0; i < 100; ++i) {
+        REQUIRE(f.count(i, "question") == 1);
+        CHECK(f.lines(i).back()["topic"] == std::to_string(i));
+    }
+}
+
+TEST_CASE("a responder without credit is passed over, and hears of a cancellation", "[channels]") {
+    ChannelFixture f;
+    for (const std::uint64_t channel : {1U, 2U}) {
+        f.call("channel.open", channel, {{"window", 1024}});
+        f.call("answer", channel, on_topics({"t"}, {{"limit", 8}}));
+    }
+    const gossip::MessageId first = f.receive_question("t", 2000);
+    REQUIRE(f.count(1, "question") == 1);
+    // From the second on, the first channel has fewer open ones. No time passes.
+    for (int i = 0; i < 3; ++i) f.receive_question("t", i < 2 ? 0 : 2000);
+    CHECK(f.count(2, "question") == 3);
+    f.receive_question("t");
+    f.hub.questions().answering().cancel(first, {});
+    f.run();
+    CHECK(f.count(1, "cancelled") == 1);
+    CHECK(f.count(1, "question") + f.count(2, "question") == 4);
+    f.credit(1);
+    f.now.monotonic += 10ms;
+    f.hub.serve_letters();
+    f.run();
+    CHECK(f.count(1, "question") == 2);
 }
 
 }  // namespace hearsay::host
