@@ -280,8 +280,7 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
     };
     for (;; --looks) {
         follow_changes(cursor);
-        step.state = state_behind_gap();
-        if (step.state != ReplayState::readable) break;
+        if (state_behind_gap() != ReplayState::readable) break;
         if (looks == 0) return step;
         const DeliveryLog::Entry* const entry = next_entry(cursor, filter);
         if (entry == nullptr) continue;

@@ -124,12 +124,11 @@ enum class ReplayState : std::uint8_t {
     end,
 };
 
-// Messages, a gap, or neither. Then `state` says why, and is `readable` if the looks have run out.
+// Messages, a gap, or neither: then there is nothing to read, or the looks have run out.
 struct ReplayStep {
     // The wanted ones of one batch; good until the next replay() or input of the engine.
     std::span<const Delivery> messages{};
     Gap gap{};
-    ReplayState state = ReplayState::readable;
     Position batch{};
     bool follows_open = false;  // see ReplayBatch
     bool may_repeat = false;  // for this reader; the messages say so too
