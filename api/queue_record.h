@@ -21,6 +21,8 @@ struct QueueRecord {
     std::uint64_t term = 0;    // rises with every change of the holders
     bool is_named = false;
     Texts holders = {};  // how their keys begin
+    // Holders that were all replaced at once, so that their jobs are out of reach.
+    Texts stranded = {};
 
     bool exists() const { return created > deleted; }
     bool operator==(const QueueRecord&) const = default;
@@ -36,6 +38,7 @@ struct QueueRecord {
         field.sparse("term", self.term);
         field.sparse("named", self.is_named);
         field.sparse("holders", self.holders);
+        field.sparse("stranded", self.stranded);
     }
 };
 

@@ -96,7 +96,11 @@ ApiContext ApiHub::context() {
     use.groups = [this](bool only_own) { return groups().list(only_own); };
     use.queues = [this] { return queues().list(); };
     use.warn_of_losing = [this](const crypto::NodeId& host) {
-        return queues().warn_of_losing(host);
+        const std::string of_queues = queues().warn_of_losing(host);
+        const std::string of_groups =
+            host == target_.identity().id ? groups().warn_of_leaving() : "";
+        if (of_groups.empty()) return std::string(of_queues);
+        return of_groups + kQueueHint + (of_queues.empty() ? "" : "; ") + of_queues;
     };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {

@@ -21,6 +21,7 @@ constexpr const char* kSettings = R"(
 
 // A job has a `place` while it is due. Without one it is delayed until `due`, or has failed if that
 // is kNever. It has a `revision` once it has a state or a failure that other hosts have to learn.
+// `batch` needs its type, or SQLite scans the table to compare it with a batch's `number`.
 constexpr const char* kTables = R"(
     CREATE TABLE totals(created, revision, last_batch, last_place, waiting, delayed, failed, bytes,
                         done, done_floor, keys_floor);
@@ -28,8 +29,8 @@ constexpr const char* kTables = R"(
     CREATE TABLE batches(number INTEGER PRIMARY KEY, stream, seq, after, count, uid UNIQUE, size,
                          publisher, created, UNIQUE(stream, seq));
     CREATE TABLE bodies(batch INTEGER PRIMARY KEY, checksum, bytes);
-    CREATE TABLE jobs(batch, idx, topic, place, expires, key, revision, version, attempts, flags,
-                      due, host, error, PRIMARY KEY(batch, idx)) WITHOUT ROWID;
+    CREATE TABLE jobs(batch INTEGER, idx, topic, place, expires, key, revision, version, attempts,
+                      flags, due, host, error, PRIMARY KEY(batch, idx)) WITHOUT ROWID;
     CREATE INDEX jobs_by_place ON jobs(place) WHERE place IS NOT NULL;
     CREATE INDEX jobs_by_due ON jobs(due) WHERE place IS NULL;
     CREATE INDEX jobs_by_expiry ON jobs(expires)
@@ -43,16 +44,23 @@ constexpr const char* kTables = R"(
     PRAGMA user_version = 1;
 )";
 
+constexpr auto kKeyKeptForMs =
+    static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
+
 // SQLite does not notice damage within a value.
 std::uint64_t checksum_of(ByteView bytes) { return crypto::short_hash({}, bytes); }
+
+// Keys go by the times at which their jobs were published, so all hosts decide alike, whenever they
+// hear of them and whatever their clocks say.
+bool are_twins(std::uint64_t one_ms, std::uint64_t other_ms) {
+    return std::max(one_ms, other_ms) - std::min(one_ms, other_ms) < kKeyKeptForMs;
+}
 
 std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
     return number == 0 ? std::nullopt : std::optional(number);
 }
 
 constexpr std::uint64_t kIndexMask = JobRange::kIndexEnd - 1;
-constexpr auto kKeyKeptForMs =
-    static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
 
 // No delay is longer, so a job that is due still later was dated by a wrong clock.
 constexpr std::uint64_t kDelayMsMax =
@@ -106,7 +114,8 @@ SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column
             {row.number(column + 1), row.number(column + 2), row.number(column + 3),
              static_cast<std::uint32_t>(row.number(column + 4))},
             row.fixed<crypto::Uid>(column + 5),
-            row.number(column + 6)};
+            row.number(column + 6),
+            row.number(column + 8)};
 }
 
 // Of the columns version, attempts, flags and due.
@@ -153,7 +162,8 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
                                     "SELECT last FROM done WHERE stream = ? AND first < ? "
                                     "ORDER BY first DESC LIMIT 1",
                                     head.stream, base + head.count) >= base;
-    const Batch added{totals_.last_batch + 1, head, batch.uid, batch.bytes.size()};
+    const Batch added{totals_.last_batch + 1, head, batch.uid, batch.bytes.size(),
+                      batch.created_ms};
     bool has_jobs = false;
     for (const StoredJob& job : batch.jobs) {
         if ((is_partly_done && is_done(head.stream, base + job.index, base + job.index)) ||
@@ -175,7 +185,8 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
 // Of two open jobs with one key each host keeps the older, unless workers may have the other. The
 // loser does not count as done, or two hosts that chose differently would delete both.
 bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
-    if (is_key_used(*job.key)) {
+    if (const auto used_ms = key_used_at(*job.key);
+        used_ms && are_twins(*used_ms, batch.created_ms)) {
         note_done(batch.head, job.index, job.index);
         return true;
     }
@@ -216,7 +227,7 @@ void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
 
 std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std::uint32_t last,
                                     Erasure why) {
-    const bool is_finished = why == Erasure::finished;
+    const bool is_finished = why != Erasure::dropped;
     std::uint64_t count = 0;
     std::vector<crypto::Uid> keys;
     for (SqliteRows job = database_.query("SELECT idx, place, due, key FROM jobs "
@@ -224,7 +235,7 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
                                           batch.number, first, last);
          job.next(); ++count) {
         --count_of(!job.is_null(1), job.number(2));
-        if (is_finished && !job.is_null(3)) keys.push_back(job.fixed<crypto::Uid>(3));
+        if (why == Erasure::confirmed && !job.is_null(3)) keys.push_back(job.fixed<crypto::Uid>(3));
         if (is_finished && !job.is_null(1) && job.number(1) <= read_to_)
             append_jobs(news_, {{batch.uid, static_cast<std::uint32_t>(job.number(0))},
                                 1,
@@ -240,12 +251,13 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
         totals_.bytes -= batch.size;
     }
     if (is_finished) totals_.done += count;
-    for (const crypto::Uid& key : keys) use_key(key, now_ms_);
+    for (const crypto::Uid& key : keys) use_key(key, batch.created_ms);
     return count;
 }
 
-void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32_t last) {
-    if (erase(batch, first, last, Erasure::finished) > 0) note_done(batch.head, first, last);
+void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32_t last,
+                            Erasure why) {
+    if (erase(batch, first, last, why) > 0) note_done(batch.head, first, last);
 }
 
 bool SqliteJobStore::drop(std::uint64_t until) {
@@ -268,7 +280,10 @@ void SqliteJobStore::apply(const JobRange& jobs) {
     const auto batch = find(jobs.first.uid);
     if (!batch || jobs.first.index >= batch->head.count) return;
     const std::uint32_t last = std::min(jobs.first.index + jobs.count, batch->head.count) - 1;
-    if (jobs.state.is_finished()) return finish(*batch, jobs.first.index, last);
+    if (jobs.state.is_finished())
+        return finish(
+            *batch, jobs.first.index, last,
+            jobs.state.status == JobStatus::confirmed ? Erasure::confirmed : Erasure::finished);
     for (std::uint32_t index = jobs.first.index; index <= last; ++index)
         set_state(*batch, index, jobs.state, nullptr);
 }
@@ -360,14 +375,13 @@ bool SqliteJobStore::has(const BatchHead& head) {
     return true;
 }
 
-bool SqliteJobStore::is_key_used(const crypto::Uid& key) {
-    const auto at_ms = database_.number("SELECT at FROM keys WHERE key = ?", key.view());
-    return at_ms && *at_ms + kKeyKeptForMs > now_ms_;
+std::optional<std::uint64_t> SqliteJobStore::key_used_at(const crypto::Uid& key) {
+    return database_.number("SELECT at FROM keys WHERE key = ?", key.view());
 }
 
 // Another host may have done a twin of the job that is open here.
 void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
-    if (is_key_used(key)) return;
+    if (key_used_at(key) >= at_ms) return;
     database_.run("INSERT OR REPLACE INTO keys VALUES (?, ?, ?)", key.view(), at_ms,
                   ++totals_.revision);
     Batch batch;
@@ -380,7 +394,7 @@ void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
         index = static_cast<std::uint32_t>(twin.number(0));
         batch = batch_in(twin, 1);
     }
-    finish(batch, index, index);
+    if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
 }
 
 JobChanges SqliteJobStore::changes(std::uint64_t after) {
@@ -438,7 +452,7 @@ void SqliteJobStore::merge_done(const JobChanges::Done& done) {
 void SqliteJobStore::merge(const JobChanges& changes) {
     for (const JobChanges::Done& done : changes.done) merge_done(done);
     for (const auto& [key, at_ms] : changes.keys)
-        if (at_ms > totals_.keys_floor_ms && at_ms + kKeyKeptForMs > now_ms_) use_key(key, at_ms);
+        if (at_ms > totals_.keys_floor_ms) use_key(key, at_ms);
     for (const auto& [id, state, failure] : changes.states)
         if (const auto batch = find(id.uid)) set_state(*batch, id.index, state, &failure);
 }
@@ -486,7 +500,7 @@ std::uint64_t SqliteJobStore::count_jobs(std::uint64_t after, std::uint64_t unti
 JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
                                          const std::function<bool(std::string_view)>& wants) {
     ReadyJobs page{{}, after};
-    std::uint64_t last_batch = 0;
+    std::map<std::uint64_t, std::size_t> entries;  // of the page, by the numbers of their batches
     std::size_t rows = 0;
     std::size_t jobs = 0;
     std::size_t bytes = 0;
@@ -500,12 +514,13 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             break;
         }
         if (wants(job.text(3)) && (job.is_null(4) || job.number(4) > now_ms_)) {
-            if (job.number(1) != last_batch) {
+            if (!entries.contains(job.number(1))) {
                 if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
-                page.batches.push_back({{}, body_of(last_batch = job.number(1)), {}});
+                entries[job.number(1)] = page.batches.size();
+                page.batches.push_back({{}, body_of(job.number(1)), {}});
                 bytes += page.batches.back().bytes.size();
             }
-            page.batches.back().jobs.push_back(
+            page.batches[entries[job.number(1)]].jobs.push_back(
                 {static_cast<std::uint32_t>(job.number(2)), state_in(job, 5)});
             ++jobs;
         }

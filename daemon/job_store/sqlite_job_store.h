@@ -70,8 +70,11 @@ private:
         BatchHead head;
         crypto::Uid uid;
         std::uint64_t size = 0;
+        std::uint64_t created_ms = 0;
     };
-    enum class Erasure : std::uint8_t { finished, dropped };
+    // Only a job that a worker has confirmed uses up its key. One that another database calls
+    // finished may have been cancelled, and that database brings the key if it was not.
+    enum class Erasure : std::uint8_t { confirmed, finished, dropped };
 
     // The columns of a Batch from that one on.
     static Batch batch_in(const SqliteRows& row, int column = 0);
@@ -87,7 +90,7 @@ private:
     void insert(std::uint64_t batch, const StoredJob& job);
     // Returns how many there were. The batch goes with its last job.
     std::uint64_t erase(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
-    void finish(const Batch& batch, std::uint32_t first, std::uint32_t last);
+    void finish(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
     void set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                    const JobFailure* failure);
 
@@ -96,7 +99,7 @@ private:
     void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);
     void merge_done(const JobChanges::Done& done);
     void use_key(const crypto::Uid& key, std::uint64_t at_ms);
-    bool is_key_used(const crypto::Uid& key);
+    std::optional<std::uint64_t> key_used_at(const crypto::Uid& key);
     void forget_oldest();
 
     std::uint64_t next_chores_ms();

@@ -79,6 +79,18 @@ class InQueue(InGroup):
     place = {}
     listed = staticmethod(queue_on)
 
+    def test_a_worker_is_not_starved_for_one_that_has_other_patterns(self):
+        a, = self.network_of("a")
+        with a.api() as busy:
+            busy.call("subscribe", topics=["jobs/b"], queue="work", timeout=600)
+            publish(a, [9], topic="jobs/b")
+            busy.next_event("message")
+            worker = self.worker(a, fail, topics=["jobs/a"], attempts=2)
+            publish(a, range(3))
+            eventually(lambda: len(worker.starts) == 3, "three failures")
+            worker.work = lambda _: None
+            self.assert_done([worker], range(3))
+
 
 class GroupsSpeakUp(JobsCase):
     def test_another_host_has_the_counts(self):
@@ -86,6 +98,13 @@ class GroupsSpeakUp(JobsCase):
         self.worker(a, group="work").stop()
         publish(b, range(7))
         eventually(lambda: group_on(b).get("waiting") == 7, "b to have the count")
+
+    def test_leaving_the_network_warns_of_the_jobs(self):
+        a, = self.network_of("a")
+        self.worker(a, group="work").stop()
+        publish(a, range(7))
+        eventually(lambda: group_on(a)["waiting"] == 7, "the jobs to wait")
+        self.assertRegex(a.call("network.leave")["warnings"][0], "7 jobs may never be done.*--queue")
 
     def test_a_new_group_says_what_its_predecessor_has_left(self):
         a, old, new = self.network_of("a", "old", "new")

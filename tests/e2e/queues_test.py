@@ -116,6 +116,34 @@ class Keeping(JobsCase):
         self.assert_done([self.worker(c)], [1, 2])
         self.await_count([a, b, c], waiting=0)
 
+    def test_holders_that_leave_the_network_one_after_another_are_replaced_at_once(self):
+        hosts = self.queue_network("a", "b", "c")
+        publish(hosts[0], range(100))
+        new = [self.join(name, hosts[0]) for name in ("d", "e")]
+        for host in reversed(hosts):
+            host.call("network.leave")
+            eventually(lambda h=host: h.name not in [one["label"] for one in queue_on(new[0])["holders"]],
+                       f"{host.name} to be replaced")
+            self.await_holders(new, 2 if host is hosts[0] else 3)
+        self.assert_done([self.worker(new[1])], range(100))
+
+    def test_one_named_holder_is_one_copy(self):
+        a, _ = self.queue_network("a", "b", holders=["b"])
+        reply = publish(a, [1])
+        self.assertEqual((reply["copies"], reply.get("warnings")), (1, None))
+        self.assertRaisesRegex(Refused, "too_few_copies", publish, a, [2], copies=2)
+
+    def test_jobs_outlast_the_admission_of_a_passing_host_but_not_a_ban(self):
+        a, _ = self.queue_network("a", "b")
+        for number, name in enumerate(("passing", "thief")):
+            host = self.join(name, a, passing=name == "passing")
+            publish(host, [number])
+            host.stop()
+        a.call("network.ban", member="thief")
+        a.call("network.invite", passing=True)
+        self.assert_done([self.worker(a)], [0])
+        self.await_count([a], failed=1, waiting=0)
+
 
 class OneHost(JobsCase):
     def test_a_host_without_a_queue_opens_no_database(self):
@@ -159,6 +187,24 @@ class OneHost(JobsCase):
         publish(a, [3], job_id="order 3")
         self.assert_done([worker], [1, 2, 3])
         self.assertEqual([job["error"] for job in a.call("queue.jobs", queue="work")["jobs"]], ["expired"])
+
+    def test_an_id_is_not_inherited_and_is_free_after_a_purge(self):
+        a, = self.queue_network("a")
+        publish(a, [0], job_id="order")
+        a.call("queue.purge", queue="work")
+        publish(a, [1], job_id="order")
+        worker = self.worker(a)
+        self.assert_done([worker], [1])
+        publish(a, [2], headers=worker.starts[0].head["headers"])
+        self.assert_done([worker], [1, 2])
+
+    def test_a_job_that_its_only_worker_loses_comes_again(self):
+        a, = self.network_of("a")
+        with a.api() as worker:
+            worker.call("subscribe", topics=["jobs/*"], queue="work", timeout=0.2, attempts=2)
+            publish(a, [1])
+            self.assertEqual([worker.next_event("message")[0]["attempt"] for _ in range(2)], [1, 2])
+            self.await_count([a], failed=1)
 
 
 class Failing(JobsCase):

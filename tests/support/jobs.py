@@ -8,7 +8,7 @@ import threading
 import time
 
 from support.api import Refused
-from support.harness import Case, alive
+from support.harness import Case, alive, key_of
 from support.waiting import PATIENCE, eventually
 
 Start = collections.namedtuple("Start", "number head at")
@@ -100,6 +100,10 @@ def queue_on(host):
     return next(iter(host.call("queues")["queues"]), {})
 
 
+def is_admitted(host):
+    return any(one["standing"] == "in" for one in host.call("network.rules", member=key_of(host))["hosts"])
+
+
 def count_on(host, key):
     return (queue_on(host).get("counts") or {}).get(key)
 
@@ -123,10 +127,11 @@ class JobsCase(Case):
         self.await_holders(hosts, len(options.get("holders", hosts[:3])))
         return hosts
 
-    def join(self, name, member):
+    def join(self, name, member, **invitation):
         host = self.daemon(name).start()
-        host.call("network.join", token=member.call("network.invite")["token"], seeds=[member.address()])
-        eventually(lambda: name in alive(member) and queue_on(host), f"{name} to know the queue")
+        host.call("network.join", token=member.call("network.invite", **invitation)["token"],
+                  seeds=[member.address()])
+        eventually(lambda: name in alive(member) and queue_on(host) and is_admitted(host), f"{name} to know the queue")
         return host
 
     def await_holders(self, hosts, count):

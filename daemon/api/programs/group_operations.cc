@@ -50,6 +50,7 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
     const WorkRequest wanted{group,         request.topics,  request.since,
                              request.limit, request.timeout, request.attempts};
     const bool changes_queue = group.is_queue && queues_.would_change(wanted);
+    const bool widens_queue = changes_queue && queues_.exists(group.name);
     auto why = output.caller().refuse(request, ApiRight::answer, group.key());
     if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::manage, group.name);
     if (why) return output.reply_error(request, {"forbidden", std::move(*why)});
@@ -58,6 +59,8 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
         return output.reply_error(request, *error);
     if (changes_queue) output.caller().record(AuditEntry::of(request));
     std::string reply = subscribed_reply(request, node_, output);
+    if (widens_queue)
+        add_warning(reply, "the " + group.text() + " now keeps the messages on these topics too");
     if (!workers_.worker_of(client)->is_unsaved) return output.reply(reply);
     workers_.when_saved(client, group.is_queue ? queues_.confirmations() : groups_.confirmations(),
                         reply_when_subscribed(std::move(reply), output));

@@ -111,6 +111,10 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
 
 void QueueOperations::create(const CreateQueueRequest& request, Output& output) {
     if (const auto error = refuse_order(request)) return output.reply_error(request, *error);
+    // A queue holds up the publishers of its topics, and stores what they say.
+    for (const std::string& pattern : request.topics.value_or(api::Texts()))
+        if (auto why = output.caller().refuse(request, ApiRight::read, pattern))
+            return output.reply_error(request, {"forbidden", std::move(*why)});
     QueueOrder order{request.queue, request.topics.value_or(api::Texts()), request.since,
                      request.max_jobs, request.max_bytes};
     if (request.holders) {

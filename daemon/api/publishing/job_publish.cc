@@ -38,29 +38,31 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
     copies_wanted = options.copies.value_or(1);
 
     gossip::Headers all = gossip::decode_headers(static_cast<const ApiRequest&>(options).headers);
-    // A program may pass on the headers of the job that it is doing.
-    const auto set = [&](const char* name, std::string value) {
-        std::erase_if(all, [&](const auto& header) { return header.first == name; });
-        all.emplace_back(name, std::move(value));
+    const auto is_of_queue = [](const auto& header) {
+        return header.first == api::kDelayHeader || header.first == api::kJobIdHeader ||
+               header.first == api::kExpiresHeader;
     };
+    // A worker may pass on the headers of its job, and the next one would be taken for a duplicate.
+    std::erase_if(all, is_of_queue);
     const auto seconds = [](Duration duration) {
         std::string text;
         append_seconds(text, duration);
         return text;
     };
-    if (options.delay) set(api::kDelayHeader, seconds(*options.delay));
-    if (options.job_id) set(api::kJobIdHeader, *options.job_id);
+    if (options.delay) all.emplace_back(api::kDelayHeader, seconds(*options.delay));
+    if (options.job_id) all.emplace_back(api::kJobIdHeader, *options.job_id);
     if (lifetime && *lifetime <= QueueGroups::kJobTimeMax) {
-        set(api::kExpiresHeader, seconds(*lifetime));
+        all.emplace_back(api::kExpiresHeader, seconds(*lifetime));
+        if (gossip::is_kept(*lifetime))
+            warnings.emplace_back(
+                "a queue has this topic, so it keeps the job; other subscribers get the message "
+                "for an hour");
         lifetime = std::min<Duration>(*lifetime, std::chrono::milliseconds(wire::kLifetimeMsMax));
     }
     const auto encoded = gossip::encode_headers(all);
     if (!encoded) return error_of(encoded.error());
     headers = *encoded;
-    std::erase_if(all, [](const auto& header) {
-        return header.first != api::kDelayHeader && header.first != api::kJobIdHeader &&
-               header.first != api::kExpiresHeader;
-    });
+    std::erase_if(all, std::not_fn(is_of_queue));
     open_headers = *gossip::encode_headers(all);
     return std::nullopt;
 }
@@ -80,7 +82,7 @@ void JobPublish::write(JsonWriter& json, std::vector<std::string>& warnings) con
     if (stored.queues.empty()) return;
     write_texts(json, "queues", stored.queues);
     json.key("copies").number(std::min<std::uint64_t>(stored.copies, 2));
-    if (stored.copies == 1 && stored.has_company)
+    if (stored.lacks_copy && stored.has_company)
         warnings.emplace_back(
             "one disk has the only copy of the job, until another holder of the "
             "queue can take it");

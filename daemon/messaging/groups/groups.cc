@@ -83,6 +83,19 @@ std::optional<ApiError> QueueGroups::subscribe(const WorkRequest& request, Progr
     return std::nullopt;
 }
 
+std::string QueueGroups::warn_of_leaving(const std::optional<std::string>& only) const {
+    std::string warning;
+    for (const auto& [name, group] : groups_) {
+        const std::uint64_t count = only.value_or(name) == name ? group.count_jobs_of_its_own() : 0;
+        if (count > 0)
+            warning +=
+                (warning.empty() ? "group " : ", group ") + name + ": " + count_of_jobs(count);
+    }
+    if (warning.empty()) return "";
+    return warning +
+           " may never be done: the group has no other host, or they were addressed to this one";
+}
+
 // Jobs that wait stay in the stores, so the group's other hosts still do them.
 std::optional<ApiError> QueueGroups::leave_group(const std::string& name, std::string& warning) {
     const auto found = groups_.find(name);
@@ -91,10 +104,7 @@ std::optional<ApiError> QueueGroups::leave_group(const std::string& name, std::s
     if (!workers_.in(found->second.member()).empty())
         return ApiError{"group_in_use",
                         "the group " + name + " has workers on this host; stop them first"};
-    if (const std::uint64_t count = found->second.count_jobs_of_its_own(); count > 0)
-        warning =
-            "group " + name + ": " + count_of_jobs(count) +
-            " may never be done: the group has no other host, or they were addressed to this one";
+    warning = warn_of_leaving(name);
     if (!warning.empty()) workers_.warn(warning);
     found->second.member().leave(false, now());
     erase(name);

@@ -53,6 +53,8 @@ public:
     std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);
     // `warning` names jobs that may never be done. confirmations() tell when it is on disk.
     std::optional<ApiError> leave_group(const std::string& name, std::string& warning);
+    // Which jobs may never be done without this host, of one group or all; empty: none.
+    std::string warn_of_leaving(const std::optional<std::string>& only = std::nullopt) const;
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 

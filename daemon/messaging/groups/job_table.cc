@@ -232,6 +232,8 @@ void JobTable::handle_timeout(Now now) {
     }
     if (first_end_ms_ <= now.wall.ms - kExpiryMarginMs && now.monotonic >= swept_at_ + kSweepPause)
         sweep(now);
+    // States are not to fill a durable table, which would then take and grant no more.
+    if (is_durable_ && open_.size() >= kOpenMax * 7 / 8) make_room(now);
     if (now.monotonic < forget_at_) return;
     forget_at_ = now.monotonic + kForgetPause;
     if (!keeps_finished) finished_.forget_expired(now.wall);

@@ -90,6 +90,12 @@ Rosters read_rosters(const NodePort& node) {
         else if (!host->is_gone() && all.contains(name.name))
             all.at(name.name).states[host->id] = value->text;
     }
+    for (auto& [name, roster] : rosters.by_queue)
+        for (const gossip::MemberSnapshot& host : rosters.snapshot.members)
+            if (host.is_gone() &&
+                std::ranges::count(roster.records, host.id, &Roster::Record::host) == 0 &&
+                node.has_used_key(host.id, GroupName{name, true}.key()))
+                roster.leavers.insert(host.id);
     return rosters;
 }
 

@@ -23,6 +23,8 @@ struct Roster {
     std::set<std::string> topics;
     // Of a queue.
     std::vector<Record> records;
+    std::set<crypto::NodeId>
+        leavers;  // they have unset their record and gone, as by `network leave`
     // The texts under api::kStateSuffix, of living hosts.
     std::map<crypto::NodeId, std::string> states;
 };

@@ -8,6 +8,15 @@ namespace hearsay::host {
 
 using Return = JobTable::Return;
 
+namespace {
+
+// For that attempt at a job that has timed out before.
+Duration time_for(const WorkerOptions& options, std::uint32_t attempt) {
+    return options.timeout * (1 << std::min(attempt - 1, Workers::kDoublingsMax));
+}
+
+}  // namespace
+
 std::uint64_t Workers::Worker::room(Instant now) const {
     if (queue.empty() || now < rests_until || (alone && leases.contains(*alone))) return 0;
     if (is_blamed) return leases.empty() && now >= failed_at + kSuspectPause ? 1 : 0;
@@ -20,7 +29,9 @@ Workers::Fit Workers::Worker::fit_of(const Job& job, Instant now) const {
     const std::uint64_t attempt =
         job.state.attempts + (job.state.status == JobStatus::waiting ? 1 : 0);
     const bool is_last = attempt >= options.attempts;
-    if (room(now) == 0 || overdue.contains(job.id) || (is_blamed && is_last && attempt > 1))
+    const auto late = overdue.find(job.id);
+    if (room(now) == 0 || (late != overdue.end() && now < late->second) ||
+        (is_blamed && is_last && attempt > 1 && now < job.changed_at + kLastAttemptWaits))
         return Fit::no;
     if (job.state.crashes < (is_last ? 1 : 2)) return Fit::yes;
     return leases.empty() ? Fit::alone : Fit::alone_when_idle;
@@ -150,14 +161,17 @@ void Workers::handle_timeout(bool has_others, Now now) {
         // A late success still counts for a job that a durable table has forgotten.
         if (!jobs_.is_durable() || worker.overdue.size() > worker.options.limit)
             std::erase_if(worker.overdue,
-                          [&](const JobId& id) { return jobs_.find(id) == nullptr; });
+                          [&](const auto& late) { return jobs_.find(late.first) == nullptr; });
         const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
             const auto& [id, deadline] = lease;
             if (deadline > now.monotonic) {
                 worker.first_deadline = std::min(worker.first_deadline, deadline);
                 return false;
             }
-            worker.overdue.insert(id);
+            const Job* const job = jobs_.is_durable() ? jobs_.find(id) : nullptr;
+            worker.overdue[id] =
+                job == nullptr ? Instant::max()
+                               : now.monotonic + time_for(worker.options, job->state.attempts + 1);
             end_lease(worker, id, Return::timed_out, now,
                       {.error = "it was not confirmed in time"});
             return true;
@@ -195,9 +209,9 @@ void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
         return jobs_.hand_back(job, Return::unstarted, now);
     }
     if (worker.fit_of(job, now.monotonic) == Fit::alone) worker.alone = job.id;
-    const std::uint32_t doublings =
-        job.state.has_timed_out ? std::min(job.state.attempts - 1, kDoublingsMax) : 0;
-    const Instant deadline = now.monotonic + worker.options.timeout * (1 << doublings);
+    const Instant deadline =
+        now.monotonic + time_for(worker.options, job.state.has_timed_out ? job.state.attempts : 1);
+    worker.overdue.erase(job.id);
     jobs_.set_leased(job, true, now);
     worker.leases[job.id] = deadline;
     worker.first_deadline = std::min(worker.first_deadline, deadline);
@@ -253,7 +267,11 @@ std::optional<Instant> Workers::next_deadline(Instant now) const {
     for (const Worker& worker : workers_) {
         if (!worker.leases.empty()) next = std::min(next, worker.first_deadline);
         if (worker.rests_until > now) next = std::min(next, worker.rests_until);
+        if (jobs_.is_durable())
+            for (const auto& [id, until] : worker.overdue)
+                if (until > now) next = std::min(next, until);
         if (!worker.is_blamed) continue;
+        next = std::min(next, now + kSuspectPause);
         for (const Instant at :
              {worker.failed_at + kSuspectPause, jobs_.confirmed_at() + kSuccessCountsFor})
             if (at > now) next = std::min(next, at);

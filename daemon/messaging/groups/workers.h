@@ -39,6 +39,8 @@ public:
     // do better, it gets one job at a time with kSuspectPause between them, and no last attempt.
     static constexpr std::size_t kSuspectAfter = 3;
     static constexpr Duration kSuspectPause = std::chrono::seconds(1);
+    // Those may not take that job, so it waits for them only so long.
+    static constexpr Duration kLastAttemptWaits = std::chrono::seconds(10);
     // They do better while they hold a job, or have confirmed one within this time.
     static constexpr Duration kSuccessCountsFor = std::chrono::seconds(10);
     // In a durable queue the delay after a failure doubles from the first to the second.
@@ -100,8 +102,8 @@ private:
         std::function<bool(const JobMessage&)> accepts;
         WorkerOptions options;
         // Jobs that it has let time out. It may still be doing them, so it does not get them again
-        // unless it releases them.
-        std::set<JobId> overdue;
+        // unless it releases them, or until that time: in a queue nothing else would end them.
+        std::map<JobId, Instant> overdue;
         std::map<JobId, Instant> leases;          // with their deadlines
         Instant first_deadline = Instant::max();  // none is before
         // One that has let a job time out may hang, and would use up the attempts of its next ones.

@@ -30,7 +30,19 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
     asked_.extract(asked).mapped().on_result(std::move(result));
 }
 
-void JobCommands::serve(Instant now, Alarm& alarm) {
+void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm) {
+    for (; !pending_.empty(); pending_.pop_front()) {
+        const Pending& first = pending_.front();
+        const Instant until = first.since + (is_filling ? kChangePatience / 2 : kCatchUpWait);
+        if ((is_filling || lacks_batches) && now < until) {
+            alarm.set(until);
+            break;
+        }
+        if (is_filling)
+            send_(first.sender, CommandResult{first.command.serial, "it is still being filled"});
+        else
+            change(first.sender, first.command, 0, 0);
+    }
     for (auto entry = asked_.begin(); entry != asked_.end();) {
         Asked& asked = (entry++)->second;
         const bool is_gone = std::ranges::any_of(holders_.all, [&](const Holders::Holder& one) {
@@ -52,13 +64,14 @@ void JobCommands::give_up() {
     for (const auto& [serial, asked] : std::exchange(asked_, {})) asked.on_result(std::nullopt);
 }
 
-void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& command) {
+void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& command, Instant now) {
     if (command.query.ids.size() > kListMax || command.verb > JobCommand::Verb::cancel) return;
     if (command.verb != JobCommand::Verb::list) {
         if (std::ranges::count(recent_, std::pair(sender, command.serial)) > 0) return;
         recent_.emplace_back(sender, command.serial);
         if (recent_.size() > kRecentCommandsMax) recent_.pop_front();
-        return change(sender, command, 0, 0);
+        if (pending_.size() < kRecentCommandsMax) pending_.push_back({sender, command, now});
+        return;
     }
     JobQuery query = command.query;
     query.limit = std::min(query.limit, kListMax + 1);

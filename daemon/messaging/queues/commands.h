@@ -17,6 +17,9 @@ public:
     // For a million jobs on a slow disk.
     static constexpr Duration kChangePatience = std::chrono::minutes(2);
 
+    // A holder that is busy always lacks the newest batches.
+    static constexpr Duration kCatchUpWait = std::chrono::seconds(5);
+
     // nullopt: the holder has not answered.
     using OnResult = std::function<void(std::optional<CommandResult>)>;
 
@@ -25,11 +28,13 @@ public:
 
     void ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result, Now now);
     void handle_result(const crypto::NodeId& sender, CommandResult result);
-    void serve(Instant now, Alarm& alarm);
+    // A change waits while this holder `is_filling`, and for kCatchUpWait while it `lacks_batches`,
+    // as it would miss jobs.
+    void serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm);
     void give_up();
 
     // Precondition: the sender may give that command.
-    void carry_out(const crypto::NodeId& sender, const JobCommand& command);
+    void carry_out(const crypto::NodeId& sender, const JobCommand& command, Instant now);
 
 private:
     struct Asked {
@@ -40,6 +45,12 @@ private:
         int tries_left = 0;
     };
 
+    struct Pending {
+        crypto::NodeId sender;
+        JobCommand command;
+        Instant since;
+    };
+
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                 std::uint64_t count);
@@ -48,6 +59,7 @@ private:
     const Holders& holders_;
     SendToHost send_;
     std::map<std::uint64_t, Asked> asked_;
+    std::deque<Pending> pending_;
     std::uint64_t last_serial_ = 0;
     // The flood may bring a command a second time.
     std::deque<std::pair<crypto::NodeId, std::uint64_t>> recent_;

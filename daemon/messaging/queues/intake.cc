@@ -20,8 +20,11 @@ void OwnJobs::count(Waiting& waiting) {
 
 void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now) {
     BatchHead& head = batch.head;
-    std::uint64_t& last_seq = last_seq_.try_emplace(head.stream, head.after).first->second;
-    head.after = std::min(head.after, std::exchange(last_seq, head.seq));
+    // Only if its first message is a job are all batches of its stream known to come here.
+    if (batch.jobs.front().index == 0) {
+        std::uint64_t& last_seq = last_seq_.try_emplace(head.stream, head.after).first->second;
+        head.after = std::min(head.after, std::exchange(last_seq, head.seq));
+    }
     const std::size_t size = batch.bytes.size();
     waiting_.push_back({head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
     for (const Holders::Holder& holder : holders_.all)
@@ -61,16 +64,19 @@ bool OwnJobs::awaits_holder(const Waiting& waiting) const {
 void OwnJobs::serve(Instant now, Alarm& alarm) {
     while (!waiting_.empty()) {
         Waiting& first = waiting_.front();
-        const std::uint64_t copies = first.holders.size() + (first.is_here.value_or(false) ? 1 : 0);
+        const bool stays_here =
+            first.is_here.value_or(false) && (holders_.keeps_own_copy() || first.holders.empty());
+        const std::uint64_t copies = first.holders.size() + (stays_here ? 1 : 0);
         const Instant until = first.since + (copies > 0 ? kSecondCopyWaitMax : kFirstCopyWaitMax);
         if (copies < 2 && now < until && (!first.is_here || awaits_holder(first)))
             return alarm.set(until);
         count(first);
         const OnStored on_stored = std::move(first.on_stored);
+        const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
-        on_stored({copies, copies > 0 ? "" : problem});
+        on_stored({copies, copies > 0 ? "" : problem, is_enough});
     }
 }
 
@@ -102,9 +108,10 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     cursor_ ? cursor_->rewind(start) : void(cursor_ = start);
 }
 
-gossip::Gap FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
+gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, WallTime now) {
     // Batches and messages of one turn, which then takes about a millisecond.
     constexpr std::size_t kLooksPerTurn = 1024;
+    if (std::exchange(was_holder_, is_holder) != is_holder) stop();
     follow_topics(record, now);
     if (!has_more()) return {};
     const auto is_job = [&](const gossip::Delivery& message) {
@@ -126,6 +133,9 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
         if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
         const gossip::Delivery& first = step.messages.front();
         const auto publisher = publishers.find(first.publisher);
+        if (!is_holder &&
+            (publisher != publishers.end() || first.letter == nullptr || first.letter->to.empty()))
+            continue;
         const bool is_awaited =
             publisher != publishers.end() && publisher->second == wire::run_of(first.epoch);
         const auto opened =
@@ -163,6 +173,7 @@ void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awa
         for (auto& [publisher, heads] : stored->awaited)
             replicator_.acknowledge(publisher, std::move(heads));
     };
+    database_.create();
     database_.query(std::move(save), on_saved, size);
 }
 

@@ -11,6 +11,8 @@ namespace hearsay::host {
 struct JobCopies {
     std::uint64_t count = 0;
     std::string problem = {};  // if there is none
+    bool is_enough =
+        false;  // one holder is all that the queue is meant to have, and it has the job
 };
 
 // Stores this host's own jobs, and waits for a second disk.
@@ -65,19 +67,20 @@ private:
 };
 
 // A holder takes the jobs from its message store, as the flood brings them. That is the quickest
-// way, and the only one for a publisher that does not know the queue.
+// way, and the only one for a publisher that does not know the queue. What such a publisher
+// addresses to a worker's host reaches no holder, so that host takes it, and hands it over.
 class FloodedJobs {
 public:
     FloodedJobs(NodePort& node, QueueDatabase& database, Replicator& replicator, const OwnJobs& own)
         : node_(node), database_(database), replicator_(replicator), own_(own) {}
 
-    // The publishers that wait for this host's word, with their epochs.
+    // The publishers that know queues. With an epoch, that run waits for this host's word.
     std::map<crypto::NodeId, std::uint64_t> publishers;
 
     void stop() { cursor_.reset(); }
     bool has_more() const;
     // Returns what was missing from the store.
-    gossip::Gap read(const api::QueueRecord& record, WallTime now);
+    gossip::Gap read(const api::QueueRecord& record, bool is_holder, WallTime now);
 
 private:
     void follow_topics(const api::QueueRecord& record, WallTime now);
@@ -90,6 +93,7 @@ private:
     std::optional<gossip::Cursor> cursor_;
     api::Entries<std::uint64_t> topics_;  // that it has read so far
     std::uint64_t resets_ = 0;
+    bool was_holder_ = false;
     bool has_failed_ = false;  // to store some, which it has to read again
 };
 

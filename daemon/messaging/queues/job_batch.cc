@@ -26,17 +26,24 @@ void read_job_headers(const gossip::Delivery& message, StoredJob& job) {
          gossip::decode_headers(is_sealed ? message.letter->job_headers : message.headers())) {
         if (name == api::kDelayHeader) job.state.due_ms = time_after(message, value);
         if (name == api::kExpiresHeader) job.expires_ms = time_after(message, value);
-        if (name == api::kJobIdHeader && !value.empty()) job.key = crypto::uid_of(bytes_of(value));
+        if (name == api::kJobIdHeader && !value.empty())
+            job.key = crypto::uid_of(bytes_of(job.topic + '\0' + std::string(value)));
     }
 }
 
 }  // namespace
 
-std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept) {
+std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept,
+                            std::string_view topic) {
     Bytes run;
     ByteWriter(run).u64(epoch);
     run.push_back(is_kept ? 1 : 0);
-    return ByteReader(crypto::blake2b({publisher.view(), run}).view()).u64() >> 1;
+    const auto bits_of = [](const crypto::Hash& hash, unsigned count) {
+        return ByteReader(hash.view()).u64() >> (64 - count);
+    };
+    return bits_of(crypto::blake2b({publisher.view(), run}), 63 - kStreamTopicBits)
+               << kStreamTopicBits |
+           bits_of(crypto::blake2b({bytes_of(topic)}), kStreamTopicBits);
 }
 
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
@@ -51,8 +58,8 @@ std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
         read_job_headers(message, jobs.back());
     }
     if (jobs.empty()) return std::nullopt;
-    return JobBatch{{job_stream_of(first.publisher, first.epoch, batch.is_kept), first.seq,
-                     first.seq - 1, static_cast<std::uint32_t>(batch.messages.size())},
+    return JobBatch{{job_stream_of(first.publisher, first.epoch, batch.is_kept, first.topic),
+                     first.seq, first.seq - 1, static_cast<std::uint32_t>(batch.messages.size())},
                     batch.bytes,
                     std::move(jobs),
                     first.id.uid,

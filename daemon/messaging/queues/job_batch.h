@@ -5,8 +5,13 @@
 
 namespace hearsay::host {
 
-// Each run of a publisher has three: for messages, for addressed ones and for durable ones.
-std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept);
+// A stream has the batches of one run of a publisher that begin with the same topic. Messages,
+// addressed ones and durable ones are numbered apart, so each has its own. The topic is there so
+// that what a publisher says of its stream holds also if it has not yet heard of a pattern of the
+// queue.
+inline constexpr unsigned kStreamTopicBits = 12;
+std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept,
+                            std::string_view topic);
 
 // The batch as a database takes it, with those of its messages that are jobs, in the state that
 // their headers ask for. nullopt: none is.

@@ -19,10 +19,10 @@ static_assert(JobRange::kIndexEnd == 1 << kJobIndexBits);
 inline constexpr std::uint64_t kJobSeqEnd = std::uint64_t{1} << 43;
 
 struct BatchHead {
-    std::uint64_t stream = 0;  // a hash of its publisher and epoch
+    std::uint64_t stream = 0;  // see job_stream_of()
     std::uint64_t seq = 0;
-    // The publisher says that no batch between this one and `seq` has jobs of the queue. That lets
-    // the ranges of done jobs join up.
+    // The publisher says that the stream has no batch between this one and `seq`. That lets the
+    // ranges of done jobs join up.
     std::uint64_t after = 0;
     std::uint32_t count = 0;  // of its messages
 
@@ -38,7 +38,7 @@ struct StoredJob {
     // These follow from its message.
     std::string topic{};
     std::uint64_t expires_ms = 0;      // 0: never
-    std::optional<crypto::Uid> key{};  // the hash of its id against duplicates
+    std::optional<crypto::Uid> key{};  // the hash of its topic and its id against duplicates
 
     static void fields(auto& io, auto& self) { io(self.index, self.state, self.failure); }
 };
@@ -70,7 +70,7 @@ struct JobChanges {
     };
     struct UsedKey {
         crypto::Uid key;
-        std::uint64_t at_ms = 0;
+        std::uint64_t at_ms = 0;  // when its job was published
         static void fields(auto& io, auto& self) { io(self.key, self.at_ms); }
     };
     struct State {

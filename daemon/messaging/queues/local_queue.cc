@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/deadline.h"
+#include "config/text/glob.h"
 
 namespace hearsay::host {
 
@@ -43,16 +44,15 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters,
     has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();
     for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
-        if (host.is_gone() || host.is_self || !holders_.has_self) continue;
-        if (host.knows_queues) flooded_jobs_.publishers[host.id] = host.epoch;
-        has_old_hosts_ |= !host.knows_queues;
+        if (host.knows_queues && !(host.is_self && holders_.has_self))
+            flooded_jobs_.publishers[host.id] = host.is_gone() ? 0 : host.epoch;
+        has_old_hosts_ |= !host.knows_queues && !host.is_gone();
     }
     if (holders_.has_self) {
         database_.create();
         if (!has_stopped_) join();
-    } else {
-        flooded_jobs_.stop();
-        if (state_value_.is_set()) state_value_.unset();
+    } else if (state_value_.is_set()) {
+        state_value_.unset();
     }
     if (seat_ && !has_stopped_) {
         if (!seat_->member.follow(rosters, others_known_at, now)) state_value_.forget();
@@ -138,7 +138,8 @@ std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copie
         return ApiError{"queue_full", "no holder of the " + name_.text() + " can store jobs; " +
                                           services_.names.of(failing->id).label + ": " +
                                           failing->state->problem};
-    if (holders_.are_known && others + (is_able ? 1 : 0) < copies)
+    if (holders_.are_known &&
+        std::max<std::size_t>(others + (is_able && holders_.keeps_own_copy() ? 1 : 0), 1) < copies)
         return ApiError{"too_few_copies",
                         "no second disk can store jobs of the " + name_.text() + " now"};
     return std::nullopt;
@@ -164,9 +165,22 @@ std::uint64_t LocalQueue::count_to_hand_over() const {
     return std::max<std::uint64_t>(database_.status().counts.jobs(), 1);
 }
 
+bool LocalQueue::misses_topics() const {
+    const auto& flood = services_.node.config().flood;
+    return flood.leaf && std::ranges::any_of(record_.topics, [&](const auto& topic) {
+               return std::ranges::none_of(flood.topics, [&](const std::string& pattern) {
+                   return config::glob_covers(pattern, topic.first);
+               });
+           });
+}
+
 api::HolderState LocalQueue::own_state() const {
     api::HolderState state{database_.status().counts, replicator_.is_filling(),
                            database_.is_failing(), error_line(database_.problem(), 320)};
+    if (state.problem.empty() && has_old_hosts_ && misses_topics())
+        state.problem =
+            "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
+            "before 0.4.0";
     if (state.counts.delayed + state.counts.failed > 0) state.counts.causes = causes_;
     return state;
 }
@@ -199,6 +213,15 @@ void LocalQueue::describe(api::Queue& listed, const Rosters& rosters) const {
                                                      : "ok",
                                   state.problem});
     }
+    for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
+        if (!host.is_gone() || std::ranges::count(record_.stranded, holder_name(host.id)) == 0)
+            continue;
+        const std::string id = crypto::to_text(host.id);
+        std::erase_if(listed.holders, [&](const api::QueueHolder& one) { return one.id == id; });
+        listed.holders.push_back(
+            {id, services_.names.of(host.id).label, "offline",
+             "it has jobs that no living holder has: start it, or `hearsay forget` it"});
+    }
     if (const api::QueueCounts* const found = counts())
         listed.counts = found == &database_.status().counts ? own_state().counts : *found;
     if (listed.counts && listed.counts->oldest_ms != 0)
@@ -227,7 +250,7 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
         seat_->window.handle_page(sender, std::move(*page), now);
     if (const auto* const command = std::get_if<JobCommand>(&body)) {
         if (database_.exists() && (command->verb == JobCommand::Verb::list || may_work()))
-            commands_.carry_out(sender, *command);
+            commands_.carry_out(sender, *command, now.monotonic);
         else
             this->sender()(sender,
                            CommandResult{command->serial, "it does not hold the queue yet"});
@@ -238,9 +261,12 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
 
 void LocalQueue::serve(Alarm& alarm) {
     const Now now = services_.now();
-    if (holders_.has_self) {
-        const gossip::Gap gap = flooded_jobs_.read(record_, now.wall);
-        if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_)
+    if (!holders_.has_self && !(seat_ && has_old_hosts_)) {
+        flooded_jobs_.stop();
+    } else {
+        const gossip::Gap gap = flooded_jobs_.read(record_, holders_.has_self, now.wall);
+        if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_ &&
+            holders_.has_self)
             warn(
                 "messages did not reach this holder. If a host before 0.4.0 has published jobs "
                 "among them, they are kept only if another holder got them");
@@ -251,7 +277,8 @@ void LocalQueue::serve(Alarm& alarm) {
     server_.serve((holders_.has_self && replicator_.has_compared()) || is_alone,
                   replicator_.session(), now.monotonic, alarm);
     own_jobs_.serve(now.monotonic, alarm);
-    commands_.serve(now.monotonic, alarm);
+    commands_.serve(holders_.has_self && replicator_.is_filling(), replicator_.lacks_batches(),
+                    now.monotonic, alarm);
     survey(now.monotonic, alarm);
     database_.serve(now, alarm);
     if (const std::string problem = database_.problem();

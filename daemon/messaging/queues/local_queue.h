@@ -85,6 +85,7 @@ private:
     void save_changes();
     void give_up_seat(Now now);
     void survey(Instant now, Alarm& alarm);
+    bool misses_topics() const;
     api::HolderState own_state() const;
     void warn(const std::string& sentence) const;
 

@@ -483,6 +483,7 @@ void DurableQueues::store(Accepted accepted) {
             progress->stored.copies = copies.count;
             progress->stored.problem = copies.problem;
         }
+        progress->stored.lacks_copy |= copies.count == 1 && !copies.is_enough;
         if (--progress->open > 0) return;
         for (const auto& on_stored : progress->on_stored) on_stored(progress->stored);
     };
@@ -553,7 +554,9 @@ std::string DurableQueues::warn_of_losing(const crypto::NodeId& host) {
         const auto is_offline = [](const auto& one) { return one.state == "offline"; };
         if (is_self ? queue.only_here > 0
                     : std::ranges::any_of(queue.holders, is_it) &&
-                          std::ranges::all_of(queue.holders, is_offline))
+                          (std::ranges::all_of(queue.holders, is_offline) ||
+                           std::ranges::count(entries_.at(queue.name).record.stranded,
+                                              holder_name(host)) > 0))
             names += (names.empty() ? "" : ", ") + queue.name;
     }
     if (names.empty()) return "";

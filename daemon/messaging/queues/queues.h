@@ -19,6 +19,7 @@ struct StoredJobs {
     api::Texts queues;
     std::uint64_t copies = 0;  // in the queue that has fewest
     std::string problem = {};  // if that is 0
+    bool lacks_copy = false;   // a queue has one, and is meant to have more
     bool has_company = false;  // the network has other hosts
 };
 
@@ -31,7 +32,7 @@ public:
     // Of deleted queues, so that a host which returns does not bring one back.
     static constexpr std::size_t kDeletedMax = 1024;
     // A record leaves so much of a value to its key, its host and more holders.
-    static constexpr std::size_t kRecordSizeMax = gossip::Value::kSizeMax - 260;
+    static constexpr std::size_t kRecordSizeMax = gossip::Value::kSizeMax - 320;
     // The counts of holders change all the time, so they are read no more often than this.
     static constexpr Duration kCountsPause = std::chrono::milliseconds(250);
     // Hosts that could all pass a record on wait for up to this, so that one is enough.
@@ -45,6 +46,7 @@ public:
     // confirmations() tell when these are on disk. Precondition: the options are within bounds.
     std::optional<ApiError> create(const QueueOrder& order);
     std::optional<ApiError> remove(const std::string& name);
+    bool exists(const std::string& name) const { return find(name) != nullptr; }
     // Whether subscribe() would create the queue or add patterns to it.
     bool would_change(const WorkRequest& request) const;
     std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);

@@ -43,7 +43,7 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
     };
     if (limits(other) > limits(one)) limits(result) = limits(other);
     const auto holders = [](auto& of) {
-        return std::tie(of.choice, of.term, of.is_named, of.holders);
+        return std::tie(of.choice, of.term, of.is_named, of.holders, of.stranded);
     };
     if (holders(other) > holders(one)) holders(result) = holders(other);
     return result;
@@ -114,6 +114,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
             holder.state = api::read_leniently<api::HolderState>(state->second);
         holders.has_self |= holder.is_self;
     }
+    holders.is_single = holders.all.size() == 1 && record.is_named;
     if (holders.all.size() == 1 && (record.is_named || is_barred(rosters, rosters.snapshot.self)))
         holders.needed = 1;
     return holders;
@@ -141,7 +142,11 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
     api::Texts chosen;
     api::Texts lost;  // they stay listed until they are replaced or forgotten
     std::optional<crypto::NodeId> actor;
+    const bool has_living = std::ranges::any_of(holders.all, &Holders::Holder::is_alive);
     for (const Holders::Holder& holder : holders.all) {
+        const bool is_gone_for_good =
+            rosters.member(holder.id) == nullptr || rosters.of(queue_).leavers.contains(holder.id);
+        if (has_living && is_gone_for_good) continue;
         if (!holder.id.is_zero() && is_barred(rosters, holder.id)) continue;
         if (holder.is_alive) actor = actor.value_or(holder.id);
         if (holder.is_alive || now - away_since_.at(holder.name) < kReplaceAfter)
@@ -149,7 +154,19 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
         else if (rosters.member(holder.id) != nullptr)
             lost.push_back(holder.name);
     }
-    const bool is_whole = chosen == record.holders && chosen.size() >= kWanted;
+    // One that returns brings the jobs of all.
+    api::Texts stranded = record.stranded;
+    if (!actor && stranded.empty()) stranded = lost;
+    const auto has_state = [&](bool is_gone) {
+        return std::ranges::any_of(
+            rosters.snapshot.members, [&](const gossip::MemberSnapshot& host) {
+                return host.is_gone() == is_gone &&
+                       std::ranges::count(stranded, holder_name(host.id)) > 0;
+            });
+    };
+    if (has_state(false) || !has_state(true)) stranded.clear();
+    const bool is_whole =
+        chosen == record.holders && chosen.size() >= kWanted && stranded == record.stranded;
     if (is_whole || (!actor && !chosen.empty()) || (actor && actor != rosters.snapshot.self))
         return;
     const std::vector<crypto::NodeId> best = candidates(rosters);
@@ -161,8 +178,9 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
             chosen.push_back(holder_name(host));
     for (std::string& name : lost)
         if (chosen.size() < kWanted) chosen.push_back(std::move(name));
-    if (!std::ranges::is_permutation(chosen, record.holders))
-        set_holders(record, std::move(chosen), rosters.snapshot.self);
+    if (std::ranges::is_permutation(chosen, record.holders) && stranded == record.stranded) return;
+    set_holders(record, std::move(chosen), rosters.snapshot.self);
+    record.stranded = std::move(stranded);
 }
 
 std::optional<Instant> HolderChoice::next_deadline(Instant now) const {

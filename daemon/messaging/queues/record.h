@@ -36,6 +36,10 @@ struct Holders {
     bool are_known = false;  // this host has had time to hear of them
     // So many of them need a job before this host, if it is none of them, drops its copy.
     std::size_t needed = 2;
+    bool is_single = false;  // an operator has named just one
+
+    // Whether a copy on this host stays until two holders have the job.
+    bool keeps_own_copy() const { return has_self || needed > 1; }
 
     std::size_t count_able_others() const;
 };

@@ -21,10 +21,14 @@ std::size_t size_in_page(const JobBatch& batch) {
 void Replicator::follow(std::uint64_t epoch) {
     epoch_ = epoch;
     last_serial_ = std::max(last_serial_, epoch << 16 & kNever);
-    if (std::exchange(term_, holders_.term) != holders_.term) peers_.clear();
+    if (std::exchange(term_, holders_.term) != holders_.term) {
+        for (const auto& [host, peer] : std::exchange(peers_, {}))
+            if (peer.is_holder && peer.is_alive) former_[host] = now_().monotonic + kCompareWaitMax;
+    }
     for (auto& [host, peer] : peers_) peer.is_holder = false;
     for (const Holders::Holder& holder : holders_.all) {
         if (holder.is_self || holder.id.is_zero()) continue;
+        former_.erase(holder.id);
         Peer& peer = peers_[holder.id];
         if (peer.epoch != holder.epoch && peer.epoch != 0) peer = {};
         if (!peer.is_alive)
@@ -48,7 +52,8 @@ void Replicator::compare_again() {
 }
 
 bool Replicator::has_compared() const {
-    return holders_.are_known && std::ranges::all_of(peers_, [&](const auto& entry) {
+    return holders_.are_known && former_.empty() &&
+           std::ranges::all_of(peers_, [&](const auto& entry) {
                const Peer& peer = entry.second;
                return !peer.is_holder || !peer.is_alive || peer.has_compared ||
                       now_().monotonic >= peer.heard_at + kCompareWaitMax;
@@ -58,6 +63,12 @@ bool Replicator::has_compared() const {
 bool Replicator::is_filling() const {
     return !has_compared() || std::ranges::any_of(peers_, [](const auto& entry) {
         return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
+    });
+}
+
+bool Replicator::lacks_batches() const {
+    return std::ranges::any_of(peers_, [](const auto& entry) {
+        return entry.second.is_alive && entry.second.has_unfetched;
     });
 }
 
@@ -98,6 +109,8 @@ void Replicator::serve(Alarm& alarm) {
     if (!next_offer_ && offered_ < database_.status().last_batch)
         next_offer_ = {now + kFloodLead, database_.status().last_batch};
     if (next_offer_) alarm.set(next_offer_->first);
+    std::erase_if(former_, [&](const auto& entry) { return entry.second <= now; });
+    for (const auto& [host, until] : former_) alarm.set(until);
 
     std::erase_if(peers_, [&](const auto& entry) {
         return !entry.second.is_holder && entry.second.subscribed_until <= now;
@@ -247,10 +260,12 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
     if (!holders_.has_self) page.heads.clear();
     std::erase_if(page.heads, [](const BatchHead& head) { return head.seq == 0; });
     if (!is_trusted) {
-        const std::array own{job_stream_of(sender, epoch, false),
-                             job_stream_of(sender, epoch | wire::kLetterEpoch, false)};
+        const std::array own{
+            job_stream_of(sender, epoch, false, "") >> kStreamTopicBits,
+            job_stream_of(sender, epoch | wire::kLetterEpoch, false, "") >> kStreamTopicBits};
         for (BatchHead& head : page.heads)
-            if (std::ranges::count(own, head.stream) == 0) head.after = head.seq - 1;
+            if (std::ranges::count(own, head.stream >> kStreamTopicBits) == 0)
+                head.after = head.seq - 1;
     }
 
     for (JobBatch& brought : std::exchange(page.batches, {})) {
@@ -267,9 +282,14 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
         batch->head.after = brought.head.after;
         for (StoredJob& job : batch->jobs) {
             StoredJob& told = *open.at(job.index);
-            if (!is_trusted || told.state.version == 0) continue;
-            job.state = told.state;
-            job.failure = std::move(told.failure);
+            if (batch->publisher == sender && !node_.allows(sender, job.topic)) {
+                // Later its admission may be gone, and then nobody could tell.
+                job.state = {.version = 1, .due_ms = kNever};
+                job.failure = {sender, "its publisher may no longer publish on its topic"};
+            } else if (is_trusted && told.state.version > 0) {
+                job.state = told.state;
+                job.failure = std::move(told.failure);
+            }
         }
         page.batches.push_back(std::move(*batch));
     }
@@ -295,8 +315,10 @@ void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, 
                            term = holders_.has_self ? term_ : 0](auto heads) {
         if (!heads) return;
         if (serial == 0) return acknowledge(sender, std::move(*heads));
+        if (is_last) former_.erase(sender);
         if (const auto peer = peers_.find(sender); peer != peers_.end()) {
             peer->second.has_compared |= is_last;
+            peer->second.has_unfetched = has_more || !heads->empty();
             if (is_last && (!has_more || !heads->empty())) peer->second.has_more = has_more;
         }
         const api::QueueCounts& counts = database_.status().counts;

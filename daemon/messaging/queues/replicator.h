@@ -58,6 +58,8 @@ public:
     // Whether this holder knows all that the living ones have called done.
     bool has_compared() const;
     bool is_filling() const;
+    // Whether a living holder has last offered batches that this one lacked.
+    bool lacks_batches() const;
     // The batches above the first number, and up to the second, are old enough to have reached a
     // living holder, and none is known to have them.
     std::pair<std::uint64_t, std::uint64_t> uncopied() const;
@@ -102,6 +104,7 @@ private:
         // What it has brought.
         bool has_compared = false;
         bool has_more = false;
+        bool has_unfetched = false;
         Instant heard_at{};
     };
 
@@ -123,6 +126,9 @@ private:
     SendToHost send_;
 
     std::map<crypto::NodeId, Peer> peers_;
+    // Living holders of the last term that are none now, and until when they are waited for. Only
+    // they may know which of the jobs in this host's message store are done.
+    std::map<crypto::NodeId, Instant> former_;
     std::uint64_t epoch_ = 0;
     std::uint64_t term_ = 0;
     std::uint64_t resets_ = 0;

@@ -19,6 +19,7 @@ bool JobWindow::wants_more(const JobTable::Queue& queue, Instant now) const {
 }
 
 void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alarm& alarm) {
+    decided_.reset();
     const auto& queues = group_.jobs().queues();
     if (std::ranges::any_of(readers_, [&](const auto& one) { return !queues.contains(one.first); }))
         read_again();
@@ -65,18 +66,32 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
         reader = {.rewind_pause = std::min(2 * reader.rewind_pause, kRewindPauseMax)};
 }
 
-// Returns whether the workers of that queue take any of them.
-bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now) {
-    auto opened = node_.open_batch(std::move(batch.bytes), !is_own);
-    if (opened == nullptr || !opened->is_readable) return false;
+// Null if it is not proven, or not for this host.
+std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own) {
+    auto opened = node_.open_batch(std::move(bytes), !is_own);
+    if (opened == nullptr || !opened->is_readable) return nullptr;
+    if (opened_.size() >= sweep_opened_at_) {
+        std::erase_if(opened_, [](const auto& entry) { return entry.second.expired(); });
+        sweep_opened_at_ = 2 * opened_.size() + kReadyMin;
+    }
+    auto& known = opened_[opened->messages.front().id.uid];
+    if (auto shared = known.lock()) return shared;
     const std::size_t size = opened->bytes.size() + opened->text.size() +
                              opened->messages.size() * sizeof(gossip::Delivery);
     *bytes_ += size;
-    const std::shared_ptr<const gossip::OpenedBatch> shared(
-        opened.release(), [bytes = bytes_, size](const gossip::OpenedBatch* last) {
-            *bytes -= size;
+    std::shared_ptr<const gossip::OpenedBatch> shared(
+        opened.release(), [total = bytes_, size](const gossip::OpenedBatch* last) {
+            *total -= size;
             delete last;
         });
+    known = shared;
+    return shared;
+}
+
+// Returns whether the workers of that queue take any of them.
+bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now) {
+    const auto shared = open(std::move(batch.bytes), is_own);
+    if (shared == nullptr) return false;
     bool has_added = false;
     for (const StoredJob& job : batch.jobs) {
         if (job.index >= shared->messages.size()) continue;
@@ -91,9 +106,21 @@ bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_o
     return has_added;
 }
 
+// A passing host that has gone loses its admission in time, which says nothing against its jobs.
+bool JobWindow::is_unknown(const crypto::NodeId& publisher) {
+    if (!decided_) {
+        decided_.emplace();
+        for (const auto& host : node_.keeping().hosts)
+            if (host.standing != gossip::Standing::waiting) decided_->insert(host.id);
+    }
+    return !decided_->contains(publisher);
+}
+
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
-    return node_.allows(message.publisher, message.topic) ? &message : nullptr;
+    return node_.allows(message.publisher, message.topic) || is_unknown(message.publisher)
+               ? &message
+               : nullptr;
 }
 
 // ---- the holder's side --------------------------------------------------------------------------

@@ -45,6 +45,8 @@ private:
     };
 
     bool wants_more(const JobTable::Queue& queue, Instant now) const;
+    std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own);
+    bool is_unknown(const crypto::NodeId& publisher);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
 
     NodePort& node_;
@@ -54,6 +56,11 @@ private:
     std::optional<crypto::NodeId> source_;
     std::map<std::string, Reader> readers_;  // by the key of their workers
     std::uint64_t last_number_ = 0;
+    // Jobs that come back from a delay one by one share their batch.
+    std::map<crypto::Uid, std::weak_ptr<const gossip::OpenedBatch>> opened_;
+    std::size_t sweep_opened_at_ = 0;  // that many entries
+    // The hosts that have an admission or a ban, as of this turn; nullopt: not looked up yet.
+    std::optional<std::set<crypto::NodeId>> decided_;
 };
 
 // A holder's side of that: it answers each read once it has jobs for it.

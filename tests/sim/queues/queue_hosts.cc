@@ -98,11 +98,11 @@ std::string QueueHosts::publish(std::size_t host, Job job) {
     Daemon* const daemon = hosts_[host].daemon.get();
     if (daemon == nullptr || network_.node(host).is_paused) return "unreachable";
     host::DurableQueues& all = daemon->messaging().queues();
-    if (!all.takes(kTopic)) return "no_queue";
+    if (!all.takes(job.topic)) return "no_queue";
     const std::size_t number = jobs.size();
     std::string payload = std::to_string(number);
     payload.resize(std::max(payload.size(), job.size), ' ');
-    if (const auto error = all.refuse_job(kTopic, payload.size(), 1))
+    if (const auto error = all.refuse_job(job.topic, payload.size(), 1))
         return std::string(error->code);
 
     gossip::Headers headers;
@@ -110,9 +110,9 @@ std::string QueueHosts::publish(std::size_t host, Job job) {
     if (!job.key.empty()) headers.emplace_back(api::kJobIdHeader, job.key);
     const Bytes encoded = *gossip::encode_headers(headers);
     gossip::PublishTicket ticket = 0;
-    if (daemon->publish(kTopic, bytes_of(payload), {{}, {}, 1, encoded, {}, true}, ticket))
+    if (daemon->publish(job.topic, bytes_of(payload), {{}, {}, 1, encoded, {}, true}, ticket))
         return "refused";
-    all.expect_job(kTopic, payload.size());
+    all.expect_job(job.topic, payload.size());
     job.published = network_.time();
     jobs.push_back(std::move(job));
     daemon->when_accepted(ticket, [this, number, &all](const gossip::Event& accepted) {

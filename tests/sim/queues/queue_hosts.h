@@ -18,6 +18,7 @@ public:
         std::size_t size = 0;
         Duration delay{};
         std::string key{};
+        std::string topic = kTopic;
         // What it does to a healthy worker.
         std::size_t failures = 0;  // before it succeeds
         bool kills = false;

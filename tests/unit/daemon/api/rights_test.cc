@@ -84,7 +84,7 @@ constexpr RightsRow kRightsRows[] = {
     {"set", R"("key":"hearsay/group/g","value":"v")", {"", "", "", "", "", "", ""}},
     {"queues", "", kAnybody},
     {"queue.jobs", R"("queue":"q")", kAnybody},
-    {"queue.create", R"("queue":"q","topics":["t"])", kAdministrators},
+    {"queue.create", R"("queue":"q")", kAdministrators},
     {"queue.delete", R"("queue":"q")", kAdministrators},
     {"queue.retry", R"("queue":"q")", kAdministrators},
     {"queue.cancel", R"("queue":"q","messages":["00000000000000000000000000000000/0"])",
@@ -226,7 +226,7 @@ LocalRights::Patterns list_that_allows(const RightsRow& row) {
     const auto has = [&](std::string_view text) { return row.arguments.find(text) != text.npos; };
     if (has("hearsay/") || row.op == "withdraw") return nullptr;
     if (row.op == "subscribe") return has("group") ? &Table::work : &Table::read;
-    if (row.op == "group.leave") return &Table::manage;
+    if (row.op == "group.leave" || has(R"("queue")")) return &Table::manage;
     if (row.op == "unset") return &Table::set;
     const auto* const list = std::ranges::find(
         config::kAllowLists, row.op.substr(0, row.op.find('.')), &config::AllowList::name);

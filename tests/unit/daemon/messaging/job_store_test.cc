@@ -121,9 +121,12 @@ TEST_CASE("two hosts that get twins in opposite orders keep the same one") {
     JobBatch later = batch_of(3, 1);
     later.jobs = twins[0].jobs;
     const bool is_next_day = GENERATE(false, true);
-    stores[0].set_time({kStoreTimeMs + (is_next_day ? 86'400'000 : 86'399'999)});
+    later.created_ms = twins[0].created_ms + (is_next_day ? 86'400'000 : 86'399'999);
     stores[0].add(later);
-    CHECK(stores[0].jobs().size() == (is_next_day ? 1 : 0));
+    // The other host hears of all that only now.
+    stores[1].set_time({later.created_ms});
+    for (const std::size_t to : {1U, 0U}) stores.at(to).learn_from(stores.at(1 - to));
+    for (MemoryStore& store : stores) CHECK(store.jobs().size() == (is_next_day ? 1 : 0));
 }
 
 struct StoreFolder {

@@ -1,0 +1,106 @@
+// Single situations of a durable queue that need minutes or a partition, with their right values.
+#include "tests/catch.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/queues/queue_hosts.h"
+
+namespace hearsay::sim {
+namespace {
+
+TEST_CASE("holders that were all gone stay listed until one brings their jobs", "[sim]") {
+    QueueHosts hosts(ethernet(6, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(0);
+    network.run_for(2s);
+    const std::vector<std::size_t> holders = hosts.holders(0);
+    hosts.publish(holders.at(0), {});
+    network.run_for(2s);
+    for (const std::size_t host : holders) network.kill(host);
+    network.run_for(6min);
+    const std::size_t other = network.running().front();
+    const auto count_stranded = [&] {
+        return std::ranges::count_if(
+            hosts.describe(other).holders,
+            [](const api::QueueHolder& one) { return !one.problem.empty(); });
+    };
+    CHECK(count_stranded() == 3);
+    network.restart(holders.at(1));
+    network.run_for(30s);
+    CHECK(count_stranded() == 0);
+    CHECK(hosts.stored(other).waiting == 1);
+}
+
+TEST_CASE("a holder that returns learns of failures, also if the flood brings the jobs", "[sim]") {
+    QueueHosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(0);
+    hosts.add_worker({.host = 0, .attempts = 1, .habit = QueueHosts::Habit::fails});
+    network.run_for(2s);
+    network.stop_and_wait(1);
+    for (int i = 0; i < 200; ++i) {
+        hosts.publish(0, {.size = 10'000});
+        network.run_for(20ms);
+    }
+    network.restart(1);
+    network.run_for(20s);
+    CHECK(hosts.stored(1).failed == 200);
+}
+
+TEST_CASE("done jobs stay done when all holders change at once", "[sim]") {
+    QueueHosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(
+        0, {.name = QueueHosts::kQueue, .topics = {"jobs/*"}, .holders = {{network.node(0).id}}});
+    QueueHosts::Worker& worker = hosts.add_worker({.host = 0});
+    network.run_for(2s);
+    hosts.publish(0, {});
+    network.run_for(45s);
+    worker.is_stopped = true;
+    hosts.wake(0);
+    hosts.add_worker({.host = 1});
+    network.run_for(2s);
+    network.pause(0);
+    hosts.create(1, {.name = QueueHosts::kQueue, .holders = {{network.node(1).id}}});
+    network.run_for(500ms);
+    network.resume(0);
+    network.run_for(5s);
+    CHECK(hosts.jobs.at(0).starts.size() == 1);
+}
+
+TEST_CASE("a purge on a holder that has just returned removes all jobs", "[sim]") {
+    QueueHosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(0);
+    network.run_for(2s);
+    network.stop_and_wait(1);
+    for (int i = 0; i < 300; ++i) {
+        hosts.publish(0, {});
+        network.run_for(20ms);
+    }
+    network.run_for(2min);
+    network.restart(1);
+    network.run_for(100ms);
+    CHECK(hosts.command(1, {.verb = host::JobCommand::Verb::cancel}).value().count == 300);
+}
+
+TEST_CASE("a publisher that has not heard of a pattern calls none of its jobs done", "[sim]") {
+    QueueHosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(0);
+    hosts.add_worker({.host = 2});
+    network.run_for(2s);
+    network.partition({{0, 1}, {2}});
+    hosts.create(0, {QueueHosts::kQueue, {"new/*"}});
+    network.run_for(10s);
+    hosts.publish(2, {});
+    network.run_for(1s);
+    network.publish(2, "new/a", bytes_of("no job here"));
+    network.run_for(1s);
+    hosts.publish(2, {});
+    network.run_for(1s);
+    network.heal();
+    network.run_for(30s);
+    for (std::size_t host = 0; host < 3; ++host) CHECK(hosts.stored(host).waiting == 1);
+}
+
+}  // namespace
+}  // namespace hearsay::sim
