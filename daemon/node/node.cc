@@ -176,7 +176,7 @@ gossip::Cursor Node::begin_replay(const gossip::ReplayStart& start) const {
 gossip::ReplayStep Node::replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                                 std::size_t& looks) const {
     INSIST(!parts_->is_acting);  // its outputs would lie on what is read
-    if (!parts_->engine) return {.state = gossip::ReplayState::end};
+    if (!parts_->engine) return {};
     return parts_->engine->replay(cursor, filter, looks);
 }
 

@@ -156,7 +156,7 @@ public:
     }
     gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                               std::size_t& looks) const override {
-        if (engine == nullptr) return {.state = gossip::ReplayState::end};
+        if (engine == nullptr) return {};
         return engine->replay(cursor, filter, looks);
     }
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
