@@ -31,7 +31,7 @@ Workers::Fit Workers::Worker::fit_of(const Job& job, Instant now) const {
     const bool is_last = attempt >= options.attempts;
     const auto late = overdue.find(job.id);
     if (room(now) == 0 || (late != overdue.end() && now < late->second) ||
-        (is_blamed && is_last && attempt > 1 && now < job.changed_at + kLastAttemptWaits))
+        (is_blamed && is_last && attempt > 1 && now < failed_at + kLastAttemptWaits))
         return Fit::no;
     if (job.state.crashes < (is_last ? 1 : 2)) return Fit::yes;
     return leases.empty() ? Fit::alone : Fit::alone_when_idle;
@@ -271,9 +271,9 @@ std::optional<Instant> Workers::next_deadline(Instant now) const {
             for (const auto& [id, until] : worker.overdue)
                 if (until > now) next = std::min(next, until);
         if (!worker.is_blamed) continue;
-        next = std::min(next, now + kSuspectPause);
         for (const Instant at :
-             {worker.failed_at + kSuspectPause, jobs_.confirmed_at() + kSuccessCountsFor})
+             {worker.failed_at + kSuspectPause, worker.failed_at + kLastAttemptWaits,
+              jobs_.confirmed_at() + kSuccessCountsFor})
             if (at > now) next = std::min(next, at);
     }
     return next == Instant::max() ? std::nullopt : std::optional(next);

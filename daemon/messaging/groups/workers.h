@@ -39,7 +39,7 @@ public:
     // do better, it gets one job at a time with kSuspectPause between them, and no last attempt.
     static constexpr std::size_t kSuspectAfter = 3;
     static constexpr Duration kSuspectPause = std::chrono::seconds(1);
-    // Those may not take that job, so it waits for them only so long.
+    // Others may not take that job, so it gets one all the same so long after its last failure.
     static constexpr Duration kLastAttemptWaits = std::chrono::seconds(10);
     // They do better while they hold a job, or have confirmed one within this time.
     static constexpr Duration kSuccessCountsFor = std::chrono::seconds(10);

@@ -86,19 +86,27 @@ LocalQueue::Seat& LocalQueue::join() {
 // equal. With no holder alive, a publisher's workers get what it has not handed over.
 std::optional<crypto::NodeId> LocalQueue::choose_source() const {
     const crypto::NodeId self = services_.node.identity().id;
+    const auto waiting_at = [&](const Holders::Holder& holder) {
+        if (holder.is_self) return database_.status().counts.waiting;
+        return holder.state ? holder.state->counts.waiting : 0;
+    };
     const auto rank_of = [&](const Holders::Holder& holder) {
         const bool is_failing = holder.is_self ? database_.is_failing() : !holder.is_able();
         const bool is_filling = holder.is_self
                                     ? replicator_.is_filling() && replicator_.has_compared()
                                     : holder.state && holder.state->is_filling;
-        return std::tuple(is_failing, is_filling, !holder.is_self,
+        // Holders with full disks have stopped at different jobs.
+        return std::tuple(is_failing, is_failing ? ~waiting_at(holder) : 0, is_filling,
+                          !holder.is_self,
                           gossip::first_bytes_of(holder.id) ^ gossip::first_bytes_of(self));
     };
     const Holders::Holder* best = nullptr;
     for (const Holders::Holder& holder : holders_.all)
         if (holder.is_alive && (best == nullptr || rank_of(holder) < rank_of(*best)))
             best = &holder;
-    if (best != nullptr) return best->id;
+    const bool has_more_here = best != nullptr && !best->is_able() && waiting_at(*best) == 0 &&
+                               database_.status().counts.waiting > 0;
+    if (best != nullptr && !has_more_here) return best->id;
     return holders_.are_known && database_.exists() ? std::optional(self) : std::nullopt;
 }
 

@@ -82,6 +82,23 @@ TEST_CASE("a purge on a holder that has just returned removes all jobs", "[sim]"
     CHECK(hosts.command(1, {.verb = host::JobCommand::Verb::cancel}).value().count == 300);
 }
 
+TEST_CASE("jobs are worked off while the disks of all holders are full", "[sim]") {
+    QueueHosts hosts(ethernet(3, base_seed()));
+    hosts.create(0, {.name = QueueHosts::kQueue,
+                     .topics = {"jobs/*"},
+                     .holders = {{hosts.network().node(1).id, hosts.network().node(2).id}}});
+    for (const std::size_t host : {2U, 1U}) {
+        hosts.network().run_for(3s);
+        hosts.publish(0, {});
+        hosts.network().run_for(3s);
+        hosts.disk(host).has_room = false;
+    }
+    hosts.add_worker({.host = 2});
+    hosts.network().run_for(20s);
+    CHECK(std::ranges::count_if(hosts.jobs,
+                                [](const auto& job) { return job.confirmed.has_value(); }) == 2);
+}
+
 TEST_CASE("a publisher that has not heard of a pattern calls none of its jobs done", "[sim]") {
     QueueHosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
