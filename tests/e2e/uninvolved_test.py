@@ -8,6 +8,7 @@ import unittest
 from support.bad_days import DAY, link
 from support.documents import ROOT
 from support.harness import Case, key_of
+from support.jobs import JobsCase
 from support.python_client import hearsay
 from support.runs import RunCase
 from support.sharing import PIECE, SharingCase, noise
@@ -29,6 +30,7 @@ GUARDS = {
     ("e2e/uninvolved_test.py", "test_only_hosts_that_the_run_selects_are_in_its_results"): "kReportPrefix",
     ("e2e/uninvolved_test.py", "test_a_sealed_share_arrives_although_others_announce"): "kFilesKey",
     ("e2e/uninvolved_test.py", "test_an_update_counts_only_once_its_host_is_in_the_group"): "kGroupPrefix",
+    ("e2e/uninvolved_test.py", "test_a_host_without_a_part_in_a_queue"): "kQueuePrefix kRetiredKey",
     ("e2e/uninvolved_test.py", "test_the_responder_of_a_host_that_is_not_selected"): "kRespondersKey",
     ("e2e/uninvolved_test.py", "test_the_receipt_of_another_host"): "kept_statement.receipt",
     ("e2e/topic_acls_test.py", "test_hosts_without_the_role_reply_and_publish_nothing"):
@@ -105,6 +107,23 @@ class Groups(Case):
         eventually(lambda: a.command("groups", "--leave", "workers").returncode == 0, "it to leave")
         link(away.start(), a)
         eventually(lambda: self.counts(away)[0] == 0, f"{done} to be known as done")
+
+
+class Queues(JobsCase):
+    def test_a_host_without_a_part_in_a_queue_confirms_no_job_and_retires_no_holder(self):
+        a, outsider = self.queue_network("alpha", "outsider", holders=["alpha"])
+        job = a.call("publish", b"1", topic="jobs/a")["message"]
+        # It confirms the job: docs/decisions/0075.
+        update = struct.pack("<BBQQQHHBIB16sQBII", 1, 0, 7, 1, 0, 0, 0, 0, 1, 3, bytes.fromhex(job[:32]), 0, 2, 0, 1)
+        with a.api() as api:
+            api.call("subscribe", topics=["behind"], ordered=True)
+            with outsider.api() as other:
+                other.call("publish", update, topic="hearsay/queue/work")
+                other.call("set", key="hearsay/queue/!retired", value=key_of(a))
+                other.call("publish", b"", topic="behind")
+            api.next_event("message")
+        self.assertFalse(a.call("queues")["retired"])
+        self.assert_done([self.worker(a)], [1])
 
 
 class Requests(Case):
