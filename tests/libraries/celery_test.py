@@ -1,5 +1,6 @@
 """Debian's Celery, with real workers, on the transport hearsay.kombu."""
 import collections
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -138,20 +139,32 @@ class Features(Case):
 
 class ThreeHosts(Case):
     def test_10000_tasks_are_done_although_a_host_is_killed(self):
+        def send(number):
+            self.app.send_task("note", (number, 0.01), ignore_result=True)
+
+        def held_by(host):
+            with hearsay.Client(host.path) as client:
+                return sum(each["held"] for each in client.queues()[0]["hosts"] if each["label"] == host.name)
+
         self.begin(3)
-        self.client.create_queue("celery", "kombu//celery")
+        senders = self.enterContext(concurrent.futures.ThreadPoolExecutor(10))  # the size of Celery's pool
+        list(senders.map(send, range(5_000)))
         workers = [self.start_worker(host, host.name) for host in self.hosts]
         self.await_workers(3)
-        for number in range(10_000):
-            self.app.send_task("note", (number, 0.01), ignore_result=True)
-            if number == 5_000:
-                self.assertTrue(0 < len(self.notes()) < 5_000, "some are done, and some wait")
-                self.hosts[2].kill()
-                kill(workers[2])
+        sending = senders.map(send, range(5_000, 10_000))
+        eventually(lambda: len(self.notes()) > 500, "the work to begin", seconds=60)
+        os.killpg(workers[2].pid, signal.SIGSTOP)  # so that it dies with tasks at hand
+        eventually(lambda: held_by(self.hosts[2]) == 8, "its prefetch limit to be reached")
+        self.hosts[2].kill()
+        kill(workers[2])
+        self.assertLess(len(self.notes()), 5_000, "most of the work is left")
+        list(sending)
         eventually(lambda: len({line.split()[0] for line in self.notes()}) == 10_000, "all tasks", seconds=300)
         eventually(lambda: not self.client.queue_jobs("celery"), "the queue to be empty", seconds=120)
         notes = collections.Counter(self.notes())
-        print(f"{sum(notes.values()) - 10_000} tasks ran again")
+        redelivered = sum(line.endswith(" 1") for line in notes)
+        print(f"{redelivered} tasks were redelivered, and {sum(notes.values()) - 10_000} ran twice")
+        self.assertGreater(redelivered, 0)
         self.assertEqual([line for line, count in notes.items() if count > 1 and line.endswith(" 0")], [])
         self.assertEqual([worker.poll() for worker in workers[:2]], [None, None])
 
