@@ -26,7 +26,7 @@ import hearsay.testing  # noqa: E402
 
 SCALE = os.environ.get("HEARSAY_BENCH_SCALE", "1")
 NODES = 3
-ROUNDS = 5
+ROUNDS = 5 if float(SCALE) >= 1 else 1
 REDIS_ADAPTER = ("@socket.io/redis-adapter@8.3.0", "redis@4.7.0")
 
 Row = dict[str, Any]
