@@ -64,6 +64,9 @@ CASES = {
     "11-bbr": Case(beside_tcp.flood_beside_tcp, {"algorithm": "bbr"}, [ONCE, QUARTER], "latency"),
     "11-cubic": Case(beside_tcp.flood_beside_tcp, {"algorithm": "cubic", "queue_ms": 50}, [ONCE, QUARTER], "latency"),
     "11-cubic-deep": Case(beside_tcp.flood_beside_tcp, {"algorithm": "cubic"}, [ONCE, QUARTER], "latency"),
+    "11-bbr-100": Case(beside_tcp.flood_beside_tcp, {"algorithm": "bbr", "mbit": 100}, [ONCE, QUARTER], "alone"),
+    "11-bbr-100-short": Case(beside_tcp.flood_beside_tcp, {"algorithm": "bbr", "mbit": 100, "queue_ms": 20},
+                             [ONCE, QUARTER], "alone"),
 }
 
 TABLE = Table("slow_links", CASES, JOBS)

@@ -11,6 +11,8 @@ using namespace std::chrono_literals;
 constexpr Duration kRekeyInitiator = 120s;
 constexpr Duration kRekeyResponder = 150s;
 constexpr Duration kRekeyJitter = 10s;
+// So that each slice of a sample of the drain rate has a bundle: 320 chunks a second, 3 Mbit/s.
+constexpr Duration kBundleTimeMax = DrainMeter::kSlice;
 
 }  // namespace
 
@@ -547,13 +549,14 @@ void Link::fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEn
         lane = chunks_.next_filled(preferred().recovery());
 }
 
-// No bundle is begun on a lossy link, where each lost datagram would take one with it. Nor on a
-// narrow one, whose rate and queue times are measured in single chunks.
+// No bundle is begun on a lossy link, where each lost datagram would take one with it. Nor on one
+// so slow that bundles would blur its rate and queue times, which are measured in chunks.
 OutgoingBundle* Link::bundle_for(const SendQueue::Lane& lane, const StoredBatch& batch,
                                  Instant now) {
     if (batch.chunks.size() == 1 || !batch.is_message()) return nullptr;
     if (OutgoingBundle* const begun = bundles_sent_.find(lane)) return begun;
-    if (!reads(wire::Extra::fragment) || preferred().recovery().is_lossy() || drain_.is_narrow(now))
+    if (!reads(wire::Extra::fragment) || preferred().recovery().is_lossy()) return nullptr;
+    if (drain_.is_narrow(now) && drain_.time_for(wire::kBundleChunksMax) > kBundleTimeMax)
         return nullptr;
     return bundles_sent_.open(chunks_, lane, batch, mask(), *preferred().facts().codec);
 }

@@ -125,15 +125,15 @@ TEST_CASE("beside a TCP transfer a flood keeps a share of the link, and leaves T
     Transfer transfer(run.network, run.link(), kind);
     run.network.run_for(10s);
     const auto shared = run.measure(20s);
-    // Of a narrow link payloads can have 0.57. Yielding to delay leaves 0.14 beside BBR, else less.
-    CHECK(shared.share > 0.18);
+    // Payloads can have 0.88 of a link. Yielding to delay leaves 0.14 beside BBR, else less.
+    CHECK(shared.share > 0.22);
     CHECK(shared.share < 0.4);
     // Alarms wait in the bottleneck's queue and nowhere else. BBR's 40 packets take 24 ms.
     CHECK(shared.alarms.p50_ms < (kind == Kind::bbr ? 45 : queue_ms));
     transfer.is_over = true;
     run.network.run_for(1s);
     const auto after = run.measure(3s);
-    CHECK(after.share > 0.4);
+    CHECK(after.share > 0.6);
     if (publishers == 1) CHECK(after.alarms.p50_ms < 10);
     run.check_no_loss();
 }
@@ -151,6 +151,16 @@ TEST_CASE("floods of several hosts do not take each other for other traffic",
     // The smallest windows of six links take 46 ms. Links that do not pause keep the queue of
     // narrow ones (DelayWindow), and if each took the others for TCP it would be full.
     CHECK(run.measure(10s).alarms.p50_ms < (clocks_apart_ms < 30 ? 70 : 170));
+}
+
+// Each link is narrow then, and in single chunks payloads would have 0.57.
+TEST_CASE("floods that share a link fill it with payload as one does", "[sim][slow_links][tcp]") {
+    const auto [publishers, queue_ms] = GENERATE(table<std::size_t, int>({{3, 200}, {6, 50}}));
+    CAPTURE(publishers, queue_ms);
+    SharedLink run(publishers, queue_ms * 1ms);
+    run.flood_for(15s);
+    run.network.run_for(7s);
+    CHECK(run.measure(8s).share > 0.8);  // with one pause of CrossTraffic
 }
 
 TEST_CASE("a flood that has its link to itself never pauses", "[sim][slow_links][tcp]") {
