@@ -436,6 +436,42 @@ TEST_CASE_METHOD(TwoStores, "a record of release fa1f5ea is read, and its files 
     CHECK(receiver.notices == 1);
 }
 
+TEST_CASE_METHOD(TwoStores, "offers that are never taken crowd out no other sender") {
+    StoreHost stranger('c');
+    receiver.terms.refusal = [](const Offer& offer) {
+        return std::string(offer.envelope.publisher == host_key('c') ? "no sender" : "");
+    };
+    const Offer wanted = sender.share(sender.new_offer("wanted"), texts);
+    receiver->hear(wanted);
+    std::vector<Offer> offers;
+    for (std::size_t day = 0; day <= kSharesMax; ++day) {
+        offers.push_back(stranger.new_offer(std::to_string(day)));
+        offers.back().shape = first.shape;
+        receiver->hear(offers.back());
+    }
+    receiver.work(sender);
+    CHECK(receiver.fact(wanted, "state") == "whole");
+    CHECK(receiver.fact(offers[1], "state") == "unheard");
+    CHECK(receiver.fact(offers[2], "state") == "refused");
+}
+
+TEST_CASE_METHOD(TwoStores, "a full table of files names the remedy, and a removal makes room") {
+    for (std::size_t day = 1; day < kSharesMax; ++day) {
+        Offer offer = sender.new_offer(std::to_string(day));
+        offer.shape = first.shape;
+        offer.shape->root = {};  // the sender has no such content, so nothing is written
+        receiver->hear(offer);
+    }
+    REQUIRE(receiver->settle(receiver.terms).size() == kSharesMax - 1);
+    const Offer next = sender.share(sender.new_offer("next"), texts);
+    receiver->hear(next);
+    receiver->settle(receiver.terms);
+    CHECK_THAT(receiver.fact(next, "problem"), Catch::Contains("hearsay files --remove"));
+    CHECK(text_in(receiver.folder / "site/index") == "first");
+    receiver->hear(sender.new_offer("1"));  // without a shape it is a removal
+    receiver.work_until(next, "whole", sender);
+}
+
 TEST_CASE("work directories get new numbers after the clock was set back") {
     const host::TemporaryFolder folder;
     const std::uint64_t later = (os::unix_ms() + 3'600'000) * 1000;

@@ -204,6 +204,21 @@ TEST_CASE("a scheduled or delayed shutdown holds work back") {
     CHECK(system.is_going_down(now));
 }
 
+TEST_CASE("the oldest reports make room for new ones") {
+    const host::TemporaryFolder folder;
+    Reports reports(folder.path());
+    const Reports::Entry entry{{RunState::failed, "ended with 7", 7, "ann"}};
+    auto written_at = std::filesystem::file_time_type::clock::now() - 24h * 365;
+    for (std::size_t day = 0; day < Reports::kCountMax + 2; ++day) {
+        reports.save(std::to_string(day), entry);
+        std::filesystem::last_write_time(folder / ("reports/" + std::to_string(day)),
+                                         written_at += 24h);
+    }
+    reports.save("2", entry);  // takes no more room
+    for (std::size_t day = 0; day < Reports::kCountMax + 2; ++day)
+        CHECK(reports.find(std::to_string(day)).has_value() == (day >= 2));
+}
+
 TEST_CASE("the journal has the outcome of a queued order, however much else has run") {
     const host::TemporaryFolder folder;
     Reports::Entry entry{{RunState::failed, "ended with 7", 7, "ann"}, "k3nq"};
