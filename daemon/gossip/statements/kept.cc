@@ -73,7 +73,7 @@ std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
     if (own.bytes - own.withdrawn_bytes + cost > KeptUse::kShareBytes)
         return refusals::kKeptShareFull;
     if (own.bytes + cost > kOwnBytesMax) return kTooManyWithdrawals;
-    if (shelf_.bytes() + cost > room()) return refusals::kKeptFull;
+    if (!drop_receipts_for(cost, now.monotonic)) return refusals::kKeptFull;
     ++published_;
     Event& accepted = news_.emplace_back();
     accepted.kind = EventKind::accepted;
@@ -397,8 +397,34 @@ void Kept::tell_withdrawn(const KeptStatement& statement) {
     event.text = statement.says.topic;
 }
 
+// Each host that passes leaves a receipt for up to a month, so these alone could take all room.
+// Without its receipt a host only counts as not reached. But a message that names it would be
+// delivered again after a reinstall (inherits()), so that receipt stays.
+bool Kept::drop_receipts_for(std::size_t cost, Instant now) {
+    const auto fits = [&] { return shelf_.bytes() + cost <= room(); };
+    if (fits()) return true;
+    std::vector<const KeptStatement*> of_gone;
+    for (const KeptStatement* const receipt : shelf_.receipts()) {
+        const Member* const member = membership_.find(receipt->says.publisher);
+        if (receipt->says.publisher != core_.self_id && (member == nullptr || member->is_gone()))
+            of_gone.push_back(receipt);
+    }
+    if (of_gone.empty()) return false;
+    std::set<crypto::NodeId> named;
+    for (const KeptStatement* const message : shelf_.messages())
+        for (const auto& host : message->says.letter.named) named.insert(host.key);
+    for (const KeptStatement* const receipt : of_gone) {
+        if (named.contains(receipt->says.publisher)) continue;
+        refuse(receipt->name());
+        drop(*receipt, now);
+        if (fits()) return true;
+    }
+    return false;
+}
+
 // Withdrawals stay: without them their messages would come back.
 void Kept::make_room(Instant now) {
+    if (drop_receipts_for(0, now)) return;
     while (shelf_.bytes() > room() && !shelf_.messages().empty()) {
         const KeptStatement& oldest = **shelf_.messages().begin();
         short_of_room_until_ms_ = std::max(short_of_room_until_ms_, oldest.says.ends_ms());

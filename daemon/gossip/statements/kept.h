@@ -22,7 +22,8 @@ namespace hearsay::gossip {
 // much room replaces them by a summary, unless a host that cannot read one may hold its messages.
 //
 // Bounds: KeptUse. A publisher is refused at its share; others take twice that of it, since it may
-// have lost its disk. Where all room is taken the oldest messages leave.
+// have lost its disk. Where all room is taken the receipts of hosts that have gone leave, and then
+// the oldest messages.
 class Kept final : private Compared {
 public:
     static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::kept_buckets,
@@ -140,6 +141,8 @@ private:
     bool has_older_hosts() const;
     void summarise_if_due(Now now);
     void drop_summarised(const KeptStatement* summary, Instant now);
+    // False: there is no room for `cost` bytes more even without them.
+    bool drop_receipts_for(std::size_t cost, Instant now);
     void make_room(Instant now);
     void drop_expired(Now now);
     void sweep(Now now);

@@ -75,6 +75,7 @@ const KeptStatement& Shelf::put(KeptStatement statement) {
         messages_.insert(&held);
         ++use.messages;
     }
+    if (held.kind == KeptStatement::Kind::receipt) receipts_.insert(&held);
     if (held.is_withdrawal()) ++use.withdrawals;
     if (held.is_summary()) summaries_.emplace(held.says.publisher, name.place);
     if (held.is_withdrawal() || held.is_summary()) use.withdrawn_bytes += cost_of(held);
@@ -89,6 +90,7 @@ void Shelf::erase(const crypto::Uid& place) {
     sums_.remove(held, kept_place_hash(place), kept_hash(held.name()));
     Use& use = uses_.at(held.says.publisher);
     use.messages -= messages_.erase(&held);
+    receipts_.erase(&held);
     if (held.is_withdrawal()) --use.withdrawals;
     if (held.is_summary()) summaries_.erase({held.says.publisher, place});
     if (held.is_withdrawal() || held.is_summary()) use.withdrawn_bytes -= cost_of(held);

@@ -52,6 +52,7 @@ public:
     void erase(const crypto::Uid& place);
     const std::map<crypto::Uid, KeptStatement>& all() const { return held_; }
     const Messages& messages() const { return messages_; }
+    const Messages& receipts() const { return receipts_; }
     const SumTree<KeptStatement>& sums() const { return sums_; }
     std::size_t bytes() const { return bytes_; }
     Use use_of(const crypto::NodeId& host) const;
@@ -78,6 +79,7 @@ public:
 private:
     std::map<crypto::Uid, KeptStatement> held_;
     Messages messages_;
+    Messages receipts_;
     SumTree<KeptStatement> sums_;
     std::map<crypto::NodeId, Use> uses_;
     std::size_t bytes_ = 0;

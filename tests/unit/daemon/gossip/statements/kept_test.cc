@@ -115,6 +115,48 @@ TEST_CASE("a publisher's share of kept bytes ends, and one that ignores it is cu
     CHECK(refused.error() == refusals::kKeptShareFull);
 }
 
+TEST_CASE("receipts of hosts that have gone give way to messages", "[kept]") {
+    constexpr unsigned kFirstGone = 100;
+    ground::Lan lan;
+    const auto with_small_store = [](EngineSetup& setup) { setup.config.limits.store = 1 << 20; };
+    lan.add(1, with_small_store);
+    lan.add(2, with_small_store);
+    lan.run_for(3s);
+    Letter letter;
+    letter.named = {{ground::node_of(kFirstGone), "reinstalled"}};
+    lan.publish(1, "old", {7 * 24h, letter});
+    lan.run_for(3s);
+    const KeptMessage old = *lan.engine(1).kept(lan.now()).at(0).message;
+
+    // The largest receipts, so that 40 of them take twice the room.
+    KeptStatement::Got got{{first_bytes_of(old.publisher), {old.epoch, old.seq}}};
+    while (got.size() < KeptStatement::kGotMax) got[got.size()] = {1, 1};
+    lan.add(3, [&](EngineSetup& setup) {
+        for (unsigned gone = kFirstGone; gone < kFirstGone + 40; ++gone) {
+            KeptMessage head;
+            head.publisher = ground::node_of(gone);
+            head.seq = head.created_ms = lan.now().wall.ms + gone;
+            head.lifetime_ms = old.lifetime_ms;
+            const sim::CheapSigner signer(ground::kCryptoSecret, gone);
+            setup.kept.push_back(
+                *KeptStatement::receipt(head, got, signer, ground::make_network().id).bytes);
+        }
+    });
+    lan.run_for(5s);
+    const auto is_reached = [&](unsigned host) {
+        return lan.engine(1).receipt_of(ground::node_of(host))(old);
+    };
+    CHECK(is_reached(kFirstGone + 39));
+    CHECK_FALSE(is_reached(kFirstGone + 1));
+
+    const std::string large(KeptMessage::kPayloadSizeMax, 'x');
+    for (int i = 0; i < 14; ++i) REQUIRE(lan.try_publish(1, large, "news", {2h}));
+    lan.run_for(5s);
+    for (const unsigned host : {1U, 2U}) CHECK(lan.engine(host).kept(lan.now()).size() == 15);
+    CHECK(is_reached(kFirstGone));  // the message names it
+    CHECK(is_reached(2));
+}
+
 TEST_CASE("offers, wants and pieces in any order and damaged leave no fetch behind", "[kept]") {
     ground::Stage stage;
     const std::array links{&stage.add_link(2), &stage.add_link(3)};
