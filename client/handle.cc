@@ -568,7 +568,12 @@ void hearsay_client::note_answer(std::string_view line) {
     if (request == std::to_string(watch_request)) return keep_values(line);
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;
-    if (json_member(line, "ok") != "true") refusal = line;
+    if (json_member(line, "ok") == "true") return;
+    const auto code = json_text(json_member(json_member(line, "error"), "code"));
+    if (reconnects && hearsay::client::is_transient(code.value_or("")))
+        connection.close();  // the next connection asks again
+    else
+        refusal = line;
 }
 
 Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {

@@ -104,8 +104,6 @@ class Faults:
         self.start_program()
         faults = [("kill", "program"), ("kill", "program"), ("stop", "daemon"), ("kill", "daemon"),
                   *itertools.product(self.steps, RETRYABLE)] * ROUNDS
-        if LANGUAGE == "c":  # a known fault: it gives up when a repeated `subscribe` is refused
-            faults = [fault for fault in faults if fault[0] != "subscribe"]
         for fault in self.random.sample(faults, len(faults)):
             print(*fault, file=sys.stderr, end=", ", flush=True)
             for _ in range(self.random.randrange(4)):
