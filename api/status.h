@@ -2,6 +2,7 @@
 
 #include "api/groups.h"
 #include "api/members.h"
+#include "api/queues.h"
 #include "api/reply.h"
 
 namespace hearsay::api {
@@ -385,6 +386,7 @@ struct Status {
     Texts kept_by;
     std::optional<std::vector<Component>> components;
     std::vector<Group> groups;  // those that this host belongs to
+    std::vector<Queue> queues;  // of the whole network
     Health health;
 
     static void fields(auto& field, auto& self) {
@@ -405,6 +407,7 @@ struct Status {
         field.defaulted("kept_by", self.kept_by);
         field.defaulted("components", self.components);
         field.defaulted("groups", self.groups);
+        field.defaulted("queues", self.queues);
         Health::fields(field, self.health);
     }
 };

@@ -9,6 +9,7 @@
 #include "addons/files/local/line.h"
 #include "base/installation.h"
 #include "cli/image/inventory.h"
+#include "cli/image/queued_jobs.h"
 #include "cli/image/stopping.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
@@ -24,6 +25,7 @@ struct ImageOptions {
     bool is_of_user = false;
     bool keeps_token = false;
     bool deletes_keeper_key = false;
+    bool deletes_jobs = false;
     bool is_dry_run = false;
 };
 
@@ -61,6 +63,19 @@ void refuse_keeper_keys(const Inventory& inventory, const ImageOptions& options)
             paths + "\nMove it first: `" + keeper + "export` here prints it, and `" + keeper +
             "import` on another host reads it.\nThen, or if it is no longer needed, run this "
             "again with --delete-keeper-key."};
+}
+
+void refuse_only_copies(const Inventory& inventory, const std::set<std::string>& copied,
+                        const ImageOptions& options) {
+    std::string paths;
+    for (const std::string& path : inventory.job_databases)
+        if (!copied.contains(path)) paths.append("\n    ").append(printable(path));
+    if (paths.empty() || options.deletes_jobs) return;
+    throw Stop{kExitRefused,
+               "nothing was deleted: this host may have the only copy of queued jobs:" + paths +
+                   "\nHand them over first, while the daemon runs: `" + config::hint::sudo() +
+                   "hearsay queue retire`.\nThen, or if they are no longer needed, run this again "
+                   "with --delete-jobs."};
 }
 
 void print_entries(const char* action, const StateDirectory& state,
@@ -137,18 +152,24 @@ void prepare_image(const Globals& globals, const ImageOptions& options) {
     const config::Config config = config_of_template(globals, options);
     // Before anything is stopped: exporting the keeper key needs the daemon.
     Inventory inventory = take_inventory(installation, config, options.keeps_token);
+    const std::set<std::string> copied =
+        copied_databases(inventory.job_databases, config.api.socket);
+    const auto refuse_losses = [&] {
+        refuse_keeper_keys(inventory, options);
+        refuse_only_copies(inventory, copied, options);
+    };
     if (options.is_dry_run) {
         for (const StateDirectory& state : inventory.directories)
             print_entries(("Would delete " + state.what).c_str(), state, state.to_delete);
         print_what_stays(inventory);
         print_consequences(inventory, config, options);
-        return refuse_keeper_keys(inventory, options);
+        return refuse_losses();
     }
-    refuse_keeper_keys(inventory, options);
+    refuse_losses();
     if (!installation.is_of_user) stop_units();
     const std::vector<Directory> locks = lock_out_programs(installation, config);
     inventory = take_inventory(installation, config, options.keeps_token);  // stopping writes files
-    refuse_keeper_keys(inventory, options);
+    refuse_losses();
 
     const std::vector<std::string> failures = delete_state(inventory);
     print_what_stays(inventory);
@@ -176,6 +197,8 @@ void add_prepare_image(CLI::App& app, Globals& globals) {
                   "Clones join the network; the image then holds its secret");
     verb.add_flag("--delete-keeper-key", options->deletes_keeper_key,
                   "Confirm deleting the network's admin key, if this host has it");
+    verb.add_flag("--delete-jobs", options->deletes_jobs,
+                  "Confirm deleting queued jobs that no other host is known to have");
     verb.add_flag("--user", options->is_of_user, "Delete the state of this user's hearsayd --user");
     verb.add_option("--config", options->config_file,
                     "The daemon's configuration file, if not the default")

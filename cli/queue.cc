@@ -175,10 +175,9 @@ struct QueueVerb {
     }
 };
 
-QueueVerb add_queue_verb(CLI::App& parent, Globals& globals, const char* name, const char* help,
+QueueVerb add_queue_verb(CLI::App& verb, Globals& globals,
                          void (*run)(const Globals&, const QueueOptions&)) {
     auto options = std::make_shared<QueueOptions>();
-    CLI::App& verb = *parent.add_subcommand(name, help);
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, run](const QueueOptions& chosen) { run(globals, chosen); });
     return {verb, *options};
@@ -223,9 +222,9 @@ void add_queue(CLI::App& app, Globals& globals) {
     CLI::App& parent = *app.add_subcommand("queue", "Manage durable queues and their jobs");
     parent.require_subcommand(1);
     const char* const listing = "List durable queues, their workers and their backlog";
-    add_queue_verb(app, globals, "queues", listing, list_all_queues);
+    add_queue_verb(*app.add_subcommand("queues", listing), globals, list_all_queues);
     const auto add = [&](const char* name, const char* help, auto run) {
-        return add_queue_verb(parent, globals, name, help, run);
+        return add_queue_verb(*parent.add_subcommand(name, help), globals, run);
     };
     add("list", listing, list_all_queues);
     add_show_options(

@@ -183,6 +183,12 @@ Json components_of(const api::Status& status) {
     return rows;
 }
 
+Json queues_of(const api::Status& status) {
+    Json rows = Json::array();
+    for (const api::Queue& queue : status.queues) rows.push_back(Json::parse(queue.json));
+    return rows;
+}
+
 // A daemon that does not list components may have this one beside it.
 bool may_have_files(const api::Status& status) {
     return !status.components ||
@@ -245,6 +251,7 @@ Json Daemon::ask_state() {
             {"offers", Json::parse(services::services_json(said))},
             {"duties", Json::parse(duties::duties_json(said)).at("duties")},
             {"groups", std::move(groups)},
+            {"queues", queues_of(status)},
             {"runs", std::move(runs)},
             {"files", std::move(files)},
             {"enable_files", config::hint::enable("hearsay-files")},

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "addons/files/local/line.h"
+#include "cli/image/queued_jobs.h"
 #include "cli/shared/visit.h"
 
 namespace hearsay::client {
@@ -123,7 +124,10 @@ private:
                 start.starts_with(kKeeperKeyMark) || start.starts_with(kRecoveryLineMark) ||
                 (name.starts_with("keeper-") && (is_ours || name.size() == kKeeperKeyNameSize));
             const auto begins_it = [&](std::string_view mark) { return start.starts_with(mark); };
-            const bool is_marked = is_keeper_key || std::ranges::any_of(kStateMarks, begins_it);
+            const JobDatabases jobs =
+                name == kJobsFolder ? job_databases_in(directory) : JobDatabases();
+            const bool is_marked = is_keeper_key || std::ranges::any_of(kStateMarks, begins_it) ||
+                                   (!jobs.paths.empty() && !jobs.has_foreign_files);
             const bool is_seeds = name == "seeds" && is_marked && path == state_dir_;
             if (is_token_file(directory, name)) {
                 decide_token(*state, name);
@@ -132,6 +136,7 @@ private:
             } else if ((is_ours || is_marked) && !leads_to_configured(directory, name)) {
                 mark_for_deletion(*state, name);
                 if (is_keeper_key) inventory_.keeper_keys.push_back(directory.path_of(name));
+                std::ranges::copy(jobs.paths, std::back_inserter(inventory_.job_databases));
             } else {
                 state->foreign.push_back(name);
             }

@@ -25,6 +25,7 @@ struct StateDirectory {
 struct Inventory {
     std::vector<StateDirectory> directories;
     std::vector<std::string> keeper_keys;  // paths
+    std::vector<std::string> job_databases;  // likewise
     std::vector<std::string> links;        // in place of the daemon's files; their targets stay
     bool has_token = false;                // that is kept
 };

@@ -136,3 +136,55 @@ groups:
         annotations:
           summary: "The leaf {{ $labels.instance }} has no hub"
           description: "It needs a link to an up-to-date full host"
+
+      # Every host reports every durable queue, so each of these fires once for a queue.
+      - alert: HearsayQueueWithoutWorker
+        expr: max by (queue) (hearsay_queue_waiting_jobs > 0 and hearsay_queue_workers == 0)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} jobs wait in the queue {{ $labels.queue }}, which has no worker"
+
+      - alert: HearsayQueueBacklog
+        expr: max by (queue) (hearsay_queue_oldest_job_seconds) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of the queue {{ $labels.queue }} has been due for over an hour"
+          description: "hearsay queue show {{ $labels.queue }}"
+
+      - alert: HearsayQueueFailedJobs
+        expr: max by (queue) (hearsay_queue_failed_jobs) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs of the queue {{ $labels.queue }} have failed"
+          description: "hearsay queue show {{ $labels.queue }} has the causes. Then retry or purge them"
+
+      - alert: HearsayQueueFull
+        expr: max by (queue) (hearsay_queue_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The queue {{ $labels.queue }} is full, and refuses publishers"
+
+      - alert: HearsayQueueTooFewCopies
+        expr: min by (queue) (hearsay_queue_copies < clamp_max(hearsay_queue_holders, 2))
+        for: 7m  # another host takes the place of a holder after five, if there is one
+        labels: {severity: critical}
+        annotations:
+          summary: "Only {{ $value }} of the holders of the queue {{ $labels.queue }} work"
+          description: "hearsay queue show {{ $labels.queue }} names them"
+
+      - alert: HearsayQueueProblem
+        expr: max by (code) (hearsay_findings{code=~"queue_disk|queue_retrying"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue's database or many of its jobs fail ({{ $labels.code }})"
+          description: "hearsay status names the queue and the cause"
+
+      - alert: HearsayGroupLosesJobs
+        expr: max by (code) (hearsay_findings{code=~"group_.+"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue group loses jobs ({{ $labels.code }})"
+          description: "hearsay status names it. With --queue in place of --group, jobs stay until they are done"

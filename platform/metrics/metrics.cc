@@ -1,6 +1,8 @@
 #include "platform/metrics/metrics.h"
 
+#include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -206,6 +208,48 @@ void write_groups(Page& page, const std::vector<api::Group>& groups) {
     sample_all(&api::Group::expired);
 }
 
+// Every host tells of every queue, so these must not be added either. Counts that no holder has
+// told are left out.
+void write_queues(Page& page, const std::vector<api::Queue>& queues) {
+    if (queues.empty()) return;
+    const auto gauge = [&](const char* name, const char* help, const auto& figure) {
+        page.gauge(name, help);
+        for (const api::Queue& queue : queues)
+            page.sample(std::invoke(figure, queue), {{"queue", queue.name}});
+    };
+    const auto sample_counts = [&](std::uint64_t api::QueueCounts::*figure) {
+        for (const api::Queue& queue : queues)
+            if (queue.counts) page.sample(*queue.counts.*figure, {{"queue", queue.name}});
+    };
+    gauge("queue_workers", "Workers of a durable queue, on all hosts.", &api::Queue::workers);
+    gauge("queue_full", "1 when its publishers are refused.", &api::Queue::is_full);
+    gauge("queue_limit_jobs", "How many jobs it may have.", &api::Queue::max_jobs);
+    gauge("queue_limit_bytes", "How large they may be together.", &api::Queue::max_bytes);
+    gauge("queue_holders", "Hosts that are to store its jobs.",
+          [](const api::Queue& queue) { return queue.holders.size(); });
+    gauge("queue_copies", "Of these, those that work and have all jobs.",
+          [](const api::Queue& queue) {
+              return std::ranges::count(queue.holders, "ok", &api::QueueHolder::state);
+          });
+    gauge("queue_only_here_jobs", "Jobs of which this host has the only known copy.",
+          &api::Queue::only_here);
+    page.gauge("queue_waiting_jobs", "Jobs that are due, or that a worker has.");
+    sample_counts(&api::QueueCounts::waiting);
+    page.gauge("queue_delayed_jobs", "Jobs that wait for their time, or for their next attempt.");
+    sample_counts(&api::QueueCounts::delayed);
+    page.gauge("queue_failed_jobs", "Jobs that are kept as failed.");
+    sample_counts(&api::QueueCounts::failed);
+    page.gauge("queue_bytes", "Size of all these jobs.");
+    sample_counts(&api::QueueCounts::bytes);
+    page.counter("queue_done_jobs", "Jobs that were confirmed or cancelled, as one holder counts.");
+    sample_counts(&api::QueueCounts::done);
+    page.gauge("queue_oldest_job_seconds", "For how long the oldest waiting job is due; else 0.");
+    for (const api::Queue& queue : queues)
+        if (queue.counts)
+            page.sample(seconds_json(queue.oldest_age.value_or(Duration{})),
+                        {{"queue", queue.name}});
+}
+
 void write_counters(Page& page, const api::Entries<std::uint64_t>& counters) {
     page.counter("refused", "What was refused, by cause: counters refused_* of `hearsay status`.");
     for (const auto& [name, count] : counters)
@@ -248,6 +292,7 @@ std::string metrics_text(const api::Status& status, const api::Links& links) {
     write_tables(page, status);
     if (status.delivery) write_delivery(page, *status.delivery);
     write_groups(page, status.groups);
+    write_queues(page, status.queues);
     write_links(page, links.links);
     write_counters(page, status.counters);
     return std::move(page).finish();

@@ -210,6 +210,15 @@ class AllowLists(Case):
         eventually(lambda: "a sealed job waits, and the worker of " + said in self.host.log, "the warning")
         self.assertIn(said, worker.next_event("job_expired")[0]["why"])
 
+    def test_the_errors_of_jobs_are_kept_from_an_account_that_may_not_read_their_topic(self):
+        worker = self.enterContext(self.host.api())
+        worker.call("subscribe", topics=["orders/new"], queue="orders", attempts=1)
+        self.host.call("publish", b"1", topic="orders/new")
+        worker.call("release", message=worker.next_event("message")[0]["id"], failed=True, error="private")
+        for op in ("queues", "status", "doctor"):
+            eventually(lambda op=op: "private" in str(call_as(ORDERS, self.host, op)), "the cause")
+            self.assertNotIn("private", str(call_as(PRICE, self.host, op)))
+
 
 if __name__ == "__main__":
     if os.geteuid() != 0:

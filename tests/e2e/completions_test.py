@@ -32,6 +32,7 @@ class Completions(Case):
             self.skipTest(f"apt-get install {shell[0]}")
         alpha, _ = self.network_of("alpha", "beta")
         alpha.call("set", key="db/primary", value="1")
+        alpha.call("queue.create", queue="resize", topics=["jobs/*"])
         verbs = re.findall(VERB, alpha.command("--help").stdout, re.M)
         self.assertIn("publish", verbs)
         at = f"--socket {alpha.folder}/api"
@@ -42,7 +43,8 @@ class Completions(Case):
                   **{f"{verb} --sea": ["--sealed"] for verb in ("publish", "ask", "run", "share")},
                   f"{at} ping ": ["beta"], f"{at} get ": ["db/primary"], f"{at} network ban ": ["beta"],
                   f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"],
-                  f"{at} run --except ": ["beta"], "share se": ["setup"]}
+                  f"{at} run --except ": ["beta"], "share se": ["setup"], "queue ": ["retry"],
+                  f"{at} queue show ": ["resize"], f"{at} subscribe t --queue ": ["resize"]}
         (alpha.folder / "setup").write_text(ZSH_SETUP)
         done = subprocess.run(
             [*shell, *(f"hearsay {line}" for line in wanted)], cwd=alpha.folder, text=True, capture_output=True,

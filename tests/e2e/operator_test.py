@@ -282,6 +282,22 @@ class Imaging(Host):
         self.type("prepare-image")
         self.assertEqual(tree("/var/lib"), [])
 
+    def test_the_only_copy_of_a_job_is_deleted_only_when_that_is_confirmed(self):
+        write(ETC / "conf.d/places.toml", '[node]\nstate_dir = "/srv/data/"\n')
+        daemon = self.start(user="root")
+        self.type("network create office")
+        self.type("queue create mail mail/*")
+        self.type("publish mail/x text")
+        prepare = "prepare-image --delete-keeper-key"
+        refusal = r"(?s)only copy.*/mail\.db\n.*queue retire.*--delete-jobs"
+        self.assertRegex(self.type(f"{prepare} --dry-run", code=1), refusal)
+        self.type("queue purge mail --yes")
+        eventually(lambda: "only copy" not in self.type(f"{prepare} --dry-run", code=None), "the empty queue to pass")
+        self.stop(daemon)
+        self.assertRegex(self.type(prepare, code=1), refusal)  # now nobody knows what is in it
+        self.type(f"{prepare} --delete-jobs")
+        self.assertEqual(tree("/srv"), [])
+
     def test_configured_directories_lose_only_what_hearsay_wrote(self):
         write(ETC / "conf.d/places.toml", '[node]\nstate_dir = "/srv/data/"\nname = "template"\n'
               '[network]\nfile = "/srv/keys/token"\n[files]\nfolder = "/srv/www"\nport = 0\n')

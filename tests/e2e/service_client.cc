@@ -62,10 +62,35 @@ void work(const char* path) {
     std::cout << second.next(300).has_value() << '\n';
 }
 
+void queue(const char* path) {
+    Client publisher, worker;
+    for (Client* client : {&publisher, &worker}) client->connect(path);
+    try {
+        publisher.publish_job("mail", "early");
+    } catch (const hearsay::client::Error& error) {
+        std::cout << error.name() << '\n';
+    }
+    worker.join_queue("mail", {"mail"}, {1, 0, 1, 0});
+    hearsay_job_options options{};
+    options.job_id = "order-17";
+    for (const char* payload : {"a", "again"}) publisher.publish_job("mail", payload, options);
+    std::cout << publisher.publish_jobs("mail", {"b"}) << ' ' << publisher.copies() << '\n';
+    const hearsay_item job = next_of(worker, HEARSAY_MESSAGE);
+    const std::string first = job.id;
+    std::cout << text_of(job) << '\n';
+    std::cout << worker.next(300).has_value() << '\n';
+    worker.set_job_limit(2);
+    const hearsay_item second = next_of(worker, HEARSAY_MESSAGE);
+    std::cout << text_of(second) << '\n';
+    worker.confirm(second.id);
+    std::cout << worker.fail_job(first, "caf\xe9\n" + std::string(100'000, 'x')) << '\n';
+}
+
 }  // namespace
 
 int main(int, char** words) try {
-    std::string_view(words[2]) == "talk" ? talk(words[1]) : work(words[1]);
+    const std::string_view word = words[2];
+    (word == "talk" ? talk : word == "queue" ? queue : work)(words[1]);
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

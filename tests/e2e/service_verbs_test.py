@@ -194,6 +194,9 @@ class Library(Verbs):
                                   stdout=subprocess.PIPE, text=True, timeout=PATIENCE).stdout.splitlines()
         self.assertEqual(output("work"),
                          ["a attempt 1 repeat 0", "a attempt 2 repeat 1", "1", "0", "b attempt 1 repeat 0", "0"])
+        self.assertEqual(output("queue"), ["no_queue", "1 1", "a", "0", "b", "1"])
+        (job,) = eventually(lambda: a.call("queue.jobs", queue="mail", state="failed")["jobs"], "the failed job")
+        self.assertRegex(job["error"], r"(?s)^caf.*x{100}")
         self.assertEqual(output("talk"), ["no_responders", '00-ab a="b" 0', '7 {"content-type":"text/plain"}', "{}"])
 
 

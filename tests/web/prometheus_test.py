@@ -30,7 +30,9 @@ def dashboard_queries():
 class Figures(Viewed):
     def test_promtool_finds_nothing_to_complain_of(self):
         a, _ = self.network_of("alpha", "beta")
+        a.call("queue.create", queue="mail", topics=["mail/*"])
         web = self.web(a)
+        eventually(lambda: "queue_waiting_jobs{" in a.command("metrics").stdout, "the counts")
         for text in (web.get("/metrics")[1], a.command("metrics").stdout):
             checked = promtool("check", "metrics", text=text)
             self.assertEqual((checked.returncode, checked.stdout, checked.stderr), (0, "", ""))
@@ -44,6 +46,7 @@ class Figures(Viewed):
         handlers.write_file("broken", "this is not TOML")
         handlers.begin()
         self.enterContext(daemons[1].api()).call("subscribe", topics=["jobs/*"], group="workers")
+        daemons[1].call("queue.create", queue="mail", topics=["mail/*"])
         webs = []
         for daemon in daemons:
             webs.append(Web(daemon.folder / "api", daemon.folder / "web.log"))
@@ -69,6 +72,7 @@ class Figures(Viewed):
 
     def test_each_rule_uses_figures_that_there_are(self):
         a, _ = self.network_of("alpha", "beta")
+        a.call("queue.create", queue="mail", topics=["mail/*"])
         web = self.web(a)
         used = set(re.findall(r"\bhearsay_\w+", RULES.read_text().split("groups:")[1]))
         used -= {"hearsay_findings", "hearsay_component_up", "hearsay_component_problems"}  # only while there are some
@@ -126,6 +130,27 @@ class Outages(Viewed):
             firing = f'count(ALERTS{{alertname="Hearsay{alert}",alertstate="firing"}}) or vector(0)'
             self.check({firing: (0, int(alert not in ("SlowHost", "LeafWithoutHub", "ComponentProblem")), 1, 0)},
                        {name: f"{good}x3 {bad}x10 {good}x15", "hearsay_leaf": "1x30"})
+
+    def test_a_queue_or_group_raises_one_alert_for_each_fault_and_none_for_a_restart(self):
+        healthy = {"waiting_jobs": 5, "workers": 1, "oldest_job_seconds": 600, "failed_jobs": 0, "full": 0,
+                   "copies": 2, "holders": 3}
+        healthy = {f'hearsay_queue_{name}{{queue="q",': value for name, value in healthy.items()}
+        healthy |= {f'hearsay_findings{{code="{code}",': 0 for code in ("queue_disk", "group_no_host")}
+        firing = 'count(ALERTS{{alertname=~"Hearsay{}",alertstate="firing"}}) or vector(0)'.format
+
+        def series(word, bad, minutes):
+            return {f'{name}instance="{host}"}}': f"{good}x3 " + f"{bad if word in name else good} " * minutes
+                    + f"{good}x30" for name, good in healthy.items() for host in "ab"}
+        for alert, word, bad in (("QueueWithoutWorker", "workers", 0), ("QueueBacklog", "oldest", 4000),
+                                 ("QueueFailedJobs", "failed", 1), ("QueueFull", "full", 1),
+                                 ("QueueTooFewCopies", "copies", 1), ("QueueProblem", "disk", 1),
+                                 ("GroupLosesJobs", "group", 1)):
+            with self.subTest(alert):
+                early = int(word not in ("workers", "copies", "disk"))
+                self.check({firing(alert): (0, early, 1, 0), firing("(Queue|Group).*"): (0, early, 1, 0)},
+                           series(word, bad, 12))
+        for word in ("workers", "copies"):
+            self.check({firing("Queue.*"): (0, 0, 0)}, series(word, 0, 5))
 
     def test_the_alarm_rings_for_each(self):
         self.check({'count(ALERTS{alertname="HearsayDown",alertstate="firing"})': (1, 2, 3, 4, 4)})

@@ -155,24 +155,45 @@ class Verdict(Console, RunCase):
         self.go("files")
         self.assertIn("Not available", self.browser.text("#files-view"))
 
-    def test_jobs_that_are_unseen_wait_or_fail(self):
+    def test_a_group_whose_jobs_wait_or_fail(self):
         a, b = self.network_of("alpha", "beta")
         self.watch(a)
         group = {"topics": ["jobs/*"], "group": "resize", "attempts": 1}
         with b.api() as there:
             there.call("subscribe", **group)
-            self.expect("unknown", "cannot see: resize", "topics")
-            with a.api() as here:
-                here.call("subscribe", **group)
-                self.expect("well")
+            self.go("topics")
+            self.soon(lambda: "|working|jobs/*|beta|1|0|0|" in self.rows("groups").get("resize", ""), "beta's counts")
+            self.expect("well")
         eventually(lambda: a.call("groups")["groups"][0]["workers"] == 0, "the workers to go")
         a.call("publish", b"private payload", topic="jobs/1")
         self.expect("error", "no worker: resize", "topics")
         with a.api() as here:
             here.call("subscribe", **group)
             here.call("release", message=here.next_event("message")[0]["id"], failed=True)
-            self.expect("warning", "failed or expired jobs: resize", "topics")
+            self.expect("warning", "--queue resize", "topics")
         self.assertNotIn("private", self.site.get("/state")[1])
+
+    def test_a_queue_seen_from_a_host_that_has_no_part_in_it(self):
+        a, b = self.network_of("alpha", "beta")
+        b.call("queue.create", queue="resize", topics=["jobs/*"], holders=["beta"])
+        self.watch(a)
+        b.call("publish", b"private payload", topic="jobs/1")
+        self.expect("error", "no worker: resize", "queues")
+        self.assertIn("1 in 1 queue", self.browser.run("return document.getElementById('figures').textContent"))
+        error = "<img src=x> `no` database"
+        with b.api() as worker:
+            worker.call("subscribe", topics=["jobs/*"], queue="resize", attempts=1)
+            worker.call("release", message=worker.next_event("message")[0]["id"], failed=True, error=error)
+            self.expect("warning", error, "queues")
+            self.go("queues")
+            self.assertIn("resize|failed jobs|jobs/*|beta|1|0||0|1|0|", self.rows("queues")["resize"])
+            self.assertEqual(self.rows("causes"), {"resize": f"resize|{error}|1"})
+            self.assertEqual(self.rows("holders"), {"resize": "resize|ok|beta"})
+            self.assertNotIn("private", self.site.get("/state")[1])
+            a.call("queue.purge", queue="resize")
+            self.expect("well")
+        b.stop()
+        self.expect("error", "without a working holder: resize", "queues")
 
     def test_a_failed_run_names_its_hosts_but_not_its_command(self):
         self.hosts("web1", "web2")
@@ -233,28 +254,36 @@ class Verdict(Console, RunCase):
         a, _ = self.network_of("alpha", "beta")
         self.watch(a)
         state = self.site.state()
-        group = {"name": "g", "workers": 1, "waiting": 0, "oldest_age": None, "loss_age": None, "hosts": []}
+        group = {"name": "g", "workers": 1, "waiting": 0, "oldest_age": None, "loss_age": None,
+                 "hosts": [{"label": "beta"}]}
         kept = {"topic": "t", "held_back": False, "too_old": []}
 
         def run(word, age=0):
             return {"runs": {"runs": [{"id": "1", "active": False, "age": age, "states": {"ok": 1, word: 1}}]}}
+
+        def queue(*states, **keys):
+            return {"queues": [{"name": "q", "workers": 1, "counts": {"waiting": 1, "failed": 0}, "oldest_age": 600,
+                                "holders": [{"state": word} for word in states or ["ok"]], **keys}]}
 
         def member(**keys):
             return {"members": [{**state["members"][1], **keys}]}
         cases = {
             "well": [member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
                      {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
-                     {"files": {"files": [{"state": "coming"}]}}],
-            "unknown": [member(state="unknown"), run("rebooting"), run("checking"),
+                     {"files": {"files": [{"state": "coming"}]}}, queue(), queue("ok", "filling", "offline")],
+            "unknown": [member(state="unknown"), run("rebooting"), run("checking"), queue(counts=None),
+                        {"groups": [{**group, "waiting": None}]},
                         {"components": [{"state": "unknown"}]}, {"duties": [{"state": "unknown"}]},
                         *({"unknown": {part: "why"}} for part in ("members", "groups", "kept", "runs", "files"))],
             "warning": [member(state="suspect"), member(auto_leaf=True), member(standing="waiting"),
+                        queue("ok", "offline"), queue(oldest_age=3601), {"groups": [{**group, "hosts": []}]},
+                        queue(holders=[{"state": "ok", "problem": "damaged"}]),
                         *map(run, ("skipped", "refused", "too_old", "off", "silent", "lost", "a_new_word")),
                         {"groups": [{**group, "waiting": 1, "oldest_age": 61}]}, {"duties": [{"state": "waits"}]},
                         {"kept": {"kept": [{**kept, "held_back": True}]}},
                         {"kept": {"kept": [{**kept, "too_old": ["pi"]}]}},
                         *({"files": {"files": [{"state": word}]}} for word in ("stuck", "waiting", "refused"))],
-            "error": [member(state="failed"), {"components": [{"state": "restarting"}]}]}
+            "error": [member(state="failed"), {"components": [{"state": "restarting"}]}, queue(full=True)]}
         for level, changes in cases.items():
             found = self.browser.run("""return import('./verdict.js').then(({problemsIn, verdictOf}) =>
                 arguments[1].map(change => verdictOf(problemsIn({...arguments[0], ...change})).level))""",

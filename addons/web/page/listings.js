@@ -7,6 +7,8 @@ import { byName, bytes, count, date, make, plural, someOf, span } from "./format
 const kRecent = 3600;
 /** Seconds after which a backlog is trouble: the default lifetime of a message. */
 const kBacklog = 60;
+/** The same for a durable queue, whose jobs do not expire. The finding `queue_backlog` has this limit too. */
+const kQueueBacklog = 3600;
 /** The daemon counts the messages of so many topics. */
 const kTopicsMax = 256;
 /** The `why` of a service record until its first check has ended. */
@@ -14,6 +16,12 @@ const kNotChecked = "not checked yet";
 
 /** @type {(code: string) => (finding: Finding) => boolean} */
 const coded = (code) => (finding) => finding.code === code;
+
+/**
+ * For findings that begin with what they are about, such as "queue resize".
+ * @type {(about: string, ...codes: string[]) => (finding: Finding) => boolean}
+ */
+const codedFor = (about, ...codes) => ({ code = "", text }) => codes.includes(code) && text.startsWith(about + ": ");
 
 /** @type {(words: string[]) => HTMLElement[]} */
 const chips = (words) => words.map((word) => make("span", { class: "tag" }, word));
@@ -148,20 +156,94 @@ const duties = {
   ],
 };
 
+/** @type {Listing<Queue>} */
+const queues = {
+  id: "queues", view: "queues", title: "Durable queues",
+  rows: (state) => state.queues,
+  key: (queue) => queue.name,
+  status({ name: subject, counts, full, workers, oldest_age, holders }, state) {
+    /** @type {(level: Trouble, word: string, code: string, problem: string) => Status} */
+    const trouble = (level, word, code, problem) =>
+      ({ level, word, subject, problem, isSaidBy: codedFor("queue " + subject, code) });
+    const copies = holders.filter((holder) => holder.state === "ok" || holder.state === "filling").length;
+    if (full) return trouble("error", "full", "queue_full", "Queues that are full");
+    if (copies === 0) return trouble("error", "no holder", "queue_copies", "Queues without a working holder");
+    if (counts === null) return trouble("unknown", "unknown", "queue_copies", "Queues whose holders have not reported");
+    if (counts.waiting > 0 && workers === 0)
+      return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
+    if (copies < Math.min(2, holders.length))
+      return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
+    if (counts.failed > 0) return trouble("warning", "failed jobs", "queue_failed", "Queues with failed jobs");
+    if (state.findings.some(codedFor("queue " + subject, "queue_retrying")))
+      return trouble("warning", "retrying", "queue_retrying", "Queues in which many jobs fail");
+    if (Number(oldest_age) > kQueueBacklog)
+      return trouble("warning", "backlog", "queue_backlog", "Queues with a backlog");
+    return workers > 0 ? { level: "well", word: "working" } : { level: "plain", word: "idle" };
+  },
+  columns: [
+    { name: "Queue", value: (q) => q.name },
+    { name: "Topics", value: (q) => q.topics.join(" "), show: (q) => chips(q.topics) },
+    { name: "Workers on", value: (q) => q.hosts.map((host) => host.label).join(" "),
+      show: (q) => [someOf(q.hosts.map((host) => host.label), 3)] },
+    numberColumn("Workers", (q) => q.workers, count),
+    numberColumn("Waiting", (q) => q.counts?.waiting ?? null, count),
+    numberColumn("Oldest", (q) => q.oldest_age, span),
+    numberColumn("Delayed", (q) => q.counts?.delayed ?? null, count),
+    numberColumn("Failed", (q) => q.counts?.failed ?? null, count),
+    numberColumn("Done", (q) => q.counts?.done ?? null, count),
+    numberColumn("Size", (q) => q.counts?.bytes ?? null, bytes),
+  ],
+  empty: () => "There is no durable queue. `hearsay subscribe TOPIC --queue NAME` creates one and works on it.",
+  note: (state) => (state.queues.length === 0 ? ""
+    : "`hearsay queue show NAME` lists the jobs, and `hearsay queue retry NAME` runs the failed ones again."),
+};
+
+/** @type {Listing<{queue: string, error: string, jobs: number}>} */
+const causes = {
+  id: "causes", view: "queues", title: "Last errors of failed and retried jobs", sorted: "Jobs",
+  rows: (state) => state.queues.flatMap(({ name, counts }) =>
+    Object.entries(counts?.causes ?? {}).map(([error, jobs]) => ({ queue: name, error, jobs }))),
+  key: (cause) => cause.queue + " " + cause.error,
+  columns: [
+    { name: "Queue", value: (c) => c.queue },
+    { name: "Error", value: (c) => c.error },
+    numberColumn("Jobs", (c) => c.jobs, count),
+  ],
+};
+
+/** @type {Listing<Holder & {queue: string}>} */
+const holders = {
+  id: "holders", view: "queues", title: "Hosts that store the jobs",
+  rows: (state) => state.queues.flatMap((queue) => queue.holders.map((holder) => ({ ...holder, queue: queue.name }))),
+  key: (holder) => holder.queue + " " + holder.id,
+  // Whether enough of them are left is for the queue's row to say.
+  status({ state: word, problem: why, queue, label }) {
+    if (!why) return { level: word === "ok" ? "well" : "plain", word };
+    return { level: "warning", word, why, subject: `${queue} on ${label}`, problem: "Queue databases with problems",
+      isSaidBy: codedFor("queue " + queue, "queue_disk") };
+  },
+  columns: [{ name: "Queue", value: (h) => h.queue }, { name: "Host", value: (h) => h.label }],
+};
+
 /** @type {Listing<Group>} */
 const groups = {
   id: "groups", view: "topics", title: "Queue groups",
   rows: (state) => state.groups,
   key: (group) => group.name,
-  status({ name: subject, waiting, workers, oldest_age, loss_age, hosts }) {
+  status({ name: subject, waiting, workers, oldest_age, loss_age, hosts }, state) {
+    /** @type {(level: Trouble, word: string, problem: string, ...codes: string[]) => Status} */
+    const trouble = (level, word, problem, ...codes) =>
+      ({ level, word, subject, problem, isSaidBy: codedFor("group " + subject, ...codes) });
+    if (hosts.length === 0) return trouble("warning", "no host", "Groups without a living host", "group_no_host");
     if (waiting === null) {
       return { level: "unknown", word: "unknown", subject, problem: "Groups whose jobs this host cannot see",
-        why: "Run hearsay groups on " + (hosts[0]?.label ?? "one of its hosts") };
+        why: "Run hearsay groups on " + hosts[0].label };
     }
     if (waiting > 0 && workers === 0)
-      return { level: "error", word: "no worker", subject, problem: "Groups with jobs and no worker" };
-    if (loss_age !== null && loss_age < kRecent)
-      return { level: "warning", word: "jobs not done", subject, problem: "Groups with failed or expired jobs" };
+      return trouble("error", "no worker", "Groups with jobs and no worker", "group_no_worker");
+    const losses = ["group_lost_jobs", "group_left_behind"];
+    if ((loss_age !== null && loss_age < kRecent) || state.findings.some(codedFor("group " + subject, ...losses)))
+      return trouble("warning", "jobs not done", "Groups with failed or expired jobs", ...losses);
     if (waiting > 0 && Number(oldest_age) > kBacklog)
       return { level: "warning", word: "backlog", subject, problem: "Groups with a backlog" };
     return workers > 0 ? { level: "well", word: "working" } : { level: "plain", word: "idle" };
@@ -297,4 +379,6 @@ const files = {
 };
 
 /** @type {Listing<any>[]} */
-export const kListings = [components, offline, members, services, checkers, duties, groups, topics, kept, runs, files];
+export const kListings = [
+  components, offline, members, services, checkers, duties, queues, causes, holders, groups, topics, kept, runs, files,
+];

@@ -38,17 +38,20 @@ export function showVerdict(problems) {
 
 /** @type {(state: State) => void} */
 function showFigures(state) {
-  const { members, offline, offers: { services }, groups, runs, files, unknown } = state;
+  const { members, offline, offers: { services }, queues, groups, runs, files, unknown } = state;
   /** @type {<Row>(rows: Row[], isGood: (row: Row) => boolean, word: string) => [string, string]} */
   const share = (rows, isGood, word) =>
     (rows.length === 0 ? ["–", "none"] : [String(rows.filter(isGood).length), `of ${rows.length} ${word}`]);
   const alive = members.filter((member) => member.state === "alive").length;
-  const waiting = groups.reduce((sum, group) => sum + (group.waiting ?? NaN), 0);
+  const waiting = [...queues.map((queue) => queue.counts), ...groups]
+    .reduce((sum, counts) => sum + (counts?.waiting ?? NaN), 0);
+  const places = [queues.length > 0 && plural(queues.length, "queue"),
+    groups.length > 0 && plural(groups.length, "group")].filter(Boolean).join(", ");
   const figures = [
     ["hosts", "", "Hosts", String(alive), `of ${members.length + offline.length} alive`],
     ["services", "services", "Service instances", ...share(services, (offer) => offer.well, "healthy")],
-    ["topics", "groups", "Waiting jobs", ...(groups.length === 0 ? ["–", "no groups"]
-      : [Number.isNaN(waiting) ? "?" : count(waiting), "in " + plural(groups.length, "group")])],
+    [queues.length === 0 && groups.length > 0 ? "topics" : "queues", "groups", "Waiting jobs",
+      ...(places ? [Number.isNaN(waiting) ? "?" : count(waiting), "in " + places] : ["–", "no queues"])],
     ["runs", "runs", "Runs", ...share(runs.runs, (run) => Object.keys(run.states).join() === "ok", "ok")],
     ["files", "files", "Files", ...(files ? share(files.files, (file) => file.state === "whole", "complete")
       : ["–", "not enabled"])],

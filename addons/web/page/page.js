@@ -9,7 +9,7 @@ import { problemOf, problemsIn } from "./verdict.js";
 const kPause = 2000;     // ms between two requests
 const kPatience = 6000;  // ms for an answer
 const kRateOver = 10;    // seconds that rates are taken over
-const kViews = ["overview", "hosts", "services", "topics", "runs", "files"];
+const kViews = ["overview", "hosts", "services", "queues", "topics", "runs", "files"];
 
 const tables = kListings.map((listing) => new Table(listing));
 const find = /** @type {HTMLInputElement} */ (byId("find"));

@@ -20,7 +20,18 @@ interface Duty { duty: string; host: string; label: string; state: string; since
 
 interface Topic { topic: string; messages: number; bytes: number; age: number; rate?: number; load?: number }
 
-/** The counts are null on a host outside the group. */
+interface Holder { id: string; label: string; state: string; problem?: string }
+
+/** `counts` is null while no holder is alive. */
+interface Queue {
+  name: string; topics: string[]; full: boolean; workers: number; hosts: { label: string; workers: number }[];
+  holders: Holder[]; oldest_age: number | null;
+  counts: {
+    waiting: number; delayed: number; failed: number; bytes: number; done: number; causes: Record<string, number>;
+  } | null;
+}
+
+/** The counts are null until one of the group's hosts has told them. */
 interface Group {
   name: string; topics: string[]; workers: number; hosts: { label: string }[];
   waiting: number | null; held: number | null; oldest_age: number | null; confirmed: number | null;
@@ -48,7 +59,8 @@ interface State {
   rates: Record<string, number>; findings: Finding[]; members: Member[]; offline: OfflineHost[];
   components: Component[];
   offers: { services: Offer[]; problems: { host: string; label: string; text: string }[] };
-  duties: Duty[]; topics: Topic[]; groups: Group[]; kept: { count: number; kept: Kept[]; older?: Kept[] } | null;
+  duties: Duty[]; topics: Topic[]; queues: Queue[]; groups: Group[];
+  kept: { count: number; kept: Kept[]; older?: Kept[] } | null;
   runs: { count: number; runs: Run[] }; links: [number, number][] | null;
   files: { files: SharedFile[]; sealed: number; used: number; room: number } | null; enable_files: string;
   /** Why a listing could not be read, or not all of it; by its id. */

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/node/delivery_findings.h"
+#include "daemon/node/job_findings.h"
 
 namespace hearsay::host {
 
@@ -15,8 +16,21 @@ void answer_health_report(const ApiCall& to, const HealthRequest& request) {
     to.done(std::nullopt);
 }
 
+std::vector<api::Queue> visible_queues(const ApiCall& to) {
+    std::vector<api::Queue> queues = to.context.use.queues().queues;
+    const auto may_read = [&](const std::string& topic) {
+        return to.caller.may(ApiRight::read, topic);
+    };
+    for (api::Queue& queue : queues)
+        if (queue.counts && to.caller.is_restricted() &&
+            !std::ranges::all_of(queue.topics, may_read))
+            queue.counts->causes.clear();
+    return queues;
+}
+
 std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
-                                  const std::vector<Components::State>& components) {
+                                  const std::vector<Components::State>& components,
+                                  const std::vector<api::Queue>& queues) {
     std::vector<Finding> findings = find_problems(facts, context.target.config());
     const auto add = [&](Finding finding) {
         const auto place = std::ranges::find_if(
@@ -25,6 +39,9 @@ std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& fa
     };
     if (!context.use.uncovered.empty()) add(uncovered_finding(context.use.uncovered));
     for (Finding& finding : component_findings(components)) add(std::move(finding));
+    for (Finding& finding : find_job_problems(queues, context.use.groups(false), facts.snapshot,
+                                              context.now - facts.status.started))
+        add(std::move(finding));
     if (context.use.crowd) findings.push_back(*context.use.crowd);
     return findings;
 }

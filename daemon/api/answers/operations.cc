@@ -80,8 +80,9 @@ void answer_status(const ApiCall& to) {
     status.rates = context.rates.until(facts.snapshot.counters, context.now);
     status.local_use = context.use.counts;
     status.groups = context.use.groups(true);
+    status.queues = visible_queues(to);
     status.components = listed_components(components);
-    status.health = health_of(all_findings(context, facts, components));
+    status.health = health_of(all_findings(context, facts, components, status.queues));
     to.send(status);
 }
 
@@ -89,7 +90,8 @@ void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = facts_of(to.context);
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
-        auto findings = all_findings(to.context, facts, component_states(to.context));
+        auto findings =
+            all_findings(to.context, facts, component_states(to.context), visible_queues(to));
         if (const auto advice = advice_on_sites(facts.snapshot, to.context.target.config().flood))
             findings.push_back(*advice);
         json.key("findings").begin_array();
