@@ -17,9 +17,9 @@ from support.installed import GO_CACHE
 from support.typed import Typed
 from support.waiting import eventually
 
-VARYING = re.compile(r"\d[.:]\d|\dm?s$")  # times, addresses and versions
+VARYING = re.compile(r"\d[.:]\d|\dm?s$|\d-\d|/0$")  # times, addresses, versions, dates and ids
 # A person types these some seconds after the step before, so the test may have to repeat them.
-REPEATABLE = re.compile(r"hearsay (ask|groups)\b.*\n")
+REPEATABLE = re.compile(r"hearsay (ask|queue show)\b.*\n")
 
 
 def pattern_of(output):
