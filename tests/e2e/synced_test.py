@@ -30,7 +30,8 @@ PERIODIC = {"members", "hosts"}
 # Operation, keys, and the files that it promises. A word in angle brackets is that key of an earlier reply.
 OPERATIONS = [
     *((op, {}, "") for op in """ping version status members links key topics config.show doctor tags select runs get
-                                kept groups queues events rights reload network.show network.rules network.token""".split()),
+                                kept groups queues events rights reload network.show network.rules
+                                network.token""".split()),
     ("recipients", {"to": ["<beta>"]}, ""),
     ("member.ping", {"member": "beta"}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
