@@ -1,3 +1,5 @@
+#include <set>
+
 #include "base/insist.h"
 #include "daemon/job_store/sqlite_job_store.h"
 #include "daemon/messaging/queues/protocol.h"

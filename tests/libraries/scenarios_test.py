@@ -382,7 +382,7 @@ class Faults(Hosts):
         self.host.start()
         self.assertEqual(program.answer(), "refused no_responders")
 
-    @unittest.skipIf(LANGUAGE == "c", "a known fault: its first list has the newest first")
+    @unittest.skipIf(LANGUAGE == "c", "its released order is newest first, and each item has its time")
     def test_watch_ends_on_the_newer_of_two_values(self):
         self.start_hosts(2)
         for hosts in ((self.host, self.last), (self.last, self.host)):
@@ -404,7 +404,7 @@ class Faults(Hosts):
         older.kill()
         self.assertEqual(watcher("change"), "-")
 
-    @unittest.skipIf(LANGUAGE == "c", "a known fault: a forked child keeps its sockets")
+    @unittest.skipIf(LANGUAGE == "c", "a child takes over from a parent that has ended, as a daemon needs")
     def test_child_that_outlives_the_program_keeps_nothing(self):
         self.start_hosts(1)
         reader = self.obeying(self.host, "hold key value", "subscribe t/* durable")

@@ -94,4 +94,11 @@ void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::str
     if (!to.empty()) record(entry.add("to", to));
 }
 
+void Caller::hide_errors(std::vector<api::Queue>& queues) const {
+    const auto may_read = [&](const std::string& topic) { return may(ApiRight::read, topic); };
+    for (api::Queue& queue : queues)
+        if (queue.counts && is_restricted() && !std::ranges::all_of(queue.topics, may_read))
+            queue.counts->causes.clear();
+}
+
 }  // namespace hearsay::host

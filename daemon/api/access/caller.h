@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "api/queues.h"
 #include "crypto/ids.h"
 #include "daemon/api/access/audit.h"
 #include "daemon/api/access/rights.h"
@@ -58,6 +59,8 @@ public:
         return !access_.rights().denial(peer_, right, topic);
     }
     bool is_restricted() const { return !may(ApiRight::crowd); }
+    // Workers' errors may quote their jobs, so they are removed where it may not read those.
+    void hide_errors(std::vector<api::Queue>& queues) const;
     LocalAccess& access() const { return access_; }
     bool is_service(std::string_view topic) const {
         return access_.rights().is_service(peer_, topic);

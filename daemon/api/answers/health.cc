@@ -18,13 +18,7 @@ void answer_health_report(const ApiCall& to, const HealthRequest& request) {
 
 std::vector<api::Queue> visible_queues(const ApiCall& to) {
     std::vector<api::Queue> queues = to.context.use.queues().queues;
-    const auto may_read = [&](const std::string& topic) {
-        return to.caller.may(ApiRight::read, topic);
-    };
-    for (api::Queue& queue : queues)
-        if (queue.counts && to.caller.is_restricted() &&
-            !std::ranges::all_of(queue.topics, may_read))
-            queue.counts->causes.clear();
+    to.caller.hide_errors(queues);
     return queues;
 }
 

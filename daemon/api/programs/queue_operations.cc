@@ -60,14 +60,7 @@ std::optional<ApiError> refuse_order(const CreateQueueRequest& request) {
 
 void QueueOperations::list(const TypedRequest& request, Output& output) {
     api::Queues listed = queues_.list();
-    const Caller& caller = output.caller();
-    for (api::Queue& queue : listed.queues) {
-        const auto may_read = [&](const std::string& topic) {
-            return caller.may(ApiRight::read, topic);
-        };
-        if (queue.counts && caller.is_restricted() && !std::ranges::all_of(queue.topics, may_read))
-            queue.counts->causes.clear();
-    }
+    output.caller().hide_errors(listed.queues);
     reply_with(request, output, [&](JsonWriter& json) { api::write_fields(json, listed); });
 }
 

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <map>
+#include <memory>
+
 #include "daemon/job_store/sqlite_job_store.h"
 
 namespace hearsay::sim {

@@ -57,7 +57,7 @@ void QueueHosts::wake(std::size_t host) {
 
 // ---- operators ----------------------------------------------------------------------------------
 
-void QueueHosts::create(std::size_t host, host::QueueOrder order) {
+void QueueHosts::create(std::size_t host, const host::QueueOrder& order) {
     INSIST(!queues(host).create(order));
     network_.settle(host);
 }

@@ -55,7 +55,7 @@ public:
     host::DurableQueues& queues(std::size_t host) {
         return hosts_[host].daemon->messaging().queues();
     }
-    void create(std::size_t host, host::QueueOrder order = {kQueue, {"jobs/*"}});
+    void create(std::size_t host, const host::QueueOrder& order = {kQueue, {"jobs/*"}});
     api::Queue describe(std::size_t host);
     // Lets time pass until the answer comes.
     std::optional<host::CommandResult> command(std::size_t host, host::JobCommand command);
