@@ -20,8 +20,7 @@ inline bool is_denial(std::string_view code) { return code == "forbidden" || cod
 // Whether an error code says that nothing was done, and that it may succeed after a pause.
 inline bool is_transient(std::string_view code) {
     return code == "busy" || code == "leaving" || code == "too_many_clients" ||
-           code == "no_network" || code == "clock_skewed" || code == "no_responders" ||
-           code == "queue_full";
+           code == "no_network" || code == "clock_skewed" || code == "no_responders";
 }
 
 // All but its "size" or "sizes".
