@@ -11,7 +11,6 @@ namespace {
 // are not overwritten, which would double what is written.
 constexpr const char* kSettings = R"(
     PRAGMA locking_mode = EXCLUSIVE;
-    PRAGMA auto_vacuum = INCREMENTAL;
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = FULL;
     PRAGMA journal_size_limit = 8388608;
@@ -65,8 +64,11 @@ constexpr std::uint64_t kIndexMask = JobRange::kIndexEnd - 1;
 // No delay is longer, so a job that is due still later was dated by a wrong clock.
 constexpr std::uint64_t kDelayMsMax =
     gossip::KeptMessage::kLifetimeMsMax + std::uint64_t{86'400'000};
-// 4 MiB. Less is left for the next jobs.
+// Of 4 KiB each. Fewer free pages are left for the next jobs.
 constexpr std::uint64_t kFreePagesMin = 1024;
+// Shrinking copies the pages in use, in memory and then on the disk, which may be nearly full.
+constexpr std::uint64_t kCopiedPagesMax = 8192;
+constexpr std::uint64_t kCopiedPagesOnFullDiskMax = 256;
 
 }  // namespace
 
@@ -107,6 +109,7 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
             now.created, now.revision, now.last_batch, now.last_place, now.waiting, now.delayed,
             now.failed, now.bytes, now.done, now.done_floor_ms, now.keys_floor_ms);
     database_.run("COMMIT");
+    shrink_if_mostly_free();
 }
 
 SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column) {
@@ -595,15 +598,26 @@ StoreStatus SqliteJobStore::status() {
 
 // ---- what time asks of a database ---------------------------------------------------------------
 
-// Each page that is freed while most are in use would move another.
-bool SqliteJobStore::has_pages_to_free() {
+// SQLite's incremental vacuum searches its list of free pages for each page. That takes time in the
+// square of the file's size, and halved the rate at which a million jobs were done.
+void SqliteJobStore::shrink_if_mostly_free() {
     const std::uint64_t unused = *database_.number("PRAGMA freelist_count");
-    return unused > kFreePagesMin && 4 * unused > 3 * *database_.number("PRAGMA page_count");
+    if (unused <= kFreePagesMin) return;
+    const std::uint64_t used = *database_.number("PRAGMA page_count") - unused;
+    if (unused <= 3 * used || used >= shrink_below_ ||
+        used > (has_room_() ? kCopiedPagesMax : kCopiedPagesOnFullDiskMax))
+        return;
+    try {
+        database_.run_script("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
+        shrink_below_ = UINT64_MAX;
+    } catch (const SqliteError& error) {
+        if (error.is_damaged) throw;
+        shrink_below_ = used / 2;  // the work is on disk all the same
+    }
 }
 
 std::uint64_t SqliteJobStore::next_chores_ms() {
-    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4 || has_pages_to_free())
-        return now_ms_;
+    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4) return now_ms_;
     const auto due_ms = database_.number("SELECT min(due) FROM jobs WHERE place IS NULL");
     const auto expires_ms = database_.number(
         "SELECT min(expires) FROM jobs WHERE expires IS NOT NULL AND due < 9223372036854775807");
@@ -658,7 +672,6 @@ void SqliteJobStore::do_chores() {
         forget_oldest();
         trimmed_at_revision_ = totals_.revision;
     }
-    if (has_pages_to_free()) database_.run("PRAGMA incremental_vacuum(4096)");
 }
 
 }  // namespace hearsay::host

@@ -103,7 +103,7 @@ private:
     void forget_oldest();
 
     std::uint64_t next_chores_ms();
-    bool has_pages_to_free();
+    void shrink_if_mostly_free();
 
     Sqlite database_;
     std::function<bool()> has_room_;
@@ -113,6 +113,7 @@ private:
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;  // the highest place that read() has passed
     std::uint64_t trimmed_at_revision_ = 0;
+    std::uint64_t shrink_below_ = UINT64_MAX;  // pages in use, after it has failed
     JobRanges news_;
 };
 

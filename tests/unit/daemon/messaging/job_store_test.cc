@@ -150,12 +150,6 @@ TEST_CASE("the disk space of done jobs returns") {
     disk.run([](JobStore& store) {
         for (std::uint64_t seq = 1; seq <= 40; ++seq) store.apply(done(batch_of(seq, 1), 0));
     });
-    for (bool is_due = true; is_due;)
-        disk.run([&](JobStore& store) {
-            store.do_chores();
-            is_due = store.status().chores_ms != kNever;
-        });
-    disk.close();
     CHECK(std::filesystem::file_size(disk.path()) < 5 << 20);
 }
 
