@@ -71,6 +71,7 @@ def broken(table, value):
         promised = set(text.split(" or ")) | ({"number", "null"} if MEASURED.search(path) else set())
         if path.endswith("findings[].code"):  # every release finds the silent seed of steps.py, given the time
             promised.add("=seed_silent")
+            promised.add("=group_lost_jobs")  # a corrected result: 0.3.0 kept silent about the job that expires
         if path and "object" in seen.get(parent_of(path), ()) and path not in seen:
             if "missing" not in promised:
                 yield f"the field {path} ({text}) is gone"

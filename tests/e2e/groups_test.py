@@ -357,7 +357,7 @@ class SeveralHosts(Groups):
         self.assert_done_once(workers, range(600))
         self.assertFalse([job for worker in workers for job in worker.done if job.head["repeat"]])
 
-    def test_jobs_are_spread_and_a_host_outside_the_group_sees_only_its_members(self):
+    def test_jobs_are_spread_and_a_host_outside_the_group_sees_its_counts(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         workers = [self.worker(a), self.worker(b)]
         for host in a, b, c:
@@ -373,9 +373,10 @@ class SeveralHosts(Groups):
                 self.assertEqual([int(reader.next_event("message")[1]) for _ in range(41)], [*range(40), -1])
         self.assertTrue(all(worker.done for worker in workers))
         self.await_count(b, "confirmed", 40)
+        self.await_count(c, "confirmed", 40)
         outside = listed(c)
         self.assertEqual({host["label"]: host["held"] for host in outside["hosts"]}, {"alpha": None, "beta": None})
-        self.assertEqual((outside["topics"], outside["waiting"]), (["jobs/*"], None))
+        self.assertEqual((outside["topics"], outside["waiting"]), (["jobs/*"], 0))
 
     def test_addressed_and_sealed_jobs_go_to_their_recipients_even_on_a_leaf(self):
         a, b = self.network_of("alpha", "beta")
