@@ -57,6 +57,7 @@ class Verbs(HandlersCase):
         await_counts(b, failed=1, causes={error: 1})
         (job,) = self.jobs(b, "--state", "failed")
         self.assertEqual((job["id"], job["host"], job["error"]), (sent["message"], "a", error))
+        eventually(lambda: b.call("queues")["queues"][0]["workers"] == 0, "b to know that the worker has gone")
         self.assertRegex(self.do(b, "queue", "list"), r"\nq +jobs/\* +0 +0 +0 +1 +- +[ab], [ab]\n")
         self.assertIn(f"Cause      {error} (1)\n", self.do(b, "queue", "show", "q"))
         self.assertIn("Header     trace=7\nPayload    caf\u00e9\\n\n", self.do(b, "queue", "show", "q", job["id"]))

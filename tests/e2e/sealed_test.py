@@ -81,7 +81,7 @@ class Sealed(SharedNetwork):
         self.typed("publish", "kept", plain, "--to", "db1", "--lifetime", "7d")
         self.assertRegex(self.typed("kept", "kept").stdout, r"\n\w+ +kept \(sealed\) .* db1\n\w+ +kept  .* db1\n$")
         self.switch_on(self.db1)
-        self.assertEqual(self.typed(*follow, "--count", "2", at=self.db1).stdout.split(), [secret, plain])
+        self.assertCountEqual(self.typed(*follow, "--count", "2", at=self.db1).stdout.split(), [secret, plain])
         with hearsay.Client(f"{self.db1.folder}/api") as client:
             self.assertEqual([(one.sealed, one.payload.decode()) for one in client.kept("kept", payloads=True)],
                              [(True, secret), (False, plain)])

@@ -200,7 +200,7 @@ class _Feed(Generic[_Item]):
         """For how many seconds a loop waits for the daemon."""
         if self._reconnect is None:
             return math.inf if "since" in self._request else self._timeout
-        return _patience(self._reconnect)
+        return math.inf if self._reconnect else 0.0  # _patience(), without a call for each message
 
     def _note_missing(self, missing: _Missing) -> None:
         if missing.gaps:

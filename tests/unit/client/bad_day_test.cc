@@ -292,7 +292,7 @@ TEST_CASE("a daemon that stays away is a timeout, and one that says no is a refu
             const std::string line = connection.line();
             connection.answer(line, ++connections == 1
                                         ? R"("ok":true)"
-                                        : R"("ok":false,"error":{"code":"busy","message":"no"})");
+                                        : R"("ok":false,"error":{"code":"forbidden","message":"no"})");
         },
         2);
     Client client;
@@ -300,7 +300,7 @@ TEST_CASE("a daemon that stays away is a timeout, and one that says no is a refu
     client.set_reconnect();
     client.subscribe({"t"});
     CHECK(next_of(client.get()) == "code " + std::to_string(HEARSAY_REFUSED));
-    CHECK(std::string(hearsay_error_code(client.get())) == "busy");
+    CHECK(std::string(hearsay_error_code(client.get())) == "forbidden");
     daemon.finish();
     std::filesystem::remove(daemon.path());
     CHECK_FALSE(client.next(50));
