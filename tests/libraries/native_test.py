@@ -52,7 +52,7 @@ class Native(unittest.TestCase):
         """What a shell prints in a clean home. Go, git and npm cannot leave this machine."""
         done = subprocess.run(
             ["sh", "-ec", lines.replace("/path/to/hearsay", str(self.repository))], cwd=self.home, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300, errors="replace",
             env={"HOME": self.home, "PATH": os.environ["PATH"], "HEARSAYD": HEARSAYD, "GOPROXY": "off",
                  "GOFLAGS": "-modcacherw", "GOCACHE": GO_CACHE, "npm_config_offline": "true",
                  "https_proxy": f"http://127.0.0.1:{self.closed_port.getsockname()[1]}",
@@ -88,7 +88,7 @@ class Native(unittest.TestCase):
         self.typed("/usr/bin/python3 -m venv --system-site-packages --without-pip env\n"
                    "env/bin/python -m pip install --no-build-isolation --no-index git+file:///path/to/hearsay")
         said = self.typed("mypy --python-executable env/bin/python app.py", code=1)
-        self.assertRegex(said, r'^app.py:2: error: Argument 2 to "publish".*\nFound 1 error')
+        self.assertRegex(said, r'^app.py:2: error: Argument 2 .*incompatible type "int".*\nFound 1 error')
 
 
 if __name__ == "__main__":
