@@ -31,9 +31,9 @@ def durable_queues(old: Build, new: Build) -> str:
             assert {reader.next_event("message")[0]["id"] for _ in sent} == set(sent)
         eventually(lambda: (holder.call("queues")["queues"][0]["counts"] or {}).get("waiting") == len(sent),
                    "the jobs to be stored")
-        publisher.daemon.stop()
-        holder.daemon.stop()
-        holder.daemon.start()
+        publisher.stop()
+        holder.stop()
+        holder.start()
         with holder.daemon.api() as worker:
             worker.call("subscribe", topics=["jobs"], queue="work")
             assert {worker.next_event("message")[0]["id"] for _ in sent} == set(sent)
