@@ -25,6 +25,8 @@ def module_of(build: Build) -> ModuleType:
     spec = importlib.util.spec_from_file_location(
         "released_hearsay", file if file.exists() else build.python / "hearsay/__init__.py")
     assert spec and spec.loader
+    for name in [name for name in sys.modules if name.startswith(f"{spec.name}.")]:  # the parts of another build
+        del sys.modules[name]
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
