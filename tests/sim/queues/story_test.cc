@@ -317,11 +317,16 @@ private:
                 object("undone", describe(number));
         }
         check_copies(asker, failed.size());
+        // New links probe their paths for a moment, so it looks more than once.
+        for (int looks = 0; looks < 3; ++looks)
+            if (is_quiet()) return;
+        object("traffic", "it does not end");
+    }
+    // Heartbeats take about a sixth of this.
+    bool is_quiet() {
         const std::uint64_t before = network_.traffic().bytes;
         network_.run_for(10s);
-        // Heartbeats take about a tenth of it.
-        if (network_.traffic().bytes - before > 100'000 * network_.running_count())
-            object("traffic", std::to_string(network_.traffic().bytes - before) + " bytes in 10 s");
+        return network_.traffic().bytes - before <= 100'000 * network_.running_count();
     }
     void check_copies(std::size_t asker, std::size_t failed) {
         const std::vector<std::size_t> holders = hosts_.holders(asker);
