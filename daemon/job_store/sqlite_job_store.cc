@@ -67,7 +67,7 @@ constexpr std::uint64_t kDelayMsMax =
 // Of 4 KiB each. Fewer free pages are left for the next jobs.
 constexpr std::uint64_t kFreePagesMin = 1024;
 // Shrinking copies the pages in use, in memory and then on the disk, which may be nearly full.
-constexpr std::uint64_t kCopiedPagesMax = 8192;
+constexpr std::uint64_t kCopiedPagesMax = 4096;
 constexpr std::uint64_t kCopiedPagesOnFullDiskMax = 256;
 
 }  // namespace
