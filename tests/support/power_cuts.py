@@ -27,7 +27,7 @@ CLONE_NEWNS = 0x20000
 # FS_IOC_SHUTDOWN with NOLOGFLUSH, as xfstests use it: from then on nothing reaches the disk, not even the journal.
 SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 SIZE = 320 << 20  # XFS takes no less than 300 MB
-REFUSALS = ("cannot_write_state", "not_saved", "queue_full")
+REFUSALS = ("cannot_write_state", "not_saved", "queue_full", "no_holder")
 
 
 class LoopDisk:

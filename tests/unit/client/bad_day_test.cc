@@ -290,9 +290,10 @@ TEST_CASE("a daemon that stays away is a timeout, and one that says no is a refu
     FakeDaemon daemon(
         [&](FakeConnection& connection) {
             const std::string line = connection.line();
-            connection.answer(line, ++connections == 1
-                                        ? R"("ok":true)"
-                                        : R"("ok":false,"error":{"code":"forbidden","message":"no"})");
+            connection.answer(line,
+                              ++connections == 1
+                                  ? R"("ok":true)"
+                                  : R"("ok":false,"error":{"code":"forbidden","message":"no"})");
         },
         2);
     Client client;
