@@ -48,6 +48,7 @@ public:
     void note_loss(const crypto::NodeId& host) { view_.note_loss(&host); }
     // Jobs that were created until then may have been started before this host crashed.
     void note_crash(WallTime at) { doubt_until_ = std::max(doubt_until_, at); }
+    WallTime doubt_until() const { return doubt_until_; }
     // Acts on all that has happened since the last call, and on the time. `awaits_farewells`: some
     // may yet come that say a job is done, so this host neither takes one nor reports it expired.
     void serve(Now now, bool awaits_farewells = false);

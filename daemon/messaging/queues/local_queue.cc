@@ -76,7 +76,7 @@ LocalQueue::Seat& LocalQueue::join() {
     needed_at_ = services_.now().monotonic;
     if (seat_) return *seat_;
     seat_.emplace(services_, name_, sender());
-    seat_->member.group().note_crash(services_.crashed_by);
+    seat_->member.group().note_crash(services_.doubt_until);
     return *seat_;
 }
 
@@ -312,7 +312,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         });
     group.jobs().keeps_finished = !sees_holder;
     group.serve(now);
-    if (group.view().contains(group.view().self()))
+    if (group.view().contains(group.view().self()) && !services_.seems_stopped)
         seat_->window.serve(choose_source(), now, alarm);
     save_changes();
     if (!group.jobs().failed.empty())
@@ -332,6 +332,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
 
 void LocalQueue::save_changes() {
     if (!seat_) return;
+    services_.doubt_until = std::max(services_.doubt_until, seat_->member.group().doubt_until());
     JobTable& jobs = seat_->member.group().jobs();
     database_.apply(std::exchange(jobs.unsaved, {}), std::exchange(jobs.unsaved_failures, {}),
                     services_.now().monotonic);

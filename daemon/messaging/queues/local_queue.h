@@ -17,7 +17,12 @@ struct QueueServices {
     QueueMail mail{node};
     std::shared_ptr<std::size_t> window_bytes = std::make_shared<std::size_t>(0);
     std::uint64_t left = 0;  // see api::GroupRecord
-    WallTime crashed_by{};   // the daemon's last run has; 0: it has stopped cleanly
+    // Older jobs may have been started without a record of it, as before a crash. That stays so
+    // over clean restarts.
+    WallTime doubt_until{};
+    // The file still says that the daemon has stopped. A crash would leave no doubt about the jobs
+    // that were handed out, so none is.
+    bool seems_stopped = false;
     bool is_changed = true;  // the queues have to be served
 };
 

@@ -323,10 +323,11 @@ std::optional<Instant> DurableQueues::save_due() const {
     return is_due ? std::optional(Instant{}) : std::nullopt;
 }
 
-// has_stopped u8 | (network[32] | name_size u8 | name | size u32 | record as JSON)...
+// has_stopped u8 | doubt_until_ms u64 | (network[32] | name_size u8 | name | size u32 | record as JSON)...
 Bytes DurableQueues::begin_saving() {
     Bytes content{static_cast<std::uint8_t>(has_stopped_ ? 1 : 0)};
     ByteWriter writer(content);
+    writer.u64(services_.doubt_until.ms);
     const auto write = [&](const crypto::NetworkId& network, const std::string& name,
                            const api::QueueRecord& record) {
         const std::string text = api::to_json(record);
@@ -346,7 +347,10 @@ Bytes DurableQueues::begin_saving() {
 
 bool DurableQueues::decode(ByteView content) {
     ByteReader reader(content);
-    if (reader.u8() == 0) note_loss();
+    const bool has_stopped = reader.u8() != 0;
+    services_.doubt_until.ms = reader.u64();
+    if (!reader.ok()) return false;
+    if (!has_stopped) note_loss();
     while (!reader.at_end()) {
         const auto network = reader.fixed<crypto::NetworkId>();
         const std::string name(text_of(reader.bytes(reader.u8())));
@@ -357,6 +361,12 @@ bool DurableQueues::decode(ByteView content) {
         other_networks_.clear();
         return false;
     }
+    services_.seems_stopped = has_stopped;
+    // A full disk must not stop the work that would make room on it.
+    confirmations().add([this](const std::string& /*problem*/) {
+        services_.seems_stopped = false;
+        services_.is_changed = true;
+    });
     // A publisher may come before the first turn.
     follow_network();
     return true;

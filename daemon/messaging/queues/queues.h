@@ -88,7 +88,7 @@ public:
 
     // The file exists only once there has been a queue.
     bool decode(ByteView content) override;
-    void note_loss() override { services_.crashed_by = now().wall; }
+    void note_loss() override { services_.doubt_until = now().wall; }
     std::optional<Instant> save_due() const override;
     bool saves_at_end() const override { return is_unsaved_; }
     Bytes begin_saving() override;

@@ -66,6 +66,33 @@ TEST_CASE("done jobs stay done when all holders change at once", "[sim]") {
     CHECK(hosts.jobs.at(0).starts.size() == 1);
 }
 
+TEST_CASE("a job that was started before a crash is flagged after any restarts", "[sim]") {
+    // Each bit says whether one of four stops is a crash. The job is first started after `first`.
+    for (unsigned crashes = 0; crashes < 16; ++crashes)
+        for (unsigned first = 0; first < 2; ++first) {
+            CAPTURE(crashes, first);
+            QueueHosts hosts(ethernet(1, base_seed()));
+            Network& network = hosts.network();
+            hosts.create(0);
+            QueueHosts::Worker& worker =
+                hosts.add_worker({.habit = QueueHosts::Habit::hangs, .is_stopped = true});
+            network.run_for(3s);
+            hosts.publish(0, {});
+            network.run_for(1s);
+            for (unsigned stop = 0; stop < 4; ++stop) {
+                const std::size_t starts = hosts.jobs.at(0).starts.size();
+                worker.is_stopped = stop != first && stop != 3;
+                hosts.wake(0);
+                for (int ms = 0; ms < 5000 && hosts.jobs.at(0).starts.size() == starts; ++ms)
+                    network.run_for(1ms);
+                (crashes >> stop & 1) != 0 ? network.kill(0) : network.stop_and_wait(0);
+                network.restart(0);
+            }
+            CHECK(hosts.jobs.at(0).starts.size() == 2);
+            CHECK(hosts.jobs.at(0).unflagged_starts <= 1);
+        }
+}
+
 TEST_CASE("a purge on a holder that has just returned removes all jobs", "[sim]") {
     QueueHosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
