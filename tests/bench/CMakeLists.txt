@@ -15,26 +15,11 @@ foreach(SOURCE ${BENCH_SOURCES})
 endforeach()
 target_link_libraries(codec_bench PRIVATE hearsay_protobuf)
 
-# What publishes and reads in the throughput benchmarks, for all systems. Some are spoken to by their
-# own library: where it is not installed, that system is left out.
+# What publishes and reads in the throughput benchmarks, for all systems. Zenoh needs its own
+# library, and is left out where that is not installed.
 file(GLOB LOAD_SOURCES CONFIGURE_DEPENDS load/*.cc)
 add_executable(hearsay_load ${LOAD_SOURCES} peers/library_link.cc peers/links.cc)
 target_link_libraries(hearsay_load PRIVATE hearsay_base)
-
-find_package(CycloneDDS QUIET)
-if(CycloneDDS_FOUND)
-  idlc_generate(TARGET bench_message FILES peers/message.idl)
-  target_sources(hearsay_load PRIVATE peers/dds_link.cc)
-  target_compile_definitions(hearsay_load PRIVATE HEARSAY_LOAD_DDS)
-  target_link_libraries(hearsay_load PRIVATE bench_message CycloneDDS::ddsc)
-endif()
-
-pkg_check_modules(CPG IMPORTED_TARGET QUIET libcpg libcorosync_common)
-if(CPG_FOUND)
-  target_sources(hearsay_load PRIVATE peers/cpg_link.cc)
-  target_compile_definitions(hearsay_load PRIVATE HEARSAY_LOAD_CPG)
-  target_link_libraries(hearsay_load PRIVATE PkgConfig::CPG)
-endif()
 
 # Debian has no Zenoh: -Dzenohc_ROOT=DIRECTORY says where it is.
 find_package(zenohc QUIET)

@@ -5,7 +5,7 @@ moment before it was sent. Latency is from there to the moment the subscriber's 
 over the 15 other nodes; the publisher's own copy counts for the delivered ratio only.
 
 The first rows are read by Python, one subscriber after the other, which takes it up to some
-milliseconds; serf can only be read so. hearsay_load reads hearsay and all others (peers/rivals.py)
+milliseconds; serf can only be read so. hearsay_load reads hearsay and NATS (peers/rivals.py)
 alike: its rows are what the goals are about.
 
 HEARSAY_BENCH_TRIAL sets the seconds of a trial (20), HEARSAY_BENCH_ROUNDS how often hearsay_load

@@ -41,7 +41,5 @@ public:
 std::unique_ptr<Protocol> make_hearsay_protocol(const Options& options);
 // Always in order. https://docs.nats.io/reference/reference-protocols/nats-protocol
 std::unique_ptr<Protocol> make_nats_protocol();
-// Always in order. https://docs.oasis-open.org/mqtt/mqtt/v3.1.1/mqtt-v3.1.1.html
-std::unique_ptr<Protocol> make_mqtt_protocol();
 
 }  // namespace hearsay::load

@@ -40,7 +40,6 @@ private:
 
 std::unique_ptr<Protocol> make_protocol(const Options& options) {
     if (options.system == "nats") return make_nats_protocol();
-    if (options.system == "mosquitto") return make_mqtt_protocol();
     return make_hearsay_protocol(options);
 }
 

@@ -39,7 +39,6 @@ void LibraryLink::write_some() {
         taken_.push_back(request.count);
         requests_.pop_front();
     }
-    flush();
     if (!taken_.empty()) ring();
 }
 

@@ -28,7 +28,6 @@ protected:
 
     virtual void open_for(std::string_view topic) = 0;  // before each request
     virtual bool put(std::string_view payload) = 0;     // false: no room now
-    virtual void flush() {}                             // after some were put
     virtual void take(Sink& sink) = 0;
 
 private:

@@ -4,13 +4,8 @@ namespace hearsay::load {
 
 std::vector<std::string> systems() {
     return {
-        "hearsay",    "nats", "mosquitto",
-#ifdef HEARSAY_LOAD_DDS
-        "cyclonedds",
-#endif
-#ifdef HEARSAY_LOAD_CPG
-        "corosync",
-#endif
+        "hearsay",
+        "nats",
 #ifdef HEARSAY_LOAD_ZENOH
         "zenoh",
 #endif
@@ -20,12 +15,6 @@ std::vector<std::string> systems() {
 bool is_node_in_client(const std::string& system) { return system == "zenoh"; }
 
 std::unique_ptr<Link> make_link(const Options& options, const std::string& endpoint) {
-#ifdef HEARSAY_LOAD_DDS
-    if (options.system == "cyclonedds") return make_dds_link(endpoint);
-#endif
-#ifdef HEARSAY_LOAD_CPG
-    if (options.system == "corosync") return make_cpg_link(endpoint);
-#endif
 #ifdef HEARSAY_LOAD_ZENOH
     if (options.system == "zenoh") return make_zenoh_link(endpoint);
 #endif

@@ -8,8 +8,6 @@
 namespace hearsay::load {
 
 // Only there when the package was when this was built.
-std::unique_ptr<Link> make_dds_link(const std::string& endpoint);  // a number of its own
-std::unique_ptr<Link> make_cpg_link(const std::string& endpoint);  // of a network namespace
 std::unique_ptr<Link> make_zenoh_link(const std::string& endpoint);  // 0, 1, 2... in this order
 
 }  // namespace hearsay::load

@@ -1,15 +1,12 @@
 """What hearsay is measured beside on the same work, in flood_max and flood_quiet.
 
-HEARSAY_BENCH_SYSTEMS names those that are wanted, as "nats,mosquitto"; without it all are."""
+HEARSAY_BENCH_SYSTEMS names those that are wanted, as "nats,zenoh"; without it all are."""
 import os
 import subprocess
 
-from corosync import Corosync
-from cyclonedds import CycloneDds
-from mosquitto import Mosquitto
 from nats_mesh import NatsMesh
 
-RIVALS = [NatsMesh, Mosquitto, CycloneDds, Corosync]
+RIVALS = [NatsMesh]
 
 
 def present(namespace, rivals=RIVALS):
