@@ -1,4 +1,4 @@
-# What README.md, the tutorial, docs/API.md and docs/examples show, exactly as it stands there; exit code 77 where a
+# What README.md, the tutorial, the manual and docs/examples show, exactly as it stands there; exit code 77 where a
 # language is missing.
 function(example_test NAME)
   hearsay_script("examples_${NAME}" e2e ${ARGN})

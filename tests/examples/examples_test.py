@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs one of the programs in docs/API.md or README.md, exactly as printed, against a real daemon
+"""Runs one of the programs in the manual or README.md, exactly as printed, against a real daemon
 that is restarted meanwhile.
 
 Usage: examples_test.py HEADING. Ends with 77 where the language is not installed.
@@ -28,7 +28,7 @@ class Program:
     file: str
     run: list
     needs: list = dataclasses.field(default_factory=list)
-    document: str = "docs/API.md"
+    document: str = "docs/LIBRARIES.md"
     build: str = ""  # begins the line of "C and C++" that builds it
     topic: str = "ci.build"  # it listens there
     publishes: bool = True   # "v2 is out", on deploy
@@ -46,8 +46,8 @@ PROGRAMS = {
     "C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", ends_on_signal=True),
     "C++": Program("cpp", "listen.cc", [], ["g++", "pkg-config"], build="g++ ",
                    ends_on_signal=True),
-    "Plain Python": Program("python", "plain.py", ["python3"]),
-    "Shell": Program("sh", "example.sh", ["sh"], ["socat"], survives=False),
+    "Plain Python": Program("python", "plain.py", ["python3"], document="docs/API.md"),
+    "Shell": Program("sh", "example.sh", ["sh"], ["socat"], document="docs/API.md", survives=False),
     "Node.js": Program("js", "example.mjs", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
     "A service in Go": Program("go", "example.go", ["sh", "-c", 'go build -o example "$0" && exec ./example'], ["go"],
@@ -118,7 +118,7 @@ class Example(Case):
         self.link_libraries()
         if PROGRAM.build:
             command, surroundings = self.build()
-        if PROGRAM.document != "docs/API.md":
+        if PROGRAM.document == "README.md":
             command = [*IN_A_RUN_OF_ITS_OWN, *command]
         with self.output.open("wb") as out:
             process = subprocess.Popen(
@@ -138,7 +138,7 @@ class Example(Case):
 
     def build(self):
         surroundings = install(self.folder, "client", "packaging")
-        lines = printed("docs/API.md", "C and C++", "sh").splitlines()
+        lines = printed("docs/LIBRARIES.md", "C and C++", "sh").splitlines()
         line, = [line for line in lines if line.startswith(PROGRAM.build)]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         return [f"{self.folder}/listen"], surroundings
@@ -155,7 +155,7 @@ if __name__ == "__main__":
         if not shutil.which(needed):
             print(f"skipped: {needed} is not installed; the example for {HEADING} was not run")
             sys.exit(77)
-    if PROGRAM.document != "docs/API.md" and subprocess.run(
+    if PROGRAM.document == "README.md" and subprocess.run(
             [*IN_A_RUN_OF_ITS_OWN, "true"], check=False,
             env={**os.environ, **environment("/", "/")}).returncode != 0:
         print(f"skipped: no mount namespace for the example in {PROGRAM.document}")
