@@ -64,7 +64,7 @@ class AskingExamples(Case):
     @unittest.skipUnless(shutil.which("gcc") and shutil.which("pkg-config"), "no compiler for programs")
     def test_a_c_program_answers_also_after_a_restart(self):
         surroundings = install(self.folder, "client", "packaging")
-        self.write("Questions and values in C", "c", "listen.c")
+        self.write("Requests and values in C", "c", "listen.c")
         line, = [line for line in printed("docs/LIBRARIES.md", "C and C++", "sh").splitlines()
                  if line.startswith("gcc ")]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
