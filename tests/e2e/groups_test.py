@@ -585,7 +585,7 @@ class SeveralHosts(Groups):
 
 
 def member_id(daemon):
-    """As docs/decisions/0075 defines it."""
+    """As docs/PROTOCOL.md, 29, defines it."""
     key = key_of(daemon).upper()
     return int.from_bytes(base64.b32decode(key + "=" * (-len(key) % 8))[:8], "little")
 
