@@ -57,7 +57,7 @@ private:
     Caller& caller_;
     const ApiReader& reader_;
     Output output_;
-    SocketProgram program_{hub_.lines(), output_};
+    SocketProgram program_{hub_.lines(), output_, hub_.spool_disk()};
     std::optional<Publisher> publisher_;
     SubscriberConnection subscriber_{hub_.feed(), program_};
     ApiHub::Place place_;

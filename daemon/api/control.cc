@@ -144,6 +144,7 @@ struct Control::Parts {
     Warn warn;
     UserNames user_names;
     Background sealer;
+    Background spooler;  // not the same, or a slow disk would hold up sealing
     QueueThread queue_thread;
     ApiHub hub;
     ApiPlaces places;
@@ -175,11 +176,14 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       warn(std::move(the_warn)),
       user_names(loop),
       sealer(loop),
+      spooler(loop),
       queue_thread(loop, config.node.state_dir),
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
                  [this](auto work) { return sealer.run(std::move(work)); },
-                 SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_thread}),
+                 SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_thread,
+                 AnswerSpool::Disk{config.node.state_dir,
+                                   [this](auto work) { return spooler.run(std::move(work)); }}}),
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, hub.feed(), config.node.state_dir, MessagingFile::kReaders, warn),

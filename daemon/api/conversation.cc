@@ -99,6 +99,7 @@ void Conversation::resume() {
 }
 
 void Conversation::flush() {
+    own_.program().spool().serve();
     follower().follow();
     output_.flush_batch();
     if (current_ != nullptr && current_ != &own_ && current_->is_barred()) current_ = nullptr;
@@ -125,7 +126,7 @@ bool Conversation::is_busy() const {
 // Credits have to be read while messages fill the queue, or a client that writes them from its read
 // loop would wait for the daemon, and the daemon for it.
 bool Conversation::is_full() const {
-    return output_.is_full(channels_.empty() ? 0 : output_.backlog().limit());
+    return output_.is_full(channels_.empty() ? 0 : output_.backlog().limit()) || !spool().empty();
 }
 
 bool Conversation::is_blocked() const {
@@ -139,7 +140,7 @@ bool Conversation::has_requests_to_serve() const {
 
 bool Conversation::is_finished() const {
     return is_closing() || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
-                            hub_.questions().count_of(own_.program()) == 0);
+                            spool().empty() && hub_.questions().count_of(own_.program()) == 0);
 }
 
 void Conversation::advance() {

@@ -39,7 +39,9 @@ public:
     bool wants_turn() const {
         return is_out_of_turn_ || (has_stopped_ && !is_blocked()) || has_more_to_send();
     }
-    bool has_more_to_send() const { return follower().can_follow() || channels_.wants_turn(); }
+    bool has_more_to_send() const {
+        return follower().can_follow() || channels_.wants_turn() || spool().can_deliver();
+    }
     // To be closed once the backlog is empty.
     bool is_finished() const;
     // They have been read, and wait for nothing that needs the client.
@@ -56,7 +58,11 @@ public:
     const Follower& follower() const { return own_.subscriber().follower(); }
 
 private:
-    bool is_closing() const { return is_closing_ || own_.is_barred(); }
+    // Only the connection itself asks, so its channels have nothing in theirs.
+    const AnswerSpool& spool() const { return own_.program().spool(); }
+    bool is_closing() const {
+        return is_closing_ || own_.is_barred() || spool().has_lost_answers();
+    }
     bool is_full() const;
     bool is_blocked() const;
     // A payload is in hand.

@@ -33,6 +33,7 @@ public:
         // Why the files of the API are not on disk; empty: they are.
         std::function<std::string()> disk_problem = nullptr;
         QueueDisk* queue_disk = nullptr;
+        AnswerSpool::Disk spool_disk = {};
     };
 
     struct Client {
@@ -66,6 +67,7 @@ public:
     LocalAccess& access() { return access_; }
     Messaging& messaging() { return messaging_; }
     MessageLines& lines() { return lines_; }
+    const AnswerSpool::Disk& spool_disk() const { return environment_.spool_disk; }
     Feed& feed() { return messaging_.feed(); }
     Publishing& publishing() { return publishing_; }
     Questions& questions() { return messaging_.questions(); }

@@ -1,6 +1,7 @@
 """Requests that carry a gateway, on the socket of real daemons: direct, many at once, and at most once."""
 import json
 import signal
+import socket
 import time
 import unittest
 
@@ -66,13 +67,25 @@ class Requests(Case):
         self.assertEqual(statuses, ["ok"] * 10_000)
 
     def test_large_answers_wait_for_an_asker_that_reads_late(self):
+        """More than the daemon keeps in memory. It reads some in between, and has ended its input."""
         a, = self.network_of("a")
-        asker, responder, payload = self.connection(a), self.responder(a, a, limit=100), bytes(1 << 20)
-        for _ in range(100):
-            asker.call("ask", b"", topic="price", one=True, timeout=600)
-        for question in [responder.next_event("question")[0] for _ in range(100)]:
-            responder.call("reply", payload, question=question["question"])
-        self.assertEqual([asker.next_event("answer")[0]["status"] for _ in range(100)], ["ok"] * 100)
+        asker, responder = self.connection(a), self.responder(a, a, limit=500)
+        asked = [asker.call("ask", b"", topic="price", one=True, timeout=600)["question"] for _ in range(500)]
+        asker.sock.shutdown(socket.SHUT_WR)
+        self.assertCountEqual([responder.next_event("question")[0]["question"] for _ in asked], asked)
+
+        def payload_of(question):
+            return question.encode().ljust(1 << 20, b".")
+
+        for answered, read in ((asked[:400], asked[:100]), (asked[400:], asked[100:])):
+            for question in answered:
+                responder.call("reply", payload_of(question), question=question)
+            for question in read:
+                (answer, payload), (end, _) = asker.read(), asker.read()
+                self.assertEqual((answer["question"], answer["status"]), (question, "ok"))
+                self.assertTrue(payload == payload_of(question))
+                self.assertEqual((end["event"], end["question"], end["ok"]), ("asked", question, 1))
+        self.assertIsNone(asker.read_event())
 
     def test_the_responder_hears_of_a_cancellation_only_if_the_asker_means_it(self):
         a, b = self.network_of("a", "b")

@@ -7,12 +7,13 @@
 namespace hearsay::host {
 namespace {
 
-// A program has asked for its answers, and all of its requests may share one connection. That holds
-// as much as 32 connections do by default, which is how many the libraries of 0.3.0 used. Short
-// lines get more, as they are what tells it that an answer found no room.
-constexpr std::size_t kAnswerRoom = std::size_t{256} << 20;
-constexpr std::size_t kRestrictedAnswerRoom = std::size_t{32} << 20;  // with an allow list
-constexpr std::size_t kNoticeRoom = kAnswerRoom + (std::size_t{16} << 20);
+// A program has asked for its answers, so they have room beyond the limit of its backlog. What does
+// not fit there goes to the spool, unless the account has an allow list. Without a disk that still
+// holds one answer for each of the 256 connections that a program of 0.3.0 could use. Short lines
+// get more, as they are what tells it that an answer found no room.
+constexpr std::size_t kAnswerRoom = std::size_t{32} << 20;
+constexpr std::size_t kSpoolRoom = std::size_t{224} << 20;
+constexpr std::size_t kNoticeRoom = kSpoolRoom + (std::size_t{16} << 20);
 constexpr std::size_t kNoticeSizeMax = 128;
 // Enough for a usual event of a request, which would otherwise grow in five steps.
 constexpr std::size_t kLineSize = 384;
@@ -106,9 +107,16 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
     json.key("took").seconds(answer.took);
     if (answer.is_retryable) json.key("retryable").flag(true);
     end_with_size(json, answer.headers, answer.payload.size());
-    const std::size_t room = may(ApiRight::crowd, "") ? kAnswerRoom : kRestrictedAnswerRoom;
-    return output_.hand(line += '\n', answer.payload,
-                        answer.payload.size() > kNoticeSizeMax ? room : kNoticeRoom);
+    return hand_outcome(line += '\n', answer.payload);
+}
+
+bool SocketProgram::hand_outcome(std::string_view line, ByteView payload) {
+    const bool is_notice = payload.size() <= kNoticeSizeMax;
+    if (spool_.empty()) {
+        if (output_.hand(line, payload, kAnswerRoom)) return true;
+        if (!may(ApiRight::crowd, "")) return is_notice && output_.hand(line, payload, kNoticeRoom);
+    }
+    return spool_.add(line, payload, is_notice ? kNoticeRoom : kSpoolRoom);
 }
 
 void SocketProgram::cancel_question(const gossip::MessageId& id) {
@@ -128,7 +136,7 @@ void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSumm
     write_texts(json, "missing", summary.missing);
     write_texts(json, "left", summary.left);
     json.end_object();
-    output_.hand(line += '\n', {}, kNoticeRoom);
+    hand_outcome(line += '\n', {});
 }
 
 }  // namespace hearsay::host

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/api/output/output.h"
+#include "daemon/api/output/answer_spool.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/program.h"
@@ -26,7 +26,8 @@ private:
 // A connection as daemon/messaging sees it. What it is given becomes lines of the local API.
 class SocketProgram final : public Program {
 public:
-    SocketProgram(MessageLines& lines, Output& output) : lines_(lines), output_(output) {}
+    SocketProgram(MessageLines& lines, Output& output, const AnswerSpool::Disk& disk)
+        : lines_(lines), output_(output), spool_(output, disk) {}
 
     uid_t user() const override { return output_.caller().peer().uid; }
     bool may(ApiRight right, std::string_view topic) const override {
@@ -58,10 +59,16 @@ public:
     void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
 
     Output& output() const { return output_; }
+    AnswerSpool& spool() { return spool_; }
+    const AnswerSpool& spool() const { return spool_; }
 
 private:
+    // An answer or the end of a question, behind those before it. False: there is no room.
+    bool hand_outcome(std::string_view line, ByteView payload);
+
     MessageLines& lines_;
     Output& output_;
+    AnswerSpool spool_;
     ApiMessage job_;  // reused
     std::uint32_t last_attempt_ = 0;
 };

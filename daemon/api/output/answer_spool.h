@@ -1,0 +1,63 @@
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+
+#include "daemon/api/output/output.h"
+
+namespace hearsay::host {
+
+// Answers for which a connection's backlog has no room, in order, until its program reads them.
+// They cannot be refused or asked for again, and the open requests of one connection may bring
+// gigabytes. So the oldest go to a file, as in the response buffering of nginx. The file has no
+// name and is encrypted with a key of its own, since answers may have come sealed.
+// docs/decisions/0086.
+class AnswerSpool {
+public:
+    using Finish = std::function<void()>;
+    // `run_aside` is Background::run(). Without it, or once a write has failed, answers stay in
+    // memory.
+    struct Disk {
+        std::string folder = {};
+        std::function<bool(std::function<Finish()>)> run_aside = nullptr;
+    };
+
+    // Both outlive it.
+    AnswerSpool(Output& output, const Disk& disk) : output_(output), disk_(disk) {}
+    ~AnswerSpool() { close_file(); }
+    AnswerSpool(const AnswerSpool&) = delete;
+    AnswerSpool& operator=(const AnswerSpool&) = delete;
+
+    // False: more than `memory_max` bytes would wait in memory.
+    bool add(std::string_view line, ByteView payload, std::size_t memory_max);
+    // Moves answers to the backlog as far as that has room, and others to the file.
+    void serve();
+    // Whether serve() has anything for the backlog.
+    bool can_deliver() const;
+    bool empty() const { return stored_.empty() && waiting_.empty(); }
+    // The file could not be read. The connection has to end, or its program would wait for ever.
+    bool has_lost_answers() const { return has_lost_answers_; }
+
+private:
+    class File;
+
+    void write_block();
+    void read_block();
+    void close_file();
+
+    Output& output_;
+    const Disk& disk_;
+    std::shared_ptr<File> file_;
+    // A block holds whole answers, so other lines may enter the backlog between any two.
+    std::list<std::size_t> stored_;                    // the sizes of those in the file
+    std::list<std::shared_ptr<std::string>> waiting_;  // the later ones
+    std::size_t waiting_bytes_ = 0;
+    bool is_writing_ = false;  // the first of waiting_
+    bool is_reading_ = false;  // the first of stored_
+    bool has_write_failed_ = false;
+    bool has_lost_answers_ = false;
+};
+
+}  // namespace hearsay::host
