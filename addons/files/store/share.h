@@ -10,7 +10,7 @@
 
 namespace hearsay::files {
 
-// Of those that are taken, and again of those that are not; about 1 KiB each.
+// Of the slots that are taken, and again of shares that are not; about 1 KiB each.
 inline constexpr std::size_t kSharesMax = 1024;
 
 // Work that walks a large directory is repeated so seldom that it takes 1% of the time.

@@ -1,5 +1,7 @@
 #include "addons/files/store/space.h"
 
+#include <set>
+
 #include "config/text/duration.h"
 
 namespace hearsay::files {
@@ -24,6 +26,14 @@ std::uint64_t Space::used() const {
     for (const Share& share : shares_) sum += share.pieces ? share.pieces->shape().room() : 0;
     for (const auto& [draft, reservation] : drafts_) sum += reservation.room;
     return sum;
+}
+
+void Space::require_slot(const std::string& slot) const {
+    if (shares_.size() < kSharesMax) return;
+    std::set<std::string> slots;
+    for (const Share& share : shares_)
+        if (share.pieces) slots.insert(share.slot());
+    if (slots.size() >= kSharesMax && !slots.contains(slot)) throw Trouble(kTooManyFiles);
 }
 
 void Space::require(const Shape& shape, const Share* replaced) const {
@@ -74,9 +84,6 @@ void Space::discard_expired_drafts() {
 }
 
 void Space::require_quota(std::uint64_t room, std::uint64_t freed) const {
-    const auto has_pieces = [](const Share& share) { return share.pieces != nullptr; };
-    if (std::cmp_greater_equal(std::ranges::count_if(shares_, has_pieces), kSharesMax))
-        throw Trouble(kTooManyFiles);
     const std::uint64_t left = quota_ - std::min(quota_, std::max(used(), freed) - freed);
     if (room <= left) return;
     // Other hosts read this, and the figure would give away the size of sealed files.

@@ -17,6 +17,9 @@ public:
     void set_quota(std::uint64_t quota) { quota_ = quota; }
     std::uint64_t quota() const { return quota_; }
     std::uint64_t used() const;
+    // Throws Trouble with the fix if it would be one too many. All versions of a file, of which
+    // only the newest stays, have one Share::slot().
+    void require_slot(const std::string& slot) const;
     // Throws Trouble with the fix unless it fits. `replaced`, if any, is unfinished and gives way.
     void require(const Shape& shape, const Share* replaced) const;
 

@@ -302,6 +302,7 @@ Places Store::begin_draft(Offer& offer) {
     if (offer.held_for.empty() && owners_of(shares_, offer.name).empty())
         names_.require_free(offer.name);
     if (offer.held_for.empty() && offer.is_sealed()) names_.require_readers();
+    space_.require_slot(offer.held_for.empty() ? offer.name : offer.name + "/" + offer.held_for);
     offer.draft = work_.new_number();
     Places places{work_.path_of(offer.draft), "", offer.is_sealed()};
     WorkFolder::create(places);
@@ -448,6 +449,7 @@ void Store::take(Share& share) {
         const Share* const begun = found == shares_.end() ? nullptr : &*found;
         names_.require_free(offer.name);
         if (offer.is_sealed()) names_.require_readers();
+        space_.require_slot(share.slot());
         space_.require(*offer.shape, begun);
         WorkFolder::create(share.places);
         note_sealed_name(shares_, sealed_names_, offer);

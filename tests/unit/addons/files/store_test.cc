@@ -455,14 +455,32 @@ TEST_CASE_METHOD(TwoStores, "offers that are never taken crowd out no other send
     CHECK(receiver.fact(offers[2], "state") == "refused");
 }
 
-TEST_CASE_METHOD(TwoStores, "a full table of files names the remedy, and a removal makes room") {
-    for (std::size_t day = 1; day < kSharesMax; ++day) {
-        Offer offer = sender.new_offer(std::to_string(day));
-        offer.shape = first.shape;
-        offer.shape->root = {};  // the sender has no such content, so nothing is written
-        receiver->hear(offer);
+// `receiver` has as many files as it may: "site", and others that are still coming.
+struct FullStore : TwoStores {
+    FullStore() {
+        for (std::size_t day = 1; day < kSharesMax; ++day) {
+            Offer offer = sender.new_offer(std::to_string(day));
+            offer.shape = first.shape;
+            offer.shape->root = {};  // the sender has no such content, so nothing is written
+            receiver->hear(offer);
+        }
+        REQUIRE(receiver->settle(receiver.terms).size() == kSharesMax - 1);
     }
-    REQUIRE(receiver->settle(receiver.terms).size() == kSharesMax - 1);
+};
+
+TEST_CASE_METHOD(FullStore, "a full table of files takes new versions of them") {
+    send(sender.new_offer("site"), {{"/index", "second"}});
+    CHECK(text_in(receiver.folder / "site/index") == "second");
+    CHECK(receiver.fact(send(sender.new_offer("1"), texts), "state") == "whole");
+
+    Offer own = receiver.new_offer("site");
+    receiver->begin_draft(own);
+    CHECK_NOTHROW(receiver->reserve(own.draft, 4096));
+    Offer other = receiver.new_offer("other");
+    CHECK_THROWS_WITH(receiver->begin_draft(other), Catch::Contains("hearsay files --remove"));
+}
+
+TEST_CASE_METHOD(FullStore, "a full table of files names the remedy, and a removal makes room") {
     const Offer next = sender.share(sender.new_offer("next"), texts);
     receiver->hear(next);
     receiver->settle(receiver.terms);
