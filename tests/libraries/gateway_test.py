@@ -1,6 +1,7 @@
 """The gateway of examples/orders under load from wrk, with the example's own responder."""
 import collections
 import os
+import pathlib
 import re
 import select
 import signal
@@ -82,12 +83,29 @@ class Deployment(Gateway):
 
 
 class HundredHosts(Gateway):
-    def join(self, gateway, name):
-        """Another host. testing.Network would wait after each until all see it, which takes minutes for 100."""
+    def join(self, gateway, name, address):
+        """Another host. testing.Network would wait after each until all see it, which takes minutes for 100. It needs
+        an address of its own, as a daemon takes only 20 datagrams of handshakes a second from one."""
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.start(gateway, HEARSAYD, "--dev", "--name", name, "--dir", folder, "--join", gateway.path,
-                   "--watch-stdin", stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        return f"{folder}/hearsay.sock"
+        pathlib.Path(folder, "conf.d").mkdir(0o700)
+        pathlib.Path(folder, "conf.d/address.toml").write_text(f'[listen]\naddresses = ["{address}"]\n')
+        log = pathlib.Path(folder, "log")
+        with log.open("w") as errors:
+            path = self.start(gateway, HEARSAYD, "--dev", "--name", name, "--dir", folder, "--join", gateway.path,
+                              "--watch-stdin", stdin=subprocess.PIPE, stderr=errors)[1].strip()
+        self.assertTrue(path, log.read_text())
+        return path
+
+    def await_network(self, paths):
+        """Until all know of all hosts and their topics. Here that work of 101 hosts falls on one machine, which has
+        no time for requests meanwhile."""
+        def knows_all(api):
+            return api.call("status")["members"]["alive"] == len(paths) + 1 and \
+                len(api.call("get", keys=["hearsay/answers"])["values"]) == len(paths)
+
+        for path in paths:
+            with Api(path, timeout=PATIENCE * SLACK) as api:
+                eventually(lambda api=api: knows_all(api), f"{path} to know all hosts", seconds=60)
 
     def test_one_gateway_host_reaches_100_responder_hosts(self):
         """The responders are threads, since 100 processes of Node.js would need 4 GB."""
@@ -100,16 +118,21 @@ class HundredHosts(Gateway):
         answered = collections.Counter()
         gateway = self.enterContext(testing.Network(1)).hosts[0]
         names = [f"responder{number}" for number in range(100)]
-        for name in names:
-            api = Api(self.join(gateway, name), timeout=600)
+        paths = [self.join(gateway, name, f"127.0.0.{number}") for number, name in enumerate(names, 2)]
+        for name, path in zip(names, paths, strict=True):
+            api = Api(path, timeout=600)
             self.addCleanup(api.sock.close)
             api.call("answer", topics=["price"], limit=64)
             threading.Thread(target=respond, args=(name, api), daemon=True).start()
-        self.begin_load(gateway, responders=100)
+        self.await_network(paths)
+        self.begin_load(gateway, responders=len(names))
         # Ten times its share of the first 500, so each host is chosen again and again. How soon is up to the machine,
         # and a host that answers sooner rightly gets more. The simulator checks that equal hosts get equal shares.
         is_spread = becomes_true(lambda: all(answered[name] >= 50 for name in names), seconds=240)
         print("requests of each host:", sorted(answered[name] for name in names))
+        with Api(gateway.path, timeout=PATIENCE * SLACK) as api:  # to tell why, if requests have failed
+            status = api.call("status")
+        print("the gateway's host:", status["health"], {name: n for name, n in status["counters"].items() if n})
         self.end_load()
         self.assertTrue(is_spread, "each host answers 50 requests")
 
