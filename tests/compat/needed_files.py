@@ -1,10 +1,11 @@
 """Commands that need shared files, between this tree and a release."""
 import json
 import tempfile
+import traceback
 
 from full_host import network
 from release import Build
-from support.waiting import eventually
+from support.waiting import WaitTimeout, eventually
 
 
 def results_in(done):
@@ -29,8 +30,13 @@ def queue(sender, target, *options):
 def outcome(sender, run):
     def ended():
         result, = results_in(sender.command("run", "--json", "--results", run))
+        seen[:] = [result]
         return result["status"] in ("ok", "failed") and result
-    return eventually(ended, f"run {run} to end")
+    seen = []
+    try:
+        return eventually(ended, f"run {run} to end")
+    except WaitTimeout as timeout:
+        raise WaitTimeout(f"{timeout}: {seen}") from None
 
 
 def switch_off(target, sender):
@@ -88,8 +94,12 @@ def needed_files(old: Build, new: Build) -> str:
         for host, other in (hosts, reversed(hosts)):
             host.start_files()
             host.start_runs(other.call("key")["node"])
-        if not old.checks_needs:
-            check_old_target(*hosts)
-        check_old_sender(*reversed(hosts))
-        check_same_content(*reversed(hosts))
+        try:
+            if not old.checks_needs:
+                check_old_target(*hosts)
+            check_old_sender(*reversed(hosts))
+            check_same_content(*reversed(hosts))
+        except AssertionError as failure:  # the logs tell why a command was refused, and go with the folder
+            logs = "".join(f"---- log of {host.name}\n{host.daemon.log}" for host in hosts)
+            raise AssertionError(traceback.format_exc() + logs) from failure
     return "the old host ran nothing with --needs, and the new one its orders with the right version"
