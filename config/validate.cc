@@ -290,6 +290,7 @@ private:
         const std::uint64_t rate = config_.flood.rate;
         if (rate != 0 && rate < 8 << 10)  // one short message a second, to eight neighbours
             add("flood.rate", format_size(rate) + " a second is too slow; 8KiB or more, or 0");
+        names("flood.routed", config_.flood.routed, check_pattern);
         names("flood.topics", config_.flood.topics, check_pattern);
         std::size_t bytes = 0;
         for (const std::string& pattern : config_.flood.topics) bytes += pattern.size();

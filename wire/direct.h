@@ -15,12 +15,18 @@
 //                     | payload_size u32 | payload)
 //     signed:  label[32] "hearsay/v1/direct/batch" | network_id[32] | sender[32] | recipient[32]
 //              | session u64 (the recipient's) | batch u32 | BLAKE2b-256(body)
+//
+// The segments of Extra::routed_segment make up one batch of a route, which its publisher has
+// signed:
+//
+//     batch:   age_ms u32 | as daemon/gossip/told/portable_batch.h has it
 namespace hearsay::wire {
 
 inline constexpr std::size_t kSegmentHeaderSize = 10;
 // Of the bytes of every segment but a batch's last.
 inline constexpr std::size_t kSegmentSize = kFrameSizeMax - kSegmentHeaderSize;
-inline constexpr std::size_t kDirectBatchSizeMax = kBodySizeMax + 1024;
+// A routed batch also says where each of its chunks is cut, in 8 bytes.
+inline constexpr std::size_t kDirectBatchSizeMax = kBodySizeMax + 8 * kChunksPerBatchMax + 1024;
 
 constexpr std::size_t segment_count(std::size_t batch_size) {
     return (batch_size + kSegmentSize - 1) / kSegmentSize;

@@ -54,8 +54,16 @@ constexpr bool is_known(Kind kind) { return is_message(kind) || is_record(kind);
 // Set in the epoch of letters: their numbers are a stream of their own, so that hosts which do not
 // know them miss none.
 inline constexpr std::uint64_t kLetterEpoch = std::uint64_t{1} << 63;
+// A route is a further stream, whose number is in these bits of the epoch. They lie above any Unix
+// time in milliseconds, and below 2^53, up to which JSON numbers are exact.
+inline constexpr unsigned kRouteShift = 47;
+inline constexpr std::uint64_t kRoutesMax = 63;
+// 0: the stream is flooded.
+constexpr std::uint64_t route_of(std::uint64_t epoch) { return epoch >> kRouteShift & kRoutesMax; }
 // The run of a publisher that an epoch is of.
-constexpr std::uint64_t run_of(std::uint64_t epoch) { return epoch & ~kLetterEpoch; }
+constexpr std::uint64_t run_of(std::uint64_t epoch) {
+    return epoch & ~(kLetterEpoch | kRoutesMax << kRouteShift);
+}
 
 // The signed facts of a batch (wire/signed_bytes.h says how they are signed).
 struct BatchHeader {

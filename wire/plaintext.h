@@ -60,7 +60,8 @@ enum class Extra : std::uint8_t {
     // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
     // also says that its sender passes a presence on as a chunk only while it lists it as living.
     past_record = 52,
-    segment = 60,  // only on a direct link: wire/direct.h
+    segment = 60,         // only on a direct link: wire/direct.h
+    routed_segment = 61,  // the same, of a routed batch
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);

@@ -93,6 +93,7 @@ struct Flood {
     bool leaf = false;                            // receives `topics` only, and relays nothing
     bool auto_leaf = true;                        // false if a file sets only `leaf = false`
     std::vector<std::string> topics;              // patterns; see kLeafTopicsMax
+    std::vector<std::string> routed;              // patterns that go only to their readers
     std::string site_tag;                         // the tag that names a host's site; empty: none
     bool operator==(const Flood&) const = default;
 };

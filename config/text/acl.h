@@ -31,13 +31,18 @@ inline constexpr std::string_view kAclRetiredKey = "hearsay/queue/!retired";
 inline constexpr std::string_view kAclGroupPrefix = "hearsay/group/";
 inline constexpr std::string_view kAclQueuePrefix = "hearsay/queue/";
 
+// The values by which daemons route messages: gossip::RouteTable. Programs neither see nor set
+// them.
+inline constexpr std::string_view kRoutingKeyPrefix = "hearsay/route/";
+constexpr bool is_routing_key(std::string_view key) { return key.starts_with(kRoutingKeyPrefix); }
+
 // The topic by which the ACLs judge a value. None applies to the empty one.
 constexpr std::string_view acl_topic_of_key(std::string_view key) {
     constexpr std::string_view kState = "/state";  // api::kStateSuffix
     if ((key.starts_with(kAclGroupPrefix) || key.starts_with(kAclQueuePrefix)) &&
         key.ends_with(kState))
         return key.substr(0, key.size() - kState.size());
-    return key == kAclFilesKey || key == kAclRetiredKey ? "" : key;
+    return key == kAclFilesKey || key == kAclRetiredKey || is_routing_key(key) ? "" : key;
 }
 
 struct RoleLimit {

@@ -41,6 +41,19 @@ bool match_glob(std::string_view pattern, std::string_view text, bool is_text_gl
     return p == pattern.size();
 }
 
+// In UTF-8, as `?` counts them.
+std::vector<std::string_view> characters_of(std::string_view text) {
+    std::vector<std::string_view> characters;
+    while (!text.empty()) {
+        std::size_t size = 1;
+        while (size < text.size() && (static_cast<unsigned char>(text[size]) & 0xc0) == 0x80)
+            ++size;
+        characters.push_back(text.substr(0, size));
+        text.remove_prefix(size);
+    }
+    return characters;
+}
+
 }  // namespace
 
 bool glob_matches(std::string_view pattern, std::string_view text) {
@@ -49,6 +62,38 @@ bool glob_matches(std::string_view pattern, std::string_view text) {
 
 bool glob_covers(std::string_view pattern, std::string_view other) {
     return match_glob(pattern, other, true);
+}
+
+bool globs_overlap(std::string_view one, std::string_view other) {
+    if (other.find_first_of("*?") == std::string_view::npos) return glob_matches(one, other);
+    // Most patterns differ before their first wildcard.
+    const std::size_t plain = std::min(one.find_first_of("*?"), other.find_first_of("*?"));
+    if (one.substr(0, plain) != other.substr(0, plain)) return false;
+    const auto rows = characters_of(one);
+    const auto columns = characters_of(other);
+    // Whether the first `row` and the first `column` characters can stand for the same text.
+    const std::size_t width = columns.size() + 1;
+    std::vector<bool> meets((rows.size() + 1) * width);
+    meets[0] = true;
+    for (std::size_t row = 0; row <= rows.size(); ++row)
+        for (std::size_t column = 0; column < width; ++column) {
+            const std::size_t at = row * width + column;
+            if (!meets[at]) continue;
+            const std::string_view a = row < rows.size() ? rows[row] : "";
+            const std::string_view b = column < columns.size() ? columns[column] : "";
+            if (a == "*" || b == "*") {  // it ends here, or takes the other's character
+                if (!a.empty()) meets[at + width] = true;
+                if (!b.empty()) meets[at + 1] = true;
+            } else if (!a.empty() && !b.empty() && (a == b || a == "?" || b == "?")) {
+                meets[at + width + 1] = true;
+            }
+        }
+    return meets.back();
+}
+
+std::string starred(std::string_view text, std::size_t size) {
+    while (size > 0 && size < text.size() && character_end(text, size - 1) != size) --size;
+    return std::string(text.substr(0, size)) + "*";
 }
 
 std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
@@ -65,8 +110,7 @@ std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::
         if (longest <= 1) return {"*"};
         std::set<std::string> shorter;
         for (const std::string& pattern : patterns)
-            shorter.insert(pattern.size() < longest ? pattern
-                                                    : pattern.substr(0, longest - 2) + "*");
+            shorter.insert(pattern.size() < longest ? pattern : starred(pattern, longest - 2));
         patterns = std::move(shorter);
     }
 }

@@ -15,6 +15,12 @@ bool glob_matches(std::string_view pattern, std::string_view text);
 // odd spellings of the same, such as "?*" and "*?".
 bool glob_covers(std::string_view pattern, std::string_view other);
 
+// Whether some text matches both patterns. Takes one size x other size steps.
+bool globs_overlap(std::string_view one, std::string_view other);
+
+// The whole characters among the first `size` bytes, and a star.
+std::string starred(std::string_view text, std::size_t size);
+
 // At most `count_max` patterns of `bytes_max` together that match all that `patterns` do, and as
 // little else as shortening the longest of them gives. None has more than 255 bytes.
 // Precondition: both limits are at least 1.

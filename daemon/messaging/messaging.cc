@@ -26,8 +26,7 @@ void Messaging::handle_event(const gossip::Event& event) {
     questions_.handle_event(event);
     names_.handle_event(event);
     if (event.kind != gossip::EventKind::messages_missed) return;
-    for (Subscriber* const subscriber : feed_.subscribers())
-        subscriber->tell_loss(event.missed.messages);
+    for (Subscriber* const subscriber : feed_.subscribers()) subscriber->tell_loss(event.missed);
 }
 
 void Messaging::remove(const Program& program) {

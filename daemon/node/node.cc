@@ -212,9 +212,18 @@ void Node::set_readers(std::set<std::string> patterns) {
     if (p.readers == patterns) return;
     p.readers = std::move(patterns);
     if (!p.engine) return;
-    p.engine->set_readers(p.readers);
+    p.engine->set_readers(p.readers, Loop::both());
     p.touch();
 }
+
+bool Node::look_back(std::span<const std::string> patterns, const gossip::ReplayStart& start) {
+    if (!parts_->engine) return false;
+    const bool may_have_lost = parts_->engine->look_back(patterns, start, Loop::both());
+    parts_->touch();
+    return may_have_lost;
+}
+
+bool Node::is_looking_back() const { return parts_->engine && parts_->engine->is_looking_back(); }
 
 const config::Config& Node::config() const { return parts_->config; }
 os::Log& Node::log() { return parts_->log; }

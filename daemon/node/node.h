@@ -88,6 +88,9 @@ public:
                                                           bool verifies) const override;
     bool allows(const crypto::NodeId& host, std::string_view topic) const override;
     void set_readers(std::set<std::string> patterns) override;
+    bool look_back(std::span<const std::string> patterns,
+                   const gossip::ReplayStart& start) override;
+    bool is_looking_back() const override;
 
     ReloadResult reload() override;
     void stop() override;

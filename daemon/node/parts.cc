@@ -238,7 +238,7 @@ void Node::Parts::start_engine() {
         loop, verifier, config.limits.workers,
         [this](std::span<const Verdict> verdicts) { handle_verdicts(verdicts); });
     engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
-    engine->set_readers(readers);
+    engine->set_readers(readers, Loop::both());
     state.write_aside(true);
     alone_since = Loop::now();
     log.info("", "in the network " + network->name + " as " + name + " (" +

@@ -75,7 +75,8 @@ function(sim_part NAME LABELS CASES)
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()
 
-set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]~[churn]~[programs]")
+set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]~[churn]~[programs]\
+~[routed]")
 sim_part(sim_tests sim ${OTHERS}
   HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
@@ -86,6 +87,7 @@ sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
 sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_churn sim "[churn]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_programs sim "[programs]" HEARSAY_SIM_SEEDS=24)
+sim_part(sim_routed sim "[routed]" HEARSAY_SIM_SEEDS=24)
 sim_part(sim_slow_links "sim;later" "[slow_links]")  # .ci/run
 
 # The same code with more seeds, hosts and hours: for what is rare.
@@ -96,6 +98,7 @@ sim_part(sim_liars_long "sim;long" "[liars]~[long]")
 sim_part(sim_invariant_long "sim;long" "[invariant]")
 sim_part(sim_churn_long "sim;long" "[churn]" HEARSAY_SIM_SEEDS=100)
 sim_part(sim_programs_long "sim;long" "[programs]" HEARSAY_SIM_SEEDS=500)
+sim_part(sim_routed_long "sim;long" "[routed]" HEARSAY_SIM_SEEDS=500)
 sim_part(sim_chaos_long "sim;long" "[chaos][odd]")
 sim_part(sim_hours_even_long "sim;long" "[hours][even]")
 sim_part(sim_hours_odd_long "sim;long" "[hours][odd]")

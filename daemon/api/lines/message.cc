@@ -112,7 +112,7 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
     append_time(line, delivery.created);
     line += R"(,"lifetime":)";
     append_seconds(line, std::chrono::milliseconds(delivery.lifetime_ms));
-    append_field(line, R"(,"epoch":)", wire::run_of(delivery.epoch));
+    append_field(line, R"(,"epoch":)", delivery.epoch & ~wire::kLetterEpoch);
     append_field(line, R"(,"seq":)", delivery.seq);
     append_field(line, R"(,"hops":)", delivery.hops);
     line += delivery.may_repeat ? R"(,"repeat":true)" : R"(,"repeat":false)";

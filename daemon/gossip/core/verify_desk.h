@@ -17,7 +17,7 @@ public:
     static constexpr std::size_t kPendingMax = 4096;
     static constexpr Duration kVerdictWait = std::chrono::seconds(30);
 
-    enum class Purpose : std::uint8_t { batch, handshake, decision, value, kept, direct };
+    enum class Purpose : std::uint8_t { batch, handshake, decision, value, kept, direct, routed };
     struct Claim {
         Purpose purpose{};
         std::uint64_t key = 0;  // the asker's own name for it

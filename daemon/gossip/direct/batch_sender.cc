@@ -1,6 +1,15 @@
 #include "daemon/gossip/direct/batch_sender.h"
 
+#include "base/byte_io.h"
+
 namespace hearsay::gossip {
+namespace {
+
+std::size_t backlog_of(const DirectLetter& one) {
+    return one.routed && one.routed->is_live ? one.size() : 0;
+}
+
+}  // namespace
 
 Duration DirectLetter::stall_max() const {
     return letter.patience_ms == 0 ? Duration::max()
@@ -19,8 +28,26 @@ Letter DirectLetter::letter_at(Instant now) const {
 void BatchSender::push(DirectLetter letter) {
     stall_max_ = std::min(bytes_ == 0 ? Duration::max() : stall_max_, letter.stall_max());
     bytes_ += letter.size();
-    lanes_[letter.payload.size() <= kShortMax ? kShort : kLong].letters.push_back(
-        std::move(letter));
+    backlog_ += backlog_of(letter);
+    const bool is_short =
+        letter.routed ? letter.routed->is_urgent : letter.payload.size() <= kShortMax;
+    lanes_[is_short ? kShort : kLong].letters.push_back(std::move(letter));
+}
+
+DirectLetter BatchSender::pop(Lane& lane) {
+    DirectLetter first = std::move(lane.letters.front());
+    lane.letters.pop_front();
+    backlog_ -= backlog_of(first);
+    return first;
+}
+
+void BatchSender::list_routed(std::set<crypto::Uid>& uids) const {
+    const auto add = [&](const auto& letters) {
+        for (const DirectLetter& one : letters)
+            if (one.routed) uids.insert(one.routed->uid);
+    };
+    for (const auto& [number, batch] : open_) add(batch.letters);
+    for (const Lane& lane : lanes_) add(lane.letters);
 }
 
 void BatchSender::greet(const Established& link) { begin_batch(lanes_[kShort], link, {}); }
@@ -30,14 +57,12 @@ bool BatchSender::has_segments(Length length) const {
     return !lane.segments.empty() || (!lane.letters.empty() && open_.size() < kOpenMax);
 }
 
-void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) {
-    Batch& batch = open_[++last_batch_];
+void BatchSender::sign_letters(Batch& batch, Lane& lane, const Established& link, Instant now) {
     batch.bytes.resize(crypto::Signature::kSize);
-    while (!lane.letters.empty() &&
+    while (!lane.letters.empty() && !lane.letters.front().routed &&
            (batch.letters.empty() ||
             batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {
-        const DirectLetter& next = batch.letters.emplace_back(std::move(lane.letters.front()));
-        lane.letters.pop_front();
+        const DirectLetter& next = batch.letters.emplace_back(pop(lane));
         if (next.until <= now) continue;
         wire::append_direct_entry({next.nonce, next.created.wall.ms, next.topic,
                                    encode_letter(next.letter_at(now)), next.payload},
@@ -48,6 +73,21 @@ void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) 
         core_.network.id, {core_.self_id, link.peer, link.their_session, last_batch_},
         ByteView(batch.bytes).subspan(crypto::Signature::kSize)));
     std::ranges::copy(signature.view(), batch.bytes.begin());
+}
+
+void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) {
+    Batch& batch = open_[++last_batch_];
+    if (!lane.letters.empty() && lane.letters.front().routed) {
+        const DirectLetter& one = batch.letters.emplace_back(pop(lane));
+        batch.extra = wire::Extra::routed_segment;
+        batch.bytes.reserve(sizeof(std::uint32_t) + one.payload.size());
+        ByteWriter writer(batch.bytes);
+        writer.u32(static_cast<std::uint32_t>(std::max(now - one.created.monotonic, Duration{}) /
+                                              std::chrono::milliseconds(1)));
+        writer.bytes(one.payload);
+    } else {
+        sign_letters(batch, lane, link, now);
+    }
     batch.unacked = wire::segment_count(batch.bytes.size());
     for (std::size_t i = 0; i < batch.unacked; ++i)
         lane.segments.push_back({.slot = last_batch_,
@@ -60,8 +100,8 @@ BatchSender::Lane* BatchSender::next_lane(Length longest, const Established& lin
     const std::size_t count = longest + 1U;
     for (std::size_t i = 0; i < count; ++i) {
         Lane& lane = lanes_[(turn_ + i) % count];
-        for (; !lane.letters.empty() && lane.letters.front().until <= now; lane.letters.pop_front())
-            bytes_ -= lane.letters.front().size();
+        while (!lane.letters.empty() && lane.letters.front().until <= now)
+            bytes_ -= pop(lane).size();
         if (lane.segments.empty() && !lane.letters.empty() && open_.size() < kOpenMax)
             begin_batch(lane, link, now);
         if (!lane.segments.empty()) return &lane;
@@ -73,8 +113,9 @@ void BatchSender::fill(wire::PlaintextWriter& writer, Length longest, const Esta
                        Instant now, std::vector<ChunkRef>& written) {
     while (Lane* const lane = next_lane(longest, link, now)) {
         const ChunkRef next = lane->segments.front();
-        wire::encode_segment(next.slot, open_.at(next.slot).bytes, next.index, frame_);
-        if (!writer.add_extra(wire::Extra::segment, frame_)) return;
+        const Batch& batch = open_.at(next.slot);
+        wire::encode_segment(next.slot, batch.bytes, next.index, frame_);
+        if (!writer.add_extra(batch.extra, frame_)) return;
         written.push_back(next);
         lane->segments.pop_front();
         ++turn_;
@@ -83,10 +124,14 @@ void BatchSender::fill(wire::PlaintextWriter& writer, Length longest, const Esta
 
 // A segment is in one packet in flight at most, so it is acknowledged once.
 void BatchSender::handle_acked(std::span<const ChunkRef> segments) {
+    acked_segments_ += segments.size();
     for (const ChunkRef& segment : segments) {
         Batch& batch = open_.at(segment.slot);
         if (--batch.unacked > 0) continue;
-        for (const DirectLetter& letter : batch.letters) bytes_ -= letter.size();
+        for (const DirectLetter& letter : batch.letters) {
+            bytes_ -= letter.size();
+            if (letter.routed) acked_.push_back(letter.routed->uid);
+        }
         open_.erase(segment.slot);
     }
 }
@@ -107,6 +152,7 @@ std::vector<DirectLetter> BatchSender::take_urgent(Duration stall, const Establi
                 continue;
             }
             bytes_ -= one.size();
+            if (batch == 0) backlog_ -= backlog_of(one);
             if (one.letter.kind == Letter::Kind::question)
                 one.letter.resent = {first_bytes_of(link.peer), link.their_session, batch,
                                      one.nonce};

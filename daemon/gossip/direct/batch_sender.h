@@ -3,6 +3,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <set>
 
 #include "daemon/gossip/neighbour/channel.h"
 #include "wire/direct.h"
@@ -19,6 +20,13 @@ struct DirectLetter {
     Now created;
     Instant until;  // nobody waits for it after that
     std::uint8_t program = 0;
+    // The payload is a whole batch of a route, and `created` says when it was published.
+    struct Routed {
+        crypto::Uid uid;
+        bool is_live = false;  // nobody has asked for it, so its publisher may wait for the link
+        bool is_urgent = false;
+    };
+    std::optional<Routed> routed{};
 
     // As it counts against the bounds.
     std::size_t size() const { return sizeof(*this) + letter.headers.size() + payload.size(); }
@@ -31,7 +39,8 @@ struct DirectLetter {
 
 // The sending half of a direct link. Letters wait here, and are signed only when the link has room
 // for them, so that all that have come by then share one signature. Short and long letters take
-// turns, segment by segment, so that a short one never waits for a long one.
+// turns, segment by segment, so that a short one never waits for a long one. Routed batches are
+// signed already. They count as long unless they are urgent, which keeps them in order.
 class BatchSender {
 public:
     static constexpr std::size_t kShortMax = 2048;  // of a payload
@@ -50,6 +59,13 @@ public:
     // Of all letters that have not been acknowledged.
     std::size_t bytes() const { return bytes_; }
     bool has_segments(Length length) const;
+    // Of live routed batches that have not begun to leave.
+    std::size_t backlog() const { return backlog_; }
+    std::uint64_t acked_segments() const { return acked_segments_; }
+    // Adds the routed batches that have not been acknowledged.
+    void list_routed(std::set<crypto::Uid>& uids) const;
+    // Those that have been since the last call.
+    std::vector<crypto::Uid> take_acked() { return std::exchange(acked_, {}); }
 
     // Adds as many segments as fit, of letters up to that length, and names them in `written` for
     // LossRecovery.
@@ -72,6 +88,7 @@ private:
         std::vector<DirectLetter> letters;  // but for those that were given up
         Bytes bytes;
         std::size_t unacked = 0;  // segments
+        wire::Extra extra = wire::Extra::segment;
     };
     struct Lane {
         std::deque<DirectLetter> letters;
@@ -81,6 +98,8 @@ private:
     // Null: there is nothing to send.
     Lane* next_lane(Length longest, const Established& link, Instant now);
     void begin_batch(Lane& lane, const Established& link, Instant now);
+    void sign_letters(Batch& batch, Lane& lane, const Established& link, Instant now);
+    DirectLetter pop(Lane& lane);
 
     Core& core_;
     std::array<Lane, 2> lanes_;  // by Length
@@ -88,6 +107,9 @@ private:
     std::map<std::uint32_t, Batch> open_;
     std::uint32_t last_batch_ = 0;
     std::size_t bytes_ = 0;
+    std::size_t backlog_ = 0;
+    std::uint64_t acked_segments_ = 0;
+    std::vector<crypto::Uid> acked_;
     Duration stall_max_ = Duration::max();
     Bytes frame_;  // scratch
 };

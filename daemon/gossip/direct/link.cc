@@ -1,5 +1,7 @@
 #include "daemon/gossip/direct/link.h"
 
+#include "daemon/gossip/neighbour/link.h"
+
 namespace hearsay::gossip {
 
 DirectLink::DirectLink(Core& core, Uplink& uplink, Established established, Instant now)
@@ -21,6 +23,11 @@ Instant DirectLink::end_at() const {
     const Instant since = std::max(progress_at(), heard_at_);
     return std::min(end,
                     since + patience + (is_congested(since) ? kCongestionPatience : Duration{}));
+}
+
+bool DirectLink::is_stalled(Instant now) const {
+    return channel_.recovery().in_flight() > 0 &&
+           now - progress_at() > std::max(Link::kStalledAfterMin, 3 * round_trip_.probe_timeout());
 }
 
 // Behind a full queue the flood would only add to it.
@@ -56,9 +63,10 @@ void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, con
     bool is_taken = true;
     for (Step step = reader.next(frame); step != Step::end; step = reader.next(frame)) {
         if (step == Step::malformed) return core_.count(Counter::refused_malformed_frames);
-        if (step == Step::extra && reader.extra() == wire::Extra::segment) {
+        if (step == Step::extra && (reader.extra() == wire::Extra::segment ||
+                                    reader.extra() == wire::Extra::routed_segment)) {
             has_segments = true;
-            is_taken &= handle_segment(reader.extra_bytes(), room, take);
+            is_taken &= handle_segment(reader.extra(), reader.extra_bytes(), room, take);
         } else if (step == Step::frame) {
             if (const auto* ack = std::get_if<wire::Ack>(&frame)) handle_ack(*ack, now);
             is_closed_ |= std::holds_alternative<wire::Close>(frame);
@@ -67,7 +75,8 @@ void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, con
     if (is_taken) channel_.note_received(packet.counter, has_segments, now);
 }
 
-bool DirectLink::handle_segment(ByteView frame, std::size_t room, const TakeBatch& take) {
+bool DirectLink::handle_segment(wire::Extra kind, ByteView frame, std::size_t room,
+                                const TakeBatch& take) {
     const auto segment = wire::decode_segment(frame);
     if (segment && received_.contains(segment->batch)) return true;
     auto found = segment ? partial_.find(segment->batch) : partial_.end();
@@ -97,7 +106,7 @@ bool DirectLink::handle_segment(ByteView frame, std::size_t room, const TakeBatc
         --batch.missing;
         return true;
     }
-    if (!take(segment->batch, batch.bytes)) return false;
+    if (!take(kind, segment->batch, batch.bytes)) return false;
     received_.add(segment->batch);
     partial_bytes_ -= segment->batch_size;
     partial_.erase(found);

@@ -32,7 +32,7 @@ public:
     static constexpr std::size_t kPartialBytesMax = std::size_t{8} << 20;
 
     // Is given a whole batch. False: not now, and then its last segment is not acknowledged.
-    using TakeBatch = std::function<bool(std::uint32_t number, Bytes& batch)>;
+    using TakeBatch = std::function<bool(wire::Extra kind, std::uint32_t number, Bytes& batch)>;
 
     DirectLink(Core& core, Uplink& uplink, Established established, Instant now);
 
@@ -46,6 +46,11 @@ public:
     // When it counts as broken, idle or too old, if nothing happens until then.
     Instant end_at() const;
     BatchSender& sender() { return sender_; }
+    const BatchSender& sender() const { return sender_; }
+    // So many bytes may be in flight.
+    std::size_t window() const { return channel_.recovery().window() * wire::kDatagramSizeDefault; }
+    // See Link::is_stalled().
+    bool is_stalled(Instant now) const;
     std::size_t partial_bytes() const { return partial_bytes_; }
     // The numbers of the batches that have been taken.
     RangeSet& received() { return received_; }
@@ -71,7 +76,7 @@ private:
     };
 
     // False: it is not to be acknowledged.
-    bool handle_segment(ByteView frame, std::size_t room, const TakeBatch& take);
+    bool handle_segment(wire::Extra kind, ByteView frame, std::size_t room, const TakeBatch& take);
     void handle_ack(const wire::Ack& ack, Instant now);
     bool is_congested(Instant at) const {
         return uplink_.congested_at() + kCongestionPatience > at;

@@ -72,16 +72,21 @@ void DirectLinks::note_confirmed(const DirectLink& link) {
 // ---- letters ------------------------------------------------------------------------------------
 
 bool DirectLinks::has_room(const crypto::NodeId& id, std::size_t size) const {
+    const DirectLink* const link = find(id);
+    return link == nullptr || (sending_bytes_ + size <= kSendingBytesMax &&
+                               link->sender().bytes() + size <= kLinkBytesMax);
+}
+
+const DirectLink* DirectLinks::find(const crypto::NodeId& id) const {
     const auto host = hosts_.find(id);
     const auto link = host == hosts_.end() ? links_.end() : links_.find(host->second.session);
-    return link == links_.end() || (sending_bytes_ + size <= kSendingBytesMax &&
-                                    link->second.sending_bytes + size <= kLinkBytesMax);
+    return link == links_.end() ? nullptr : &link->second.link;
 }
 
 void DirectLinks::send(const crypto::NodeId& host, DirectLetter letter) {
     Entry& entry = links_.at(hosts_.at(host).session);
+    if (!letter.routed) core_.count(Counter::direct_sent);
     entry.link.sender().push(std::move(letter));
-    core_.count(Counter::direct_sent);
     update(entry);
 }
 
@@ -92,21 +97,24 @@ bool DirectLinks::handle_packet(const Endpoint& from, const wire::Sealed& packet
     const bool was_confirmed = entry.link.is_confirmed();
     entry.link.handle_packet(
         packet, kReceivingBytesMax - std::min(receiving_bytes_, kReceivingBytesMax),
-        [this, &entry, &now](std::uint32_t number, Bytes& batch) {
-            return check_batch(entry, number, batch, now);
+        [this, &entry, &now](wire::Extra kind, std::uint32_t number, Bytes& batch) {
+            return check_batch(entry, kind, number, batch, now);
         },
         arena_, now);
+    std::ranges::copy(entry.link.sender().take_acked(), std::back_inserter(acked_routed_));
     if (!was_confirmed && entry.link.is_confirmed()) note_confirmed(entry.link);
     update(entry);
     if (entry.link.is_closed()) end(packet.session, wire::CloseReason::silent, now);
     return true;
 }
 
-bool DirectLinks::check_batch(Entry& entry, std::uint32_t number, Bytes& batch, Instant now) {
+bool DirectLinks::check_batch(Entry& entry, wire::Extra kind, std::uint32_t number, Bytes& batch,
+                              Instant now) {
     if (!entry.batches.take(1, now)) {
         core_.count(Counter::refused_publisher_rate);
         return false;
     }
+    if (kind == wire::Extra::routed_segment) return take_routed(batch, now);
     const Established& facts = entry.link.facts();
     ByteReader reader(batch);
     const auto signature = reader.fixed<crypto::Signature>();
@@ -160,7 +168,9 @@ void DirectLinks::end(wire::SessionId session, wire::CloseReason reason, Instant
     Entry& entry = node.mapped();
     DirectLink& link = entry.link;
     link.close(reason, now);
-    std::ranges::move(link.sender().take_all(link.facts()), std::back_inserter(undelivered_));
+    for (DirectLetter& one : link.sender().take_all(link.facts()))
+        one.routed ? lost_routed_.push_back(one.routed->uid)
+                   : undelivered_.push_back(std::move(one));
     sending_bytes_ -= entry.sending_bytes;
     receiving_bytes_ -= entry.receiving_bytes;
     deadlines_.erase({entry.due, session});
@@ -202,7 +212,8 @@ void DirectLinks::handle_timeout(Instant now, Instant paid_up_at) {
 }
 
 std::optional<Instant> DirectLinks::next_deadline() const {
-    if (has_news_ || !dials_.empty() || !undelivered_.empty()) return Instant{};
+    if (has_news_ || !dials_.empty() || !undelivered_.empty() || !lost_routed_.empty())
+        return Instant{};
     return deadlines_.empty() ? std::nullopt : std::optional(deadlines_.begin()->first);
 }
 

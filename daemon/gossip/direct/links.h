@@ -8,9 +8,10 @@
 
 namespace hearsay::gossip {
 
-// The direct links, and when to dial one. They are apart from the links to neighbours: the overlay
-// does not count them, and they carry no flood. Two hosts may have several at once, as when both
-// have dialled. Each sends on the newest, and the others end when they are idle.
+// The direct links, for requests and routes, and when to dial one. They are apart from the links to
+// neighbours: the overlay does not count them, and they carry no flood. Two hosts may have several
+// at once, as when both have dialled. Each sends on the newest, and the others end when they are
+// idle.
 //
 // The cost of a packet or a timeout does not grow with the number of links.
 class DirectLinks {
@@ -38,6 +39,9 @@ public:
     // The addresses at which a host may be, best first.
     using Addresses = std::function<std::vector<Endpoint>()>;
 
+    // Is given each routed batch that has come whole. False: not now.
+    std::function<bool(ByteView batch, Instant now)> take_routed;
+
     DirectLinks(Core& core, Handshakes& handshakes, VerifyDesk& desk)
         : core_(core), handshakes_(handshakes), desk_(desk) {}
 
@@ -50,6 +54,8 @@ public:
     bool has_room(const crypto::NodeId& host, std::size_t size) const;
     // Precondition: reach() has just returned true.
     void send(const crypto::NodeId& host, DirectLetter letter);
+    // The link on which send() would queue; null: there is none.
+    const DirectLink* find(const crypto::NodeId& host) const;
     bool is_sending() const { return sending_bytes_ > 0; }
 
     void establish(Established established, Instant now);
@@ -62,6 +68,9 @@ public:
     bool take_news() { return std::exchange(has_news_, false); }
     // The letters of links that have ended, and the urgent ones of those that stall.
     std::vector<DirectLetter> take_undelivered() { return std::exchange(undelivered_, {}); }
+    // The routed batches among those, and the ones that a host has acknowledged.
+    std::vector<crypto::Uid> take_lost_routed() { return std::exchange(lost_routed_, {}); }
+    std::vector<crypto::Uid> take_acked_routed() { return std::exchange(acked_routed_, {}); }
     // Of a flooded question that was first sent on a link. If that link could still bring it, the
     // link ends, so one of the two copies is delivered. `unknown`: an earlier process may have had
     // the link.
@@ -96,7 +105,8 @@ private:
 
     Host& host_of(const crypto::NodeId& id);
     void dial(const crypto::NodeId& id, Host& host, const Addresses& addresses, Instant now);
-    bool check_batch(Entry& entry, std::uint32_t number, Bytes& batch, Instant now);
+    bool check_batch(Entry& entry, wire::Extra kind, std::uint32_t number, Bytes& batch,
+                     Instant now);
     void note_confirmed(const DirectLink& link);
     // After every change of a link.
     void update(Entry& entry);
@@ -116,6 +126,8 @@ private:
     std::map<std::uint64_t, Received> unchecked_;
     std::uint64_t last_check_ = 0;
     std::vector<DirectLetter> undelivered_;
+    std::vector<crypto::Uid> lost_routed_;
+    std::vector<crypto::Uid> acked_routed_;
     std::size_t sending_bytes_ = 0;
     std::size_t receiving_bytes_ = 0;
     bool has_news_ = false;

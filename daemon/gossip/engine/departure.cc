@@ -29,9 +29,7 @@ bool Departure::have_leaves_got(StoredBatch& batch) const {
 template <typename Visit>
 void Departure::for_each_unsent(const Visit& visit) const {
     const bool are_leaves_enough = are_all_others_leaves();
-    for (const std::uint64_t epoch : {core_.epoch, core_.epoch | wire::kLetterEpoch}) {
-        const Stream* const stream = parts_.streams.find({core_.self_id, epoch});
-        if (stream == nullptr) continue;
+    for (const Stream* const stream : parts_.streams.of_run(core_.self_id, core_.epoch)) {
         for (auto slot = stream->slots.end(); slot != stream->slots.begin();) {
             StoredBatch& batch = parts_.store.at((--slot)->second);
             if (batch.first_from != 0 || batch.is_passed_on()) continue;
@@ -90,7 +88,7 @@ bool Departure::has_to_wait(bool has_unsent_batch, Instant now) const {
     bool has_unsent = stated_at_.has_value();
     parts_.links.for_each([&](const Link& link) { has_unsent &= link.opened_at <= stated_at_; });
     return has_unsent || has_unsent_batch || !gate_.is_empty() || !direct_.is_empty() ||
-           !kept_.unsent().empty();
+           !routes_.is_empty() || !kept_.unsent().empty();
 }
 
 bool Departure::is_serving(Instant now) const {

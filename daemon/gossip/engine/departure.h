@@ -4,6 +4,7 @@
 #include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/overlay/overlay.h"
+#include "daemon/gossip/routes/carrier.h"
 #include "daemon/gossip/statements/kept.h"
 
 namespace hearsay::gossip {
@@ -26,11 +27,12 @@ public:
     static constexpr Duration kDiscoveryTime = std::chrono::seconds(2);
 
     Departure(Core& core, MessageParts parts, const PublishGate& gate, const DirectLetters& direct,
-              const Kept& kept, Inventory& inventory, Overlay& overlay)
+              const RouteCarrier& routes, const Kept& kept, Inventory& inventory, Overlay& overlay)
         : core_(core),
           parts_(parts),
           gate_(gate),
           direct_(direct),
+          routes_(routes),
           kept_(kept),
           inventory_(inventory),
           overlay_(overlay) {}
@@ -70,6 +72,7 @@ private:
     MessageParts parts_;
     const PublishGate& gate_;
     const DirectLetters& direct_;
+    const RouteCarrier& routes_;
     const Kept& kept_;
     Inventory& inventory_;
     Overlay& overlay_;

@@ -100,6 +100,8 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->restore(saved, deliveries, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
     parts_->account_restored(now.monotonic);
+    if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
+    parts_->route_fetcher.begin();
 }
 
 Engine::~Engine() = default;
@@ -266,10 +268,24 @@ void Engine::set_name(std::string name) {
     parts_->is_due_now = true;
 }
 
-void Engine::set_readers(std::set<std::string> patterns) {
-    parts_->auto_leaf.set_readers(std::move(patterns));
-    parts_->is_due_now |= parts_->core.is_auto_leaf;
+void Engine::set_readers(std::set<std::string> patterns, Now now) {
+    // A program may have had the reply to its subscription a moment before this call.
+    constexpr Duration kCallDelay = std::chrono::milliseconds(500);
+    Parts& parts = *parts_;
+    // Those that are there at the start have been there before, like durable subscriptions.
+    const bool is_start = parts.streams.progress().was_joining(now.monotonic);
+    parts.wants.set_readers(patterns, is_start ? Instant::min() : now.monotonic - kCallDelay,
+                            parts.links.size() > 0, now.monotonic);
+    parts.auto_leaf.set_readers(std::move(patterns));
+    parts.is_due_now |= parts.core.is_auto_leaf || parts.route_table.is_in_use(now.monotonic);
 }
+
+bool Engine::look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now) {
+    parts_->is_due_now |= parts_->route_table.is_in_use(now.monotonic);
+    return parts_->route_fetcher.look_back(patterns, start, now.monotonic);
+}
+
+bool Engine::is_looking_back() const { return parts_->route_fetcher.is_looking_back(); }
 
 void Engine::set_network(const crypto::Network& network) {
     parts_->core.network = network.clone();
@@ -371,6 +387,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.delivery.unreadable = parts.uncopied.snapshot(now.monotonic);
     result.delivery.slow_hosts = parts.throttle.slow_hosts(now.monotonic);
     result.delivery.congested_for = parts.congestion.congested_for(now.monotonic);
+    result.routing = parts.router.snapshot(now);
     result.scan = parts.scan.snapshot(now.monotonic);
 
     Ways ways(parts.membership);

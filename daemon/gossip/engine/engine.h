@@ -90,7 +90,12 @@ public:
     void set_tags(std::vector<config::Tag> tags);
     void set_name(std::string name);
     // The patterns of all that programs on this host read. Until then they may read anything.
-    void set_readers(std::set<std::string> patterns);
+    void set_readers(std::set<std::string> patterns, Now now);
+    // A reader of these begins in the past, so what routes have carried since then is fetched.
+    // True: some of it may have expired, and there will be no report of that.
+    bool look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now);
+    // Whether that is still under way, for any reader.
+    bool is_looking_back() const;
     // New secrets of the same network; sessions under removed ones close.
     void set_network(const crypto::Network& network);
     // With the secrets that the keeper has decided on, once: to be stored, and then set.

@@ -97,6 +97,11 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       first_epoch(core.epoch),
       last_call(now.monotonic) {
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
+    direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
+    deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);
+    gaps.route_search = std::bind_front(&RouteFetcher::search_of, &route_fetcher);
+    gate.slow_member = std::bind_front(&RouteCarrier::slow_member, &route_carrier);
+    gate.route_group_of = std::bind_front(&Router::group_of, &router);
 }
 
 void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,
@@ -169,6 +174,8 @@ void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now
             return board.handle_verdict(claim.key, is_valid, now);
         case VerifyDesk::Purpose::direct:
             return direct.handle_verdict(claim.key, is_valid);
+        case VerifyDesk::Purpose::routed:
+            return route_carrier.handle_verdict(claim.key, is_valid, now);
     }
 }
 
@@ -181,7 +188,7 @@ void Engine::Parts::handle_timeout(Now now) {
         if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::kept) kept.forget_check(claim.key);
-        if (claim.purpose == VerifyDesk::Purpose::direct) direct.handle_verdict(claim.key, false);
+        if (claim.purpose >= VerifyDesk::Purpose::direct) apply(claim, false, now);
     }
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
@@ -255,6 +262,7 @@ void Engine::Parts::run_commands(Now now) {
             [&](const Established& facts) { return facts.uses_removed_secret(core.network); },
             wire::CloseReason::secret_removed, now.monotonic);
     }
+    run_routes(now);
     direct.handle_timeout(now);
     run_publishes(now);
     if (departure.is_asked()) pings.give_up();
@@ -344,6 +352,9 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, desk.next_deadline());
     next = earliest(next, direct_links.next_deadline());
     next = earliest(next, direct.next_deadline());
+    next = earliest(next, route_table.next_deadline());
+    next = earliest(next, route_carrier.next_deadline());
+    if (!departure.is_asked()) next = earliest(next, route_fetcher.next_deadline());
     if (!departure.has_said_goodbye()) {
         next = earliest(next, overlay.next_deadline());
         next = earliest(next, beacons.next_deadline());
@@ -489,6 +500,11 @@ void Engine::Parts::handle_listing(const Link& from, const Listing& listing, Ins
 
 void Engine::Parts::handle_have(Link& from, const wire::Have& have, Now now) {
     auto_leaf.handle_have(from, have, now.monotonic);
+    // The flood may have to pass through this host, which would not ask for what it has.
+    for (const wire::StreamRanges& stream : have.streams)
+        if (wire::route_of(stream.epoch) != 0)
+            for (const wire::NumberRange& range : stream.ranges)
+                intake.flood({stream.publisher, stream.epoch}, range, now.monotonic);
     repair.handle_have(from, have, now);
 }
 
@@ -515,12 +531,14 @@ void Engine::Parts::handle_heartbeat(Link& link, const wire::Heartbeat& heartbea
 // many, and what others have sent waits for that.
 void Engine::Parts::run_publishes(Now now) {
     mixing.handle_timeout(now.monotonic);
-    const auto batch = gate.take(now.monotonic);
+    auto batch = gate.take(now.monotonic);
     if (!batch) return;
+    router.plan(*batch, now);
     Event event;
     event.kind = EventKind::accepted;
     event.member = core.self_id;
     event.id = intake.publish(*batch, now);
+    router.send(*store.find(event.id.uid), now.monotonic);
     if (batch->has_jobs) event.batch = deliverer.export_batch(event.id.uid).value_or(Bytes());
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
@@ -528,6 +546,29 @@ void Engine::Parts::run_publishes(Now now) {
         event.batch.clear();
         ++event.id.index;
     }
+}
+
+// It is answered at the next timeout, since it comes in the middle of a delivery.
+void Engine::Parts::take_route_letter(const crypto::NodeId& sender, ByteView payload) {
+    auto letter = decode_route_letter(payload);
+    if (!letter) return core.count(Counter::refused_bad_body);
+    if (sender != core.self_id) route_letters.emplace_back(sender, std::move(*letter));
+    is_due_now = true;
+}
+
+void Engine::Parts::run_routes(Now now) {
+    if (!core.self.knows_routes) return void(board.take_routing_news());
+    route_table.handle_timeout(now);
+    router.handle_timeout(now);
+    if (departure.is_asked()) route_carrier.hand_over(now.monotonic);
+    route_carrier.handle_timeout(now.monotonic);
+    route_fetcher.follow_changes(now.monotonic);
+    for (const auto& [sender, letter] : std::exchange(route_letters, {}))
+        if (const auto* const request = std::get_if<RouteRequest>(&letter))
+            route_server.handle_request(sender, *request, now);
+        else
+            route_fetcher.handle_reply(sender, std::get<RouteReply>(letter), now);
+    if (!departure.is_asked()) route_fetcher.handle_timeout(now);
 }
 
 // ---- links as they come and go ------------------------------------------------------------------

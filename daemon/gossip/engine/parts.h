@@ -18,6 +18,8 @@
 #include "daemon/gossip/overlay/overlay.h"
 #include "daemon/gossip/overlay/scan.h"
 #include "daemon/gossip/overlay/sweep.h"
+#include "daemon/gossip/routes/fetcher.h"
+#include "daemon/gossip/routes/router.h"
 #include "daemon/gossip/statements/board.h"
 #include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/failure_reports.h"
@@ -78,6 +80,8 @@ struct Engine::Parts {
     void handle_timeout(Now now);
     void run_commands(Now now);
     void run_publishes(Now now);
+    void take_route_letter(const crypto::NodeId& sender, ByteView payload);
+    void run_routes(Now now);
     void rekey(Now now);
     void watch_clock(Now now);
     // Carries from part to part what the last input caused.
@@ -136,12 +140,21 @@ struct Engine::Parts {
     // Commands: they act at the next timeout.
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     DirectLetters direct{core, direct_links, membership, keeping, gate, deliverer};
+    Wants wants;
+    RouteTable route_table{core, membership, keeping, board, streams.progress(), wants};
+    RouteCarrier route_carrier{core, message_parts(), intake, direct_links, direct, route_table};
+    RouteServer route_server{core, message_parts(), route_carrier};
+    RouteFetcher route_fetcher{core,        message_parts(), intake,       deliverer.history(),
+                               route_table, wants,           route_carrier};
+    Router router{core, membership, board, mixing, route_table, route_carrier, route_server};
+    std::vector<std::pair<crypto::NodeId, RouteLetter>> route_letters;  // for the next timeout
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;
     std::vector<crypto::NodeId> disconnects;
     bool secrets_changed = false;
-    Departure departure{core, message_parts(), gate, direct, kept, inventory, overlay};
+    Departure departure{core, message_parts(), gate,   direct, route_carrier,
+                        kept, inventory,       overlay};
     bool is_due_now = false;  // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when

@@ -91,7 +91,7 @@ bool split_body(ByteView body, std::vector<ByteView>& payloads) {
 }
 
 bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
-                      std::vector<Section>& sections) {
+                      std::vector<Section>& sections, ByteView* follows) {
     payloads.clear();
     sections.clear();
     for (ByteReader reader(body); !reader.rest().empty();) {
@@ -112,6 +112,8 @@ bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
         } else if (type == PartType::headers) {
             if (sections.back().begin < payloads.size()) return false;
             sections.back().headers = part;
+        } else if (type == PartType::follows && follows != nullptr) {
+            *follows = part;
         }
     }
     return !sections.empty() && sections.back().begin < payloads.size();

@@ -16,6 +16,7 @@ enum class PartType : std::uint8_t {
     payload = 0,
     topic = 1,    // of the payloads behind it; the body begins with one
     headers = 2,  // of the same payloads; between them and their topic
+    follows = 3,  // behind the first topic: see PublisherOrder
     // Others are of later versions, and skipped.
 };
 
@@ -59,9 +60,9 @@ struct Section {
     std::size_t end = 0;
     ByteView headers{};
 };
-// The same for a mixed batch, none of whose sections may be empty.
+// The same for a mixed batch, none of whose sections may be empty. `follows` gets that part.
 bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
-                      std::vector<Section>& sections);
+                      std::vector<Section>& sections, ByteView* follows = nullptr);
 
 inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
 

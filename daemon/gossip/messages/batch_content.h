@@ -11,6 +11,7 @@ struct BatchContent {
     std::vector<Section> sections;  // one, unless the batch is mixed
     std::optional<Letter> letter;   // of an addressed batch
     ByteView letter_bytes;
+    ByteView follows;  // PartType::follows
 
     // Copies the batch into `memory`, which all views point to, so that they outlast the batch.
     // False: its body is malformed.

@@ -111,6 +111,10 @@ void Deliverer::deliver_kept(Now now) {
 
 // False: it is sealed and does not open.
 bool Deliverer::put_out(Delivery delivery) {
+    if (delivery.letter != nullptr && delivery.letter->is_about_routes()) {
+        take_route_letter(delivery.publisher, delivery.payload);
+        return true;
+    }
     if (delivery.letter != nullptr && delivery.letter->is_sealed) {
         Letter opened;
         if (!unseal(delivery, core_.outbox.lend(), opened)) {
@@ -213,8 +217,7 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
         return !replayed_.empty();
     };
     ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
-    if (step.may_repeat)
-        for (Delivery& delivery : replayed_) delivery.may_repeat = true;
+    for (Delivery& delivery : replayed_) delivery.may_repeat |= step.may_repeat;
     if (step.batch && open_replayed())
         step.messages = replayed_;
     else if (step.batch)

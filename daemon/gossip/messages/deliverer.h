@@ -14,6 +14,9 @@ namespace hearsay::gossip {
 // a crash is marked. A sealed message stays sealed in the store and is opened each time.
 class Deliverer {
 public:
+    // Is given the letters that are about routes, which no program gets.
+    std::function<void(const crypto::NodeId& sender, ByteView payload)> take_route_letter;
+
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
               Keeping& keeping, Kept& kept, DirectLinks& direct)
         : core_(core),

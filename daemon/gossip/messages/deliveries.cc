@@ -77,7 +77,9 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     entry.topics = PackedTopics(topics);
     arrived_.add(entry, now);
     const wire::BatchHeader& header = batch.header;
-    order_.add(stream, {header.seq, header.flags, header.created_ms, batch.is_history},
+    order_.add(stream,
+               {header.seq, header.flags, header.created_ms, batch.is_history,
+                decode_follows(content.follows, wire::run_of(header.epoch))},
                std::move(entry), now);
 }
 
@@ -92,16 +94,26 @@ void Deliveries::note_withdrawn(const crypto::Uid& kept) {
         if (const DeliveryLog::Entry* const entry = log->find(kept)) log->write_off(entry->number);
 }
 
-void Deliveries::add_loss(std::uint64_t messages, Instant now) {
+std::optional<Instant> Deliveries::arrival_of(const crypto::Uid& uid) const {
+    const DeliveryLog::Entry* const entry = arrived_.find(uid);
+    if (entry == nullptr || (entry->is_displaced && !entry->is_kept)) return std::nullopt;
+    const StoredBatch* const batch = entry->is_kept ? nullptr : batch_of(*entry);
+    return batch == nullptr ? entry->at : std::min(entry->at, batch->spared_at);
+}
+
+void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     Bytes name(8);
     ByteWriter(name).u64((id_ << 24) + arrived_.end());
     DeliveryLog::Entry entry;
     entry.uid = crypto::Uid::from(name);
     entry.slot = DeliveryLog::kNoSlot;
     entry.message_count =
-        1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, 1 << 30));
+        1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(missed.messages, 1 << 30));
     entry.deadline = now + kLifetimeMax;
-    entry.topics = PackedTopics("*");
+    TopicSummary topics;
+    for (const std::string& pattern : missed.topics)
+        topics.add(pattern, DeliveryLog::kBatchPatternsMax, 1);
+    entry.topics = PackedTopics(topics);
     arrived_.add(entry, now);
     ordered_.add(entry, now);
 }
@@ -248,7 +260,12 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
         (entry.is_loss() || entry.deadline > cursor.began_);
     const bool may_come = cursor.takes_late_ && may_come_back(entry);
     if (cursor.has_revisited_ || !(is_news || may_come)) return;
-    if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
+    if (entry.is_loss()) {
+        // An older release has saved no topics with it.
+        if (entry.topics.items().empty() || may_be_wanted(entry, 0, filter))
+            cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
+        return;
+    }
     if (!may_be_wanted(entry, from, filter) ||
         (filter.has_finished_ahead && filter.has_finished_ahead(entry.uid)))
         return;
@@ -293,7 +310,10 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
             if (cursor.gap_) break;
             step.batch = position_at(entry->number);
             step.follows_open = !cursor.passed_.empty();
-            step.may_repeat = entry->number < cursor.doubts_to_;
+            // What was fetched from a route comes late, but is as old.
+            step.may_repeat =
+                entry->number < cursor.doubts_to_ || (cursor.doubts_to_ != 0 && !entry->is_kept &&
+                                                      batch_of(*entry)->spared_at < cursor.began_);
             pass(cursor, *entry);
             --looks;
             return step;

@@ -49,8 +49,11 @@ public:
     // Nobody misses a kept message that has been withdrawn.
     void note_withdrawn(const crypto::Uid& kept);
     // Readers get ReplayGap::never_came at this place.
-    void add_loss(std::uint64_t messages, Instant now);
+    void add_loss(const MissedBatches& missed, Instant now);
     void note_skipped() { order_.note_skipped(); }
+    PublisherOrder& order() { return order_; }
+    // When the flood has brought that message here, or would have. nullopt: it is not remembered.
+    std::optional<Instant> arrival_of(const crypto::Uid& batch) const;
 
     // First, at every start: the kept messages that were delivered and are not in `past`.
     void restore_kept(const PastDeliveries& past, Now now);
@@ -59,6 +62,7 @@ public:
     PastDeliveries save(Now now) const;
     // Numbers that are to be asked for though they have been delivered, ascending.
     std::map<StreamKey, std::vector<std::uint64_t>> awaited() const;
+    bool awaits_any() const { return !awaited_.empty(); }
     bool is_awaited(const crypto::Uid& uid) const {
         return !awaited_.empty() && awaited_.contains(uid);
     }

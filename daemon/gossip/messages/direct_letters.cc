@@ -14,7 +14,7 @@ Duration time_of(const DirectLetter& one) {
 Duration dial_patience_of(const DirectLetter& one) {
     const bool waits = one.letter.kind == Letter::Kind::answer
                            ? one.payload.size() > wire::kChunkBudget
-                           : one.letter.patience_ms > 0;
+                           : one.letter.patience_ms > 0 || one.letter.is_about_routes();
     return waits ? std::min(DirectLetters::kDialPatience, time_of(one) / 10) : Duration{};
 }
 
@@ -44,7 +44,7 @@ bool DirectLetters::has_room(std::span<const crypto::NodeId> hosts, std::size_t 
     return std::ranges::all_of(hosts, [&](const auto& one) { return links_.has_room(one, size); });
 }
 
-DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const DirectLetter& letter,
+DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, Duration patience,
                                          Instant now) {
     if (host == core_.self_id) return Way::direct;
     const Member* const member = membership_.find(host);
@@ -55,12 +55,16 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const Direc
             host, member->epoch, [&] { return addresses_of(*member, now); }, now))
         return Way::direct;
     const auto since = links_.hopeful_since(host);
-    if (!since) return Way::flood;
+    return since && now < *since + patience ? Way::not_yet : Way::flood;
+}
+
+DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const DirectLetter& letter,
+                                         Instant now) {
     const Duration patience = dial_patience_of(letter);
     const Duration longer = std::min(kLongerPatience * patience, time_of(letter) / 2);
-    const bool waits =
-        now < *since + patience || (now < *since + longer && !early_floods_.take(1, now));
-    return waits ? Way::not_yet : Way::flood;
+    const Way way = way_to(host, longer, now);
+    const bool is_early = way == Way::not_yet && now >= *links_.hopeful_since(host) + patience;
+    return is_early && early_floods_.take(1, now) ? Way::flood : way;
 }
 
 // Every recipient is dialled, also if one of them makes it the flood this time.

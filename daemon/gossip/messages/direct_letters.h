@@ -25,6 +25,8 @@ public:
     // Before it is seen again whether there is room for what waits.
     static constexpr Duration kRoomPause = std::chrono::milliseconds(10);
 
+    enum class Way { direct, flood, not_yet };
+
     // The addresses of a member, best first; none if it must not be dialled.
     std::function<std::vector<Endpoint>(const Member&, Instant now)> addresses_of;
 
@@ -41,9 +43,11 @@ public:
         return options.letter && options.letter->kind != Letter::Kind::message &&
                !options.recipients.empty() && options.recipients.size() <= kRecipientsMax;
     }
-    // As PublishGate::push(). Precondition: takes().
+    // As PublishGate::push(). Precondition: takes(), or it has no recipients and is flooded.
     bool push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               const PublishOptions& options, PublishTicket ticket, Now now);
+    // How that host is reached now. It is dialled if need be, and a dial is waited for so long.
+    Way way_to(const crypto::NodeId& host, Duration patience, Instant now);
     bool is_empty() const { return waiting_.empty() && !links_.is_sending(); }
 
     void handle_verdict(std::uint64_t key, bool is_valid);
@@ -56,7 +60,6 @@ private:
         std::vector<crypto::NodeId> recipients = {};  // none: only the flood is left
         PublishTicket ticket = 0;                     // 0: it has been accepted already
     };
-    enum class Way { direct, flood, not_yet };
 
     Way way_to(const crypto::NodeId& host, const DirectLetter& letter, Instant now);
     Way way_of(const Waiting& waiting, Instant now);

@@ -58,7 +58,7 @@ std::vector<ByteView> Draft::payloads() const {
 BuiltBatch Draft::build() const {
     std::vector<ByteView> all = payloads();
     if (!letter.empty()) all.emplace_back(letter);
-    if (more_topics.empty()) return build_batch(all, topic.size());
+    if (!is_mixed()) return build_batch(all, topic.size());
     std::vector<ByteView> parts;
     std::vector<PartType> types;
     const auto put = [&](PartType type, ByteView part) {
@@ -74,6 +74,10 @@ BuiltBatch Draft::build() const {
             ++next;
         }
         put(PartType::payload, all[i]);
+    }
+    if (!follows.empty()) {
+        types.insert(types.begin() + 1, PartType::follows);
+        parts.insert(parts.begin() + 1, follows);
     }
     return build_batch(parts, topic.size(), types);
 }

@@ -30,6 +30,10 @@ struct Draft {
     bool is_urgent = false;            // it left out of turn
     bool has_jobs = false;             // PublishOptions::is_job
     bool is_copy = false;              // wire::kFlagCopy
+    std::uint64_t route = 0;           // wire::route_of()
+    Bytes follows{};                   // PartType::follows; with any, it is mixed
+
+    bool is_mixed() const { return !more_topics.empty() || !follows.empty(); }
 
     // Precondition of these three: all its messages have one topic.
     void add(ByteView payload, ByteView headers = {});

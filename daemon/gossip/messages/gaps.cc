@@ -199,6 +199,8 @@ RangeSet Gaps::still_coming(const StreamKey& key, const Round& round) {
         if (!link.tracks_streams() || link.opened_at >= round.asked_at) unasked |= link.mask();
     });
     RangeSet coming = repair_.offers(key, unasked);
+    if (const std::uint64_t searched = route_search(key).searched_to; searched < round.page.last)
+        coming.add({searched + 1, round.page.last});
     for (const auto& [first, last] : round.obtainable) coming.add({first, last});
     if (const Stream* const stream = parts_.streams.find(key)) {
         const StreamWindow& window = stream->settled;
@@ -251,7 +253,9 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     if (holes.is_empty()) return;
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
     missed.batches = holes.remove(missed.within);
-    const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.is_leaf();
+    if (const RouteSearch route = route_search(key); route.first <= missed.within.first)
+        missed.topics.assign(route.topics.begin(), route.topics.end());
+    const bool is_for_all = key.epoch == wire::run_of(key.epoch) && !core_.is_leaf();
     missed.messages = is_for_all ? missed.batches : 0;
     missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
     report(key, missed, now);
@@ -259,7 +263,7 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
 
 void Gaps::report(const StreamKey& key, const MissedBatches& missed, Instant now) {
     core_.count(Counter::batches_missed, missed.batches);
-    deliveries_.add_loss(missed.messages, now);
+    deliveries_.add_loss(missed, now);
     Event event;
     event.kind = EventKind::messages_missed;
     event.member = key.publisher;

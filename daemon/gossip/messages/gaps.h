@@ -33,8 +33,17 @@ public:
     static constexpr std::size_t kRangesMax = 32'768;  // 1.5 MB
     static constexpr std::size_t kLossesMax = 64;
 
+    // The holes of a route are also looked for at its members, and are not reported before that.
+    struct RouteSearch {
+        std::uint64_t searched_to = UINT64_MAX;
+        std::uint64_t first = UINT64_MAX;  // from this number on its topics are known
+        std::span<const std::string> topics{};
+    };
+    std::function<RouteSearch(const StreamKey&)> route_search;
+
     Gaps(Core& core, MessageParts parts, Repair& repair, Deliveries& deliveries)
-        : core_(core),
+        : route_search([](const StreamKey&) { return RouteSearch{}; }),
+          core_(core),
           parts_(parts),
           progress_(parts.streams.progress()),
           repair_(repair),

@@ -275,27 +275,84 @@ Instant Intake::end_of(const wire::BatchHeader& header, Now now) {
     return now.monotonic + std::clamp<Duration>(left, std::min(kSpreadTimeMin, lifetime), lifetime);
 }
 
-void Intake::accept_message(PendingBatch& pending, Now now) {
-    Stream& stream = parts_.streams.get(stream_of(pending.header), now.monotonic);
+// Stores its header. Null: it is refused.
+StoredBatch* Intake::admit_message(PendingBatch& pending, Stream& stream, Now now) {
     const std::uint64_t seq = pending.header.seq;
     if (stream.slots.contains(seq)) {
         note_equivocation(pending.header.publisher, seq);
-        return;
+        return nullptr;
     }
     if (stream.settled.is_settled(seq)) {
         core_.count(Counter::duplicates);
-        return;
+        return nullptr;
     }
     // The header of a mixed batch names only the first of its topics: see settle().
     const bool is_judged_later = (pending.header.flags & wire::kFlagMixed) != 0 &&
                                  parts_.keeping.is_heard(pending.header.publisher);
-    if (!is_judged_later && check_right(pending.header) == Gate::refused)
-        return parts_.forbidden.add(stream.key, seq, now.monotonic);
-    if (check_room_for_large(pending.header, now.monotonic) == Gate::refused) return;
+    if (!is_judged_later && check_right(pending.header) == Gate::refused) {
+        parts_.forbidden.add(stream.key, seq, now.monotonic);
+        return nullptr;
+    }
+    const bool is_whole = pending.chunks.size() == pending.header.chunk_count;
+    if (!is_whole && check_room_for_large(pending.header, now.monotonic) == Gate::refused)
+        return nullptr;
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
                                           pending.tree.root(), end_of(pending.header, now));
     batch.tree = std::move(pending.tree);
+    return &batch;
+}
+
+void Intake::accept_routed(PendingBatch& pending, Instant published_at, Now now) {
+    if (check_lifetime(pending.header, now.wall) == Gate::refused) return;
+    if (StoredBatch* const begun = parts_.store.find(pending.uid)) {
+        if (begun->is_whole()) return core_.count(Counter::duplicates);
+        // The flood has brought a part of it.
+        begun->tree = std::move(pending.tree);
+        std::erase_if(pending.chunks,
+                      [&](const ParkedChunk& one) { return begun->chunks[one.index].is_held; });
+        return store_chunks(*begun, pending, now);
+    }
+    Stream& stream = parts_.streams.get(stream_of(pending.header), now.monotonic);
+    StoredBatch* const batch = admit_message(pending, stream, now);
+    if (batch == nullptr) return;
+    batch->is_routed = batch->is_age_known = true;
+    batch->published_at = published_at;
+    batch->is_history = now.monotonic - published_at >= kHistoryAge;
+    if (batch->is_history) batch->spared_at = published_at;
+    note_stored(stream, *batch, now.monotonic);
+    store_chunks(*batch, pending, now);
+}
+
+// What is old is only announced, as the hosts that wait for it ask soon enough.
+void Intake::flood(StoredBatch& batch, Instant now) {
+    Stream* const stream = parts_.streams.find(stream_of(batch.header));
+    if (stream == nullptr || !stream->settled.is_settled(batch.header.seq) ||
+        !std::exchange(batch.is_routed, false))
+        return;
+    batch.is_history = now - batch.published_at >= 4 * kHistoryAge;
+    parts_.streams.note_whole(*stream, batch.header.seq);
+    spread_.note_whole(batch, now);
+    for (std::uint16_t i = 0; i < batch.header.chunk_count; ++i) spread_.relay(batch, i, now);
+}
+
+void Intake::flood(const StreamKey& key, wire::NumberRange numbers, Instant now) {
+    const Stream* const stream = parts_.streams.find(key);
+    if (stream == nullptr) return;
+    while (const auto absent = stream->whole.first_absent(numbers)) {
+        for (auto slot = stream->slots.lower_bound(absent->first);
+             slot != stream->slots.end() && slot->first <= absent->last; ++slot)
+            flood(parts_.store.at(slot->second), now);
+        if (absent->last == numbers.last) return;
+        numbers.first = absent->last + 1;
+    }
+}
+
+void Intake::accept_message(PendingBatch& pending, Now now) {
+    Stream& stream = parts_.streams.get(stream_of(pending.header), now.monotonic);
+    StoredBatch* const admitted = admit_message(pending, stream, now);
+    if (admitted == nullptr) return;
+    StoredBatch& batch = *admitted;
     note_age(stream, batch, parts_.links.at(pending.first_slot), now);
     note_stored(stream, batch, now.monotonic);
     batch.first_from = mask_of(pending.first_slot);
@@ -327,7 +384,13 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
     batch.published_at = now.monotonic - age;
     batch.is_history =
         age >= kHistoryAge && from != nullptr && batch.published_at < from->opened_at;
-    if (core_.was_auto_leaf)
+    // Of a route only what somebody has asked for is flooded late.
+    if (wire::route_of(stream.key.epoch) != 0 && known != nullptr) {
+        const auto later = std::ranges::lower_bound(known->milestones, batch.header.seq, {},
+                                                    &Progress::Milestone::number);
+        const Instant by = later == known->milestones.end() ? known->grown_at : later->at;
+        if (!is_news && now.monotonic - by >= kHistoryAge) batch.spared_at = by;
+    } else if (core_.was_auto_leaf)
         batch.spared_at = parts_.streams.progress().spared_at(
             stream.key, batch.header.seq,
             batch.is_age_known ? std::optional(batch.published_at) : std::nullopt);
@@ -363,7 +426,7 @@ void Intake::store_chunks(StoredBatch& batch, PendingBatch& pending, Now now) {
         chunk.first_message = parked.first_message;
         chunk.lead = parked.lead;
         batch.hops = hops_after(parked.hops);
-        if (batch.is_message()) core_.message_bytes += parked.bytes.size();
+        if (batch.is_message() && !batch.is_routed) core_.message_bytes += parked.bytes.size();
         parts_.store.add_chunk(batch, chunk, std::move(parked.bytes));
         batch.chunks[parked.index].held_by |= parked.from;
         spread_.relay(batch, parked.index, now.monotonic);
@@ -385,6 +448,8 @@ void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chun
         stored.held_by |= from.mask();
         parts_.fetch.add_source(batch, from, false);
         core_.count(Counter::duplicates);
+        // The flood may have to pass through this host.
+        if (batch.is_routed) flood(batch, now.monotonic);
         return;
     }
     const std::size_t bytes_max = wire::chunk_bytes_max(batch.topic.size(), batch.chunks.size());
@@ -436,7 +501,7 @@ void Intake::settle(StoredBatch& batch, Now now) {
     if (!batch.is_message()) return;
     const std::span<const Section> sections = sections_of(batch);
     const bool is_allowed = parts_.forbidden.judge(batch, sections, now.monotonic);
-    if (!is_allowed && batch.first_from != 0) {
+    if (!is_allowed && (batch.first_from != 0 || header.publisher != core_.self_id)) {
         check_right(header);  // counts it
         return parts_.forbidden.add(stream_of(header), header.seq, now.monotonic);
     }
@@ -451,8 +516,10 @@ void Intake::settle(StoredBatch& batch, Now now) {
     const bool was_filtered = progress != nullptr && header.seq <= progress->filtered_to &&
                               progress->accounted.contains(header.seq);
     parts_.streams.progress().account(stream.key, {header.seq, header.seq});
-    parts_.streams.note_whole(stream, header.seq);
-    spread_.note_whole(batch, now.monotonic);
+    if (!batch.is_routed) {
+        parts_.streams.note_whole(stream, header.seq);
+        spread_.note_whole(batch, now.monotonic);
+    }
     if (was_filtered || !is_allowed) return;
     deliverer_.follow_clock(now);
     deliverer_.deliver(batch, stream, now.monotonic);
@@ -608,7 +675,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     header.publisher = core_.self_id;
     header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
     header.flags = draft.is_copy ? wire::kFlagCopy : 0;
-    if (!draft.more_topics.empty()) header.flags |= wire::kFlagMixed;
+    if (draft.is_mixed()) header.flags |= wire::kFlagMixed;
     header.created_ms = draft.created.wall.ms;
     header.lifetime_ms = draft.lifetime_ms;
     header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());
@@ -618,19 +685,20 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     if (const auto sent_back = address ? send_back(header, built, *address, now) : std::nullopt)
         return *sent_back;
     const bool is_message = !address || address->kind == Letter::Kind::message;
-    give_number(header, is_message && !draft.is_copy);
+    give_number(header, draft.route, is_message && !draft.is_copy);
     const Instant deadline = draft.created.monotonic + std::chrono::milliseconds(draft.lifetime_ms);
     Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
     batch.is_urgent = draft.is_urgent;
+    batch.is_routed = draft.route != 0;
     batch.published_at = now.monotonic;
     if (is_message) batch.own_messages = static_cast<std::uint32_t>(draft.tickets.size());
     note_stored(stream, batch, now.monotonic);
-    core_.message_bytes += header.body_size;
+    if (!batch.is_routed) core_.message_bytes += header.body_size;
     settle(batch, now);
     for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);
-    if (batch.is_large()) parts_.fetch.note_published(batch, now.monotonic);
+    if (batch.is_large() && !batch.is_routed) parts_.fetch.note_published(batch, now.monotonic);
     make_room(batch);
     core_.count(Counter::messages_published, draft.tickets.size());
     core_.count(Counter::batches_published);
@@ -686,16 +754,16 @@ void Intake::publish_record(const Publication& publication, Now now) {
 }
 
 // Above whatever was used under our key in this epoch, even by a clone of us.
-void Intake::give_number(wire::BatchHeader& header, bool is_read) {
+void Intake::give_number(wire::BatchHeader& header, std::uint64_t route, bool is_read) {
     const bool is_letter = header.kind == wire::Kind::letter;
-    OwnStream& own = is_letter ? own_letters_ : own_messages_;
-    const OwnStream& other = is_letter ? own_messages_ : own_letters_;
-    header.epoch = core_.epoch | (is_letter ? wire::kLetterEpoch : 0);
+    header.epoch = core_.epoch | route << wire::kRouteShift | (is_letter ? wire::kLetterEpoch : 0);
+    OwnStream& own = own_streams_[header.epoch];
     if (const Stream* const stream = parts_.streams.find(stream_of(header)))
         own.top = std::max({own.top, stream->top, stream->settled.top()});
     header.seq = ++own.top;
-    if (!is_read) return;
+    if (!is_read || route != 0) return;
     own.last_read = header.seq;
+    const OwnStream& other = own_streams_[header.epoch ^ wire::kLetterEpoch];
     header.flags |= flags_for_following(other.last_read, other.top);
 }
 

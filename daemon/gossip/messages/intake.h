@@ -78,12 +78,20 @@ public:
     // The verdict never came. That is nobody's fault: the batch may come again.
     void forget_check(std::uint64_t pending);
 
+    // A whole batch that has come on a direct link, and whose signature is good. It stays off the
+    // flood.
+    void accept_routed(PendingBatch& pending, Instant published_at, Now now);
+    // Puts a batch that is_routed on the flood, which then carries it like any other.
+    void flood(StoredBatch& batch, Instant now);
+    // The same for all among these numbers.
+    void flood(const StreamKey& key, wire::NumberRange numbers, Instant now);
+
     // After a decision: delivers the stored batches that are no longer forbidden. Of one that was
     // delivered in part, the rest is lost, as a batch has one place in what readers see: returned.
     std::vector<std::pair<StreamKey, MissedBatches>> judge_again(Now now);
 
-    // Signs it, stores it, delivers it here and relays it. Returns the id of its first message.
-    // Its contents have been checked by the engine.
+    // Signs it, stores it, delivers it here and, unless it has a route, relays it. Returns the id
+    // of its first message. Its contents have been checked by the engine.
     MessageId publish(const Draft& draft, Now now);
     void publish_record(const Publication& publication, Now now);
 
@@ -97,7 +105,7 @@ public:
     std::optional<Instant> next_deadline() const;
 
     // A new epoch counts from one again.
-    void start_own_stream() { own_messages_ = own_letters_ = {}; }
+    void start_own_stream() { own_streams_.clear(); }
     const DedupCache& dedup() const { return dedup_; }
 
     void configure() { rates_.configure(); }
@@ -124,6 +132,7 @@ private:
     void accept(PendingBatch& pending, Now now);
     void accept_record(PendingBatch& pending, Now now);
     void accept_message(PendingBatch& pending, Now now);
+    StoredBatch* admit_message(PendingBatch& pending, Stream& stream, Now now);
     void accept_later(PendingBatch& pending, Now now);
     bool accept_answer(PendingBatch& pending, Now now);
     std::optional<MessageId> send_back(wire::BatchHeader header, const BuiltBatch& built,
@@ -144,7 +153,7 @@ private:
     void note_equivocation(const crypto::NodeId& publisher, std::uint64_t seq);
     StoredBatch& sign_and_store(const wire::BatchHeader& header, const BuiltBatch& built,
                                 Instant deadline);
-    void give_number(wire::BatchHeader& header, bool is_read);
+    void give_number(wire::BatchHeader& header, std::uint64_t route, bool is_read);
 
     Core& core_;
     MessageParts parts_;
@@ -155,8 +164,7 @@ private:
     FloodRates rates_;
     ChunkProofs proofs_;
     TokenBucket equivocation_bucket_;
-    OwnStream own_messages_;
-    OwnStream own_letters_;
+    std::map<std::uint64_t, OwnStream> own_streams_;  // by epoch
     std::uint64_t sent_back_ = 0;
     std::uint64_t dedup_evicted_ = 0;
     std::vector<RemovedBatch> removed_;  // scratch, as are:

@@ -84,10 +84,8 @@ void Mixing::handle_timeout(Instant now) {
 // Newest first.
 std::vector<const StoredBatch*> Mixing::take_uncopied() {
     std::vector<const StoredBatch*> mixed;
-    for (const std::uint64_t epoch : {core_.epoch, core_.epoch | wire::kLetterEpoch}) {
-        const Stream* const stream = streams_.find({core_.self_id, epoch});
-        if (stream == nullptr) continue;
-        const std::uint64_t copied = std::exchange(copied_to_[epoch], stream->top);
+    for (const Stream* const stream : streams_.of_run(core_.self_id, core_.epoch)) {
+        const std::uint64_t copied = std::exchange(copied_to_[stream->key.epoch], stream->top);
         for (auto slot = stream->slots.upper_bound(copied); slot != stream->slots.end(); ++slot)
             if (const StoredBatch& batch = store_.at(slot->second);
                 batch.is_mixed() && batch.first_from == 0)

@@ -11,22 +11,28 @@ constexpr std::uint8_t kPortableBatch = 0;
 constexpr std::uint8_t kPortableKept = 1;
 constexpr std::size_t kCutSize = 8;
 
+}  // namespace
+
 // Releases have cut bodies differently, so the cuts travel with the batch.
-bool has_root(ByteView cuts, ByteView body, const crypto::Hash& root) {
+std::optional<PortableChunks> chunks_of(const PortableBatch& batch) {
+    std::vector<wire::Chunk> chunks;
     std::vector<crypto::Leaf> leaves;
-    ByteReader chunks(body);
-    for (ByteReader cut(cuts); !cut.at_end();) {
-        const ByteView bytes = chunks.bytes(cut.u16());
-        leaves.push_back(
-            {{static_cast<std::uint16_t>(leaves.size()), cut.u32(), cut.u16()}, bytes});
+    ByteReader body(batch.body);
+    for (ByteReader cut(batch.cuts); !cut.at_end();) {
+        wire::Chunk& chunk = chunks.emplace_back();
+        chunk.index = static_cast<std::uint16_t>(leaves.size());
+        chunk.bytes = body.bytes(cut.u16());
+        chunk.first_message = cut.u32();
+        chunk.lead = cut.u16();
+        leaves.push_back({{chunk.index, chunk.first_message, chunk.lead}, chunk.bytes});
     }
-    if (!chunks.at_end()) return false;
+    if (!body.at_end()) return std::nullopt;
     std::vector<crypto::Hash> hashes(leaves.size());
     crypto::hash_leaves(leaves, hashes);
-    return crypto::PartialTree(hashes).root() == root;
+    crypto::PartialTree tree(hashes);
+    if (tree.root() != batch.root) return std::nullopt;
+    return PortableChunks{std::move(chunks), std::move(tree)};
 }
-
-}  // namespace
 
 Bytes to_portable(const StoredBatch& batch) {
     const wire::BatchHeader& header = batch.header;
@@ -90,10 +96,11 @@ std::optional<PortableBatch> read_portable_batch(ByteView bytes, const crypto::N
 
     Bytes signed_bytes;
     wire::write_signed_bytes(network, header, root, signed_bytes);
-    if (verifier != nullptr && !(has_root(cuts, body, root) &&
-                                 verifier->verify(header.publisher, signed_bytes, signature)))
+    const PortableBatch batch{header, crypto::uid_of(signed_bytes), body, signature, root, cuts};
+    if (verifier != nullptr &&
+        !(chunks_of(batch) && verifier->verify(header.publisher, signed_bytes, signature)))
         return std::nullopt;
-    return PortableBatch{header, crypto::uid_of(signed_bytes), body};
+    return batch;
 }
 
 std::optional<KeptStatement> read_portable_kept(ByteView bytes, const crypto::NetworkId& network,

@@ -15,7 +15,17 @@ struct PortableBatch {
     wire::BatchHeader header;
     crypto::Uid uid;
     ByteView body;
+    crypto::Signature signature{};
+    crypto::Hash root{};
+    ByteView cuts{};
 };
+
+// Its chunks, without headers and paths, and their tree. nullopt: they do not have its root.
+struct PortableChunks {
+    std::vector<wire::Chunk> chunks;
+    crypto::PartialTree tree;
+};
+std::optional<PortableChunks> chunks_of(const PortableBatch& batch);
 
 // Both return nullopt if the bytes are of the other kind or damaged. With a `verifier` they also
 // prove that the publisher has signed them for this network. The first views `bytes`.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/byte_io.h"
 #include "base/insist.h"
 
 namespace hearsay::gossip {
@@ -17,11 +18,45 @@ constexpr std::uint64_t kOvertakenMax = 1024;
 
 StreamKey run_of(const StreamKey& key) { return {key.publisher, wire::run_of(key.epoch)}; }
 StreamKey other_of(const StreamKey& key) { return {key.publisher, key.epoch ^ wire::kLetterEpoch}; }
-std::size_t queue_of(const StreamKey& key) { return (key.epoch & wire::kLetterEpoch) == 0 ? 0 : 1; }
 
 std::uint64_t passed_of(const Stream* stream) { return stream == nullptr ? 0 : stream->passed; }
 
+constexpr std::uint8_t kFollowedLetters = 0x80;
+
+// A batch, and the epoch of its stream.
+using Placed = std::pair<std::uint64_t, const PublisherOrder::Place*>;
+
+bool says_it_follows(const Placed& later, const Placed& earlier) {
+    const std::uint64_t seq = earlier.second->seq;
+    if ((later.first ^ earlier.first) == wire::kLetterEpoch && wire::route_of(later.first) == 0)
+        return number_followed(later.second->flags, seq) >= seq;
+    return std::ranges::any_of(later.second->follows, [&](const Followed& one) {
+        return one.epoch == earlier.first && one.seq >= seq;
+    });
+}
+
 }  // namespace
+
+void append_followed(const Followed& followed, Bytes& part) {
+    const bool is_letter = (followed.epoch & wire::kLetterEpoch) != 0;
+    ByteWriter writer(part);
+    writer.u8(static_cast<std::uint8_t>(wire::route_of(followed.epoch) |
+                                        (is_letter ? kFollowedLetters : 0)));
+    writer.u64(followed.seq);
+}
+
+std::vector<Followed> decode_follows(ByteView part, std::uint64_t run) {
+    std::vector<Followed> all;
+    for (ByteReader reader(part); !reader.rest().empty() && all.size() <= wire::kRoutesMax + 1;) {
+        const std::uint8_t stream = reader.u8();
+        const std::uint64_t seq = std::min(reader.u64(), Progress::kNumberMax);
+        if (!reader.ok()) break;
+        all.push_back({run | (stream & wire::kRoutesMax) << wire::kRouteShift |
+                           ((stream & kFollowedLetters) != 0 ? wire::kLetterEpoch : 0),
+                       seq});
+    }
+    return all;
+}
 
 std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top) {
     if (last == 0) return 0;
@@ -63,7 +98,8 @@ Duration PublisherOrder::youth_of(const Stream& stream, const Place& place) cons
 }
 
 bool PublisherOrder::has_begun(const StreamKey& run) const {
-    return passed_of(streams_.find(run)) > 0 || passed_of(streams_.find(other_of(run))) > 0;
+    return passed_of(streams_.find(run)) > 0 ||
+           std::ranges::any_of(streams_.of_run(run.publisher, run.epoch), &Stream::passed);
 }
 
 // Whether one of these numbers may still come.
@@ -81,19 +117,15 @@ bool PublisherOrder::lacks(const StreamKey& key, wire::NumberRange numbers,
     return missing && missing->first <= numbers.last;
 }
 
-// Only the last earlier stream of each kind that has holes is looked at.
 bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
     const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
-    return std::ranges::any_of(std::array{run, other_of(run)}, [&](const StreamKey& key) {
-        const auto behind = with_holes.lower_bound(key);
-        if (behind == with_holes.begin()) return false;
-        const StreamKey& earlier = *std::prev(behind);
-        return earlier.publisher == key.publisher && queue_of(earlier) == queue_of(key) &&
-               lacks(
-                   earlier,
-                   {passed_of(streams_.find(earlier)) + 1, streams_.progress().find(earlier)->head},
-                   false);
-    });
+    for (auto key = with_holes.lower_bound({run.publisher, 0});
+         key != with_holes.end() && key->publisher == run.publisher; ++key)
+        if (wire::run_of(key->epoch) < run.epoch &&
+            lacks(*key, {passed_of(streams_.find(*key)) + 1, streams_.progress().find(*key)->head},
+                  false))
+            return true;
+    return false;
 }
 
 // Of a batch before which nothing is held.
@@ -107,6 +139,12 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts
         if (passed < follows && lacks(other_of(key), {passed + 1, follows}, counts_excused))
             return true;
     }
+    for (const Followed& one : place.follows) {
+        const StreamKey other{key.publisher, one.epoch};
+        if (other != key &&
+            lacks(other, {passed_of(streams_.find(other)) + 1, one.seq}, counts_excused))
+            return true;
+    }
     return stream->passed == 0 && !has_begun(run_of(key)) && lacks_earlier_run(run_of(key));
 }
 
@@ -115,12 +153,16 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts
 void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry batch,
                          Instant now) {
     const StreamKey& key = stream.key;
+    // This host may be no member of that route, which it finds out once it knows the head.
+    for (const Followed& one : place.follows)
+        if (wire::route_of(one.epoch) != 0)
+            streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const bool is_late = place.seq <= stream.passed;
     if (is_late) return ordered_.add(std::move(batch), now);
     Held held{std::move(batch), place, now + kPatience};
     const Duration youth = youth_of(stream, place);
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
-        !waits(key, place, true))
+        !paused_.contains(key.publisher) && !waits(key, place, true))
         return pass_on(&stream, std::move(held), now);
 
     const auto [run, is_new] = held_.try_emplace(run_of(key));
@@ -129,7 +171,7 @@ void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry 
         run->second.is_young = youth > Duration::zero();
         settling_.emplace(run->second.settles_at, run->first);
     }
-    Queue& queue = run->second.queues[queue_of(key)];
+    Queue& queue = run->second.queues[key.epoch];
     by_time_.emplace(held.until, key, place.seq);
     queue.emplace(place.seq, std::move(held));
     if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
@@ -137,39 +179,48 @@ void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry 
     release_ready(key.publisher, now);
 }
 
+void PublisherOrder::resume(const crypto::NodeId& publisher) {
+    paused_.erase(paused_.find(publisher));
+    note_skipped();
+}
+
 PublisherOrder::Runs::iterator PublisherOrder::first_run_of(const crypto::NodeId& publisher) {
     const auto run = held_.lower_bound({publisher, 0});
     return run != held_.end() && run->first.publisher == publisher ? run : held_.end();
 }
 
-// Where the flags say nothing, or contradict each other as the streams are far apart, time decides.
-bool PublisherOrder::is_letter_next(const Run& run, Queue::const_iterator message,
-                                    Queue::const_iterator letter) {
-    if (message == run.queues[0].end()) return true;
-    if (letter == run.queues[1].end()) return false;
-    const Place& one = message->second.place;
-    const Place& other = letter->second.place;
-    const bool follows_letter = number_followed(one.flags, other.seq) >= other.seq;
-    const bool follows_message = number_followed(other.flags, one.seq) >= one.seq;
-    if (follows_letter != follows_message) return follows_letter;
-    return std::pair(other.created_ms, letter->second.until) <
-           std::pair(one.created_ms, message->second.until);
+// Where the batches say nothing, or contradict each other as the streams are far apart, time
+// decides.
+template <typename Heads>
+auto PublisherOrder::first_among(Heads& heads, const auto& held_of) {
+    return std::ranges::min_element(heads, [&](const auto& one, const auto& other) {
+        const Held& a = held_of(one);
+        const Held& b = held_of(other);
+        const bool is_before = says_it_follows({other.first, &b.place}, {one.first, &a.place});
+        if (is_before != says_it_follows({one.first, &a.place}, {other.first, &b.place}))
+            return is_before;
+        return std::pair(a.place.created_ms, a.until) < std::pair(b.place.created_ms, b.until);
+    });
 }
 
 StreamKey PublisherOrder::next_stream_of(Runs::const_iterator run) {
-    const auto& [messages, letters] = run->second.queues;
-    return is_letter_next(run->second, messages.begin(), letters.begin()) ? other_of(run->first)
-                                                                          : run->first;
+    const auto first = first_among(run->second.queues, [](const auto& queue) -> const Held& {
+        return queue.second.begin()->second;
+    });
+    return {run->first.publisher, first->first};
 }
 
 std::vector<crypto::Uid> PublisherOrder::held() const {
     std::vector<crypto::Uid> uids;
     for (const auto& [key, run] : held_) {
-        auto message = run.queues[0].begin();
-        auto letter = run.queues[1].begin();
-        for (std::size_t left = run.queues[0].size() + run.queues[1].size(); left > 0; --left)
-            uids.push_back(
-                (is_letter_next(run, message, letter) ? letter++ : message++)->second.batch.uid);
+        std::map<std::uint64_t, Queue::const_iterator> heads;
+        for (const auto& [epoch, queue] : run.queues) heads[epoch] = queue.begin();
+        while (!heads.empty()) {
+            const auto first = first_among(
+                heads, [](const auto& head) -> const Held& { return head.second->second; });
+            uids.push_back(first->second->second.batch.uid);
+            if (++first->second == run.queues.at(first->first).end()) heads.erase(first);
+        }
     }
     return uids;
 }
@@ -183,20 +234,22 @@ void PublisherOrder::pass_on(Stream* stream, Held held, Instant now) {
 
 void PublisherOrder::release_next(Runs::iterator run, Instant now) {
     const StreamKey key = next_stream_of(run);
-    std::array<Queue, 2>& queues = run->second.queues;
-    auto next = queues[queue_of(key)].extract(queues[queue_of(key)].begin());
+    Queue& queue = run->second.queues.at(key.epoch);
+    auto next = queue.extract(queue.begin());
+    if (queue.empty()) run->second.queues.erase(key.epoch);
     by_time_.erase({next.mapped().until, key, next.key()});
     pass_on(streams_.find(key), std::move(next.mapped()), now);
-    if (!queues[0].empty() || !queues[1].empty()) return;
+    if (!run->second.queues.empty()) return;
     settling_.erase({run->second.settles_at, run->first});
     held_.erase(run);
 }
 
 // What waits for nothing any more.
 void PublisherOrder::release_ready(const crypto::NodeId& publisher, Instant now) {
+    if (paused_.contains(publisher)) return;
     for (auto run = first_run_of(publisher); run != held_.end(); run = first_run_of(publisher)) {
         const StreamKey key = next_stream_of(run);
-        const Place& place = run->second.queues[queue_of(key)].begin()->second.place;
+        const Place& place = run->second.queues.at(key.epoch).begin()->second.place;
         const bool is_settling = now < run->second.settles_at;
         if ((is_settling && run->second.is_young) || waits(key, place, is_settling)) return;
         release_next(run, now);
@@ -208,7 +261,8 @@ void PublisherOrder::give_up_before(const StreamKey& key, std::uint64_t seq, Ins
     core_.count(Counter::order_given_up);
     const auto is_held = [&] {
         const auto run = held_.find(run_of(key));
-        return run != held_.end() && run->second.queues[queue_of(key)].contains(seq);
+        return run != held_.end() && run->second.queues.contains(key.epoch) &&
+               run->second.queues.at(key.epoch).contains(seq);
     };
     while (is_held()) release_next(first_run_of(key.publisher), now);
 }
@@ -240,10 +294,10 @@ void PublisherOrder::check_invariants() const {
     INSIST(by_time_.size() <= kHeldInAllMax && settling_.size() <= held_.size());
     std::size_t count = 0;
     for (const auto& [first, run] : held_) {
-        INSIST(!run.queues[0].empty() || !run.queues[1].empty());
-        for (const StreamKey& key : {first, other_of(first)}) {
-            const Queue& queue = run.queues[queue_of(key)];
-            INSIST(queue.size() <= kHeldMax);
+        INSIST(!run.queues.empty());
+        for (const auto& [epoch, queue] : run.queues) {
+            const StreamKey key{first.publisher, epoch};
+            INSIST(!queue.empty() && queue.size() <= kHeldMax);
             count += queue.size();
             for (const auto& [seq, held] : queue) INSIST(by_time_.contains({held.until, key, seq}));
         }

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -19,8 +18,18 @@ std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top);
 // say.
 std::uint64_t number_followed(std::uint16_t flags, std::uint64_t next);
 
+// A batch that follows batches of routes, or is one, names the last batch of each other stream of
+// its run in PartType::follows: for each, route u8 (bit 7: letters) | seq u64.
+struct Followed {
+    std::uint64_t epoch = 0;
+    std::uint64_t seq = 0;
+};
+void append_followed(const Followed& followed, Bytes& part);
+// What is malformed or too much is left out.
+std::vector<Followed> decode_follows(ByteView part, std::uint64_t run);
+
 // Passes what was delivered on to a second log, in which the batches of each publisher stand in the
-// order in which it has signed them: run by run, with the two streams of a run merged. One that
+// order in which it has signed them: run by run, with the streams of a run merged. One that
 // came early is held until those before it have come or will never come, and at most for kPatience.
 // Nobody waits for another publisher.
 //
@@ -47,6 +56,7 @@ public:
         std::uint16_t flags = 0;
         std::uint64_t created_ms = 0;
         bool is_history = false;
+        std::vector<Followed> follows{};
     };
 
     PublisherOrder(Core& core, Streams& streams, DeliveryLog& ordered)
@@ -56,6 +66,9 @@ public:
     void add(Stream& stream, const Place& place, DeliveryLog::Entry batch, Instant now);
     // A number was settled without a delivery: at the next timeout nobody waits for it any more.
     void note_skipped() { has_skipped_ = !held_.empty(); }
+    // While older batches of a publisher are being fetched, the newer ones are held.
+    void pause(const crypto::NodeId& publisher) { paused_.insert(publisher); }
+    void resume(const crypto::NodeId& publisher);
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -72,7 +85,7 @@ private:
     };
     using Queue = std::map<std::uint64_t, Held>;
     struct Run {
-        std::array<Queue, 2> queues;  // of messages and of letters; never both empty
+        std::map<std::uint64_t, Queue> queues;  // by epoch; at least one, and none is empty
         // Until then it also waits for numbers from before this host's time, and if it is young,
         // for news of the run before it.
         Instant settles_at;
@@ -88,8 +101,9 @@ private:
     bool lacks_earlier_run(const StreamKey& run) const;
     bool waits(const StreamKey& key, const Place& place, bool counts_excused) const;
     Runs::iterator first_run_of(const crypto::NodeId& publisher);
-    static bool is_letter_next(const Run& run, Queue::const_iterator message,
-                               Queue::const_iterator letter);
+    // `heads` is a map by epoch, and `held_of` gives the next batch of one of its entries.
+    template <typename Heads>
+    static auto first_among(Heads& heads, const auto& held_of);
     static StreamKey next_stream_of(Runs::const_iterator run);
     void pass_on(Stream* stream, Held held, Instant now);
     void release_next(Runs::iterator run, Instant now);
@@ -102,6 +116,7 @@ private:
     Runs held_;
     std::set<std::tuple<Instant, StreamKey, std::uint64_t>> by_time_;
     std::set<std::pair<Instant, StreamKey>> settling_;  // the runs whose time has yet to come
+    std::multiset<crypto::NodeId> paused_;
     bool has_skipped_ = false;
 };
 

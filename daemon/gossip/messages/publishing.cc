@@ -170,6 +170,8 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     if (owed_ > 0) return Hold{rate, now + debt()};
     if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
     if (const auto host = throttle_.waits_for(now)) return Hold{link, now + kLookPause, host};
+    if (const auto host = slow_member ? slow_member(now) : std::nullopt)
+        return Hold{link, now + kLookPause, host, true};
     if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
     if (!backpressure_.may_publish(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
     return std::nullopt;
@@ -221,7 +223,9 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
         if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
         const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
-        return *group << 3 | (separates ? busy_.quietness(key_of_topic(draft.topic)) : 0);
+        if (!separates) return *group << 3;
+        return (*group + (route_group_of ? route_group_of(draft) : 0)) << 3 |
+               busy_.quietness(key_of_topic(draft.topic));
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
     core_.count(Counter::order_given_up, queue_.take_orders_given_up());
@@ -246,6 +250,7 @@ void PublishGate::note_turn(const Draft& batch, Instant now) {
 }
 
 void PublishGate::handle_links_flushed(Instant now) {
+    if (hold_ && hold_->is_for_route && !slow_member(now)) hold_->look_at = now;
     if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && !hold_->slow_host &&
         backpressure_.has_room(now, queue_.is_flooded()))
         hold_->look_at = now;

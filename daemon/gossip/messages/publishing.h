@@ -125,6 +125,11 @@ public:
     static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
 
+    // Of the routes: the host whose link has no room, and a number that is the same for drafts that
+    // would go to the same hosts.
+    std::function<std::optional<crypto::NodeId>(Instant now)> slow_member;
+    std::function<std::uint64_t(const Draft&)> route_group_of;
+
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
                 Throttle& throttle, Mixing& mixing);
     // flood.rate may have changed.
@@ -148,6 +153,7 @@ private:
         WaitingSnapshot::Reason reason;
         Instant look_at;
         std::optional<crypto::NodeId> slow_host{};
+        bool is_for_route = false;
     };
 
     std::optional<Draft> take_unless_held(Instant now);

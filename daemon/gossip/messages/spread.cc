@@ -61,6 +61,7 @@ LinkMask Spread::take_told_with_heartbeat(Instant now) {
 }
 
 void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
+    if (batch.is_routed) return;
     if (batch.is_large() && index > 0) {
         if (batch.held_count == Fetch::kPiece) offers_.note_flowing(batch, now);
         return fetch_.pass_on(batch, index);

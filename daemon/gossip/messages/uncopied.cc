@@ -2,16 +2,23 @@
 
 namespace hearsay::gossip {
 
-// A copy has the time of its original, and a higher number.
+// A copy has the time of its original. That of a routed batch is in another stream.
 std::optional<Instant> Uncopied::uncopied_until(const Stream& stream, Instant now) const {
     std::map<std::uint64_t, Instant> deadlines;  // by created_ms
-    for (const auto& [seq, slot] : stream.slots) {
-        const StoredBatch& batch = store_.at(slot);
-        if (batch.is_copy())
-            deadlines.erase(batch.header.created_ms);
-        else if (batch.is_mixed() && now - batch.stored_at >= kLookPause)
-            deadlines[batch.header.created_ms] = batch.deadline;
-    }
+    const auto look_at = [&](const Stream& one, bool takes_originals) {
+        for (const auto& [seq, slot] : one.slots) {
+            const StoredBatch& batch = store_.at(slot);
+            if (batch.is_copy())
+                deadlines.erase(batch.header.created_ms);
+            else if (takes_originals && batch.is_mixed() && now - batch.stored_at >= kLookPause)
+                deadlines[batch.header.created_ms] = batch.deadline;
+        }
+    };
+    look_at(stream, true);
+    if (wire::route_of(stream.key.epoch) != 0 && !deadlines.empty())
+        for (const Stream* const other :
+             streams_.of_run(stream.key.publisher, wire::run_of(stream.key.epoch)))
+            if (wire::route_of(other->key.epoch) == 0) look_at(*other, false);
     std::optional<Instant> last;
     for (const auto& [created_ms, deadline] : deadlines)
         last = std::max(last.value_or(deadline), deadline);

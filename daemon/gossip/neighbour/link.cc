@@ -196,7 +196,7 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
 ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
     ChunkRef ref = batch.ref(index);
     ref.is_catch_up = is_catch_up(batch);
-    ref.is_own = batch.is_message() && batch.first_from == 0;
+    ref.is_own = batch.is_message() && is_own(batch);
     return ref;
 }
 
@@ -607,7 +607,7 @@ bool Link::fill_bundle(OutgoingBundle& bundle, SendQueue::Lane& lane, StoredBatc
 void Link::note_written(const StoredBatch& batch, std::size_t bytes) {
     sending_bytes_ += bytes;
     is_sending_lone_ &= batch.is_lone();
-    if (batch.is_message() && batch.first_from == 0) sending_own_ += bytes;
+    if (batch.is_message() && is_own(batch)) sending_own_ += bytes;
 }
 
 void Link::note_sending(const StoredBatch& batch, const ChunkRef& chunk) {

@@ -235,6 +235,9 @@ private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
+    bool is_own(const StoredBatch& batch) const {
+        return batch.first_from == 0 && batch.header.publisher == core_.self_id;
+    }
     bool is_catch_up(const StoredBatch& batch) const {
         return batch.is_message() && batch.published_at < std::max(served_since_, widened_at);
     }

@@ -31,6 +31,7 @@ void Board::begin(ByteView saved, Now now) {
         const std::size_t size = reader.u16();
         auto value = SignedValue::parse(reader.bytes(size));
         if (!value || value->says.host != core_.self_id) continue;
+        if (config::is_routing_key(value->says.key)) tell_event(value->says);
         if (value->says.is_set || !is_over(value->says, now.wall)) table_.put(std::move(*value));
     }
     if (table_.size() == 0) return;
@@ -52,18 +53,21 @@ Bytes Board::save() const {
 }
 
 std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
-    if (!wire::is_valid_topic(order.key)) return refusals::kBadKey;
+    const bool is_routing = config::is_routing_key(order.key);
+    if (!wire::is_valid_topic(order.key) || (is_routing && !order.is_of_daemon))
+        return refusals::kBadKey;
     if (!is_utf8(order.text)) return refusals::kBadValue;
     if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
     if (is_clock_skewed(core_, links_)) return refusals::kClockSkewedForValue;
     if (const auto refused = keeping_.refuse_own(config::acl_topic_of_key(order.key)))
         return *refused == refusals::kNotIn ? refusals::kNotIn : refusals::kNoRoleForKey;
-    if (order.is_of_daemon) daemon_keys_.insert(order.key);
+    if (order.is_of_daemon && !is_routing) daemon_keys_.insert(order.key);
     const SignedValue* known = table_.find(core_.self_id, order.key);
     if (known == nullptr || !known->says.is_set) {
         const auto own = table_.of(core_.self_id);
         const auto set = std::ranges::count_if(own, [&](const SignedValue* value) {
-            return value->says.is_set && !daemon_keys_.contains(value->says.key);
+            return value->says.is_set && !daemon_keys_.contains(value->says.key) &&
+                   !config::is_routing_key(value->says.key);
         });
         if (static_cast<std::size_t>(set) >= kOwnMax && !order.is_of_daemon)
             return refusals::kTooManyValues;
@@ -98,8 +102,10 @@ void Board::sign(Value value, std::uint64_t version, Now now) {
     take(SignedValue::make(std::move(value), *core_.signer, core_.network.id), 0, now);
 }
 
+// A route has to outlast its messages, which may live for an hour after their publisher has died.
 bool Board::is_over(const Value& value, WallTime now) const {
-    return value.version + whole_ms(kLifetime) <= now.ms;
+    const bool lasts = config::is_routing_key(value.key) && value.until_ms > now.ms;
+    return value.version + whole_ms(lasts ? 2 * kLifetime : kLifetime) <= now.ms;
 }
 
 bool Board::is_ahead(const Value& value, WallTime now) const {
@@ -112,7 +118,8 @@ std::vector<const Value*> Board::list(Now now) const {
         const Value& says = value->says;
         const bool is_current = says.until_ms == 0 || says.until_ms > now.wall.ms;
         const bool stands = says.host == core_.self_id || !is_over(says, now.wall);
-        if (says.is_set && is_current && stands && keeping_.is_heard(says.host))
+        if (says.is_set && is_current && stands && keeping_.is_heard(says.host) &&
+            !config::is_routing_key(says.key))
             result.push_back(&says);
     }
     return result;
@@ -125,7 +132,8 @@ void Board::answer_for_us(SignedValue said, Now now) {
     const std::uint64_t above = std::max(now.wall.ms, says.version + 1);
     if (known != nullptr && ordered_.contains(says.key)) return sign(known->says, above, now);
     if (says.is_held) return sign(unsetting(says, now.wall), above, now);
-    if (known == nullptr ? says.is_set : known->says.since_ms != says.since_ms) {
+    if (!config::is_routing_key(says.key) &&
+        (known == nullptr ? says.is_set : known->says.since_ms != says.since_ms)) {
         Event event;
         event.kind = EventKind::value_restored;
         event.member = core_.self_id;
@@ -221,6 +229,8 @@ void Board::note_change(Now now, bool is_renewal) {
 }
 
 void Board::tell_event(const Value& value) {
+    if (config::is_routing_key(value.key))
+        return void(routing_news_.emplace(value.host, value.key));
     Event event;
     event.kind = EventKind::value_changed;
     event.member = value.host;

@@ -58,6 +58,17 @@ public:
         return table_.find(host, key) != nullptr;
     }
 
+    // Routing values (config::is_routing_key) are not listed and cause no event. Null: there is
+    // none.
+    const Value* find(const crypto::NodeId& host, const std::string& key) const {
+        const SignedValue* const found = table_.find(host, key);
+        return found != nullptr && found->says.is_set ? &found->says : nullptr;
+    }
+    // The hosts and keys of those that have changed.
+    using Places = std::set<std::pair<crypto::NodeId, std::string>>;
+    Places take_routing_news() { return std::exchange(routing_news_, {}); }
+    bool has_routing_news() const { return !routing_news_.empty(); }
+
     // Its own, but those that a program held: it ends with the daemon.
     Bytes save() const;
     // True once after changes, when it is time to save them: at once, if somebody waits for that.
@@ -116,6 +127,7 @@ private:
     std::optional<Instant> sweep_at_;  // what nobody signs any more
     std::set<std::string> ordered_;    // keys that were set or unset here since the start
     std::set<std::string> daemon_keys_;  // ValueOrder::is_of_daemon
+    Places routing_news_;
     bool has_listened_ = false;
     std::optional<Instant> listen_until_;
     bool is_save_due_ = false;

@@ -12,7 +12,8 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.tags = core.self.tags;
     presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
                          kFeatureSweepsRing | kFeatureServesAutoLeaves | kFeatureReadsMixed |
-                         kFeatureDirectLinks | kFeatureQueues;
+                         kFeatureDirectLinks | kFeatureQueues |
+                         (core.self.knows_routes ? kFeatureRoutes : 0);
 }
 
 void OwnPresence::handle_timeout(Instant now) {

@@ -34,6 +34,7 @@ inline constexpr std::uint64_t kFeatureIsAutoLeaf = 32;
 inline constexpr std::uint64_t kFeatureReadsMixed = 64;  // wire::kFlagMixed, kFlagCopy, headers
 inline constexpr std::uint64_t kFeatureDirectLinks = 1024;  // see DirectLinks
 inline constexpr std::uint64_t kFeatureQueues = 2048;       // durable ones
+inline constexpr std::uint64_t kFeatureRoutes = 4096;       // see RouteTable
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

@@ -87,6 +87,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.forbidden.clear();
     batch.hops = 0;
     batch.first_from = 0;
+    batch.is_routed = false;
     batch.is_urgent = batch.is_history = batch.is_age_known = false;
     batch.spared_at = Instant::max();
     batch.own_messages = 0;
@@ -164,9 +165,8 @@ void ChunkStore::forget_gone() {
 
 RemovedBatch ChunkStore::removal_of(const StoredBatch& batch, bool is_expired) {
     const wire::BatchHeader& header = batch.header;
-    const Instant published_by = batch.is_age_known ? batch.published_at : batch.stored_at;
     return {header.publisher, header.epoch, header.seq,     header.kind,
-            batch.is_whole(), is_expired,   batch.deadline, published_by};
+            batch.is_whole(), is_expired,   batch.deadline, batch.published_by()};
 }
 
 void ChunkStore::give_up(StoredBatch& batch, std::vector<RemovedBatch>& removed) {

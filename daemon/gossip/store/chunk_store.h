@@ -131,7 +131,7 @@ struct StoredBatch {
     std::vector<StoreShares::TopicBytes> topics;  // of a whole message, one for each section
     std::size_t held_count = 0;
     std::vector<bool> forbidden;      // of each section, if any is: see Forbidden::judge()
-    LinkMask first_from = 0;          // the link that brought it first; none: published here
+    LinkMask first_from = 0;          // the link that brought it first; none: own, or routed
     LinkMask deferred_for = 0;        // links too congested for it: left to repair
     std::uint8_t hops = 0;            // links it crossed to get here
     bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
@@ -139,6 +139,7 @@ struct StoredBatch {
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
     bool is_history = false;         // it was old when it came: see Intake::note_age()
+    bool is_routed = false;          // it has not been on the flood: see Intake::flood()
     bool came_with_link = false;     // a new neighbour has offered it from its store
     bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
@@ -151,6 +152,8 @@ struct StoredBatch {
     StoreShares::Place place;         // among what its publisher has stored
 
     bool is_whole() const { return held_count == chunks.size(); }
+    // At the latest, whatever the publisher's clock says.
+    Instant published_by() const { return is_age_known ? published_at : stored_at; }
     bool is_passed_on() const { return std::ranges::all_of(chunks, &StoredChunk::is_acked); }
     bool is_message() const { return wire::is_message(header.kind); }
     bool is_mixed() const { return is_message() && (header.flags & wire::kFlagMixed) != 0; }

@@ -38,6 +38,12 @@ void thin_out(std::vector<Progress::Milestone>& milestones) {
 
 }  // namespace
 
+Progress::Milestone Progress::Entry::last_before(Instant time) const {
+    if (grown_at < time) return {head, grown_at};
+    const auto later = std::ranges::lower_bound(milestones, time, {}, &Milestone::at);
+    return later == milestones.begin() ? Milestone{0, time} : *std::prev(later);
+}
+
 const Progress::Entry* Progress::find(const StreamKey& key) const {
     const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second;
@@ -119,6 +125,7 @@ void Progress::set_head(const StreamKey& key, Entry& entry, std::uint64_t head, 
 
 void Progress::update_holes(const StreamKey& key, Entry& entry, Instant now) {
     if (!may_live(entry, now)) entry.accounted.add({1, entry.excused_to});
+    entry.accounted.add({entry.unwanted_from, entry.head});
     if (entry.first_hole())
         with_holes_.insert(key);
     else
@@ -152,6 +159,18 @@ void Progress::account_filtered(const StreamKey& key, wire::NumberRange range) {
     account(key, range);
     if (const auto found = entries_.find(key); found != entries_.end())
         found->second.filtered_to = std::max(found->second.filtered_to, range.last);
+}
+
+void Progress::set_unwanted_from(const StreamKey& key, std::uint64_t first, Instant now) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end()) return;
+    found->second.unwanted_from = first;
+    update_holes(key, found->second, now);
+}
+
+void Progress::set_excused_to(const StreamKey& key, std::uint64_t last) {
+    if (const auto found = entries_.find(key); found != entries_.end())
+        found->second.excused_to = std::min(last, found->second.head);
 }
 
 void Progress::note_spared(const StreamKey& key, Milestone milestone) {

@@ -51,6 +51,8 @@ public:
         std::uint64_t changed = 0;                  // see changed_after()
         std::uint64_t verified_to = 0;              // the highest number seen with a signature
         std::uint64_t filtered_to = 0;              // the highest that a hub has filtered out
+        // Of a route that nobody here reads: numbers from this one on are accounted for at once.
+        std::uint64_t unwanted_from = UINT64_MAX;
         // When numbers that can no longer be fetched were published, ascending. By these a host
         // that has found the network late tells what was before its time from what it has missed.
         std::vector<Milestone> milestones{};
@@ -61,6 +63,8 @@ public:
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
             return accounted.first_absent({from, head});
         }
+        // The highest number that is known to have been published before that time.
+        Milestone last_before(Instant time) const;
         // Up to here there is nothing left to report.
         std::uint64_t reported_to() const {
             const auto hole = first_hole(excused_to + 1);
@@ -80,6 +84,9 @@ public:
     void note_milestone(const StreamKey& key, Milestone milestone);
     void account(const StreamKey& key, wire::NumberRange range);
     void account_filtered(const StreamKey& key, wire::NumberRange range);
+    // These two set the fields of an entry, if there is one.
+    void set_unwanted_from(const StreamKey& key, std::uint64_t first, Instant now);
+    void set_excused_to(const StreamKey& key, std::uint64_t last);
     // A hub has filtered that number out for this automatic leaf, by whichever of its filters.
     void note_spared(const StreamKey& key, Milestone milestone);
     // See Delivery::spared_at. `estimate` is trusted as far as it agrees with what hubs have said.

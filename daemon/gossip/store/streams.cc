@@ -27,6 +27,15 @@ Stream* Streams::find(const StreamKey& key) {
     return found == streams_.end() ? nullptr : &found->second;
 }
 
+std::vector<const Stream*> Streams::of_run(const crypto::NodeId& publisher,
+                                           std::uint64_t run) const {
+    std::vector<const Stream*> found;
+    for (auto next = streams_.lower_bound({publisher, run});
+         next != streams_.end() && next->first.publisher == publisher; ++next)
+        if (wire::run_of(next->first.epoch) == wire::run_of(run)) found.push_back(&next->second);
+    return found;
+}
+
 Stream& Streams::get(const StreamKey& key, Instant now) {
     if (Stream* known = find(key)) return *known;
     if (streams_.size() >= count_max_) {

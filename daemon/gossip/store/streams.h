@@ -106,7 +106,7 @@ struct Stream {
     StreamKey key;
     StreamWindow settled{StreamWindow::kWidth, kHolesMax};  // delivered, refused, given up
     std::map<std::uint64_t, std::uint32_t> slots; // seq -> slot in the chunk store
-    RangeSet whole;                               // seqs whose batch is stored and whole
+    RangeSet whole;                               // seqs that are stored, whole and on the flood
     std::uint64_t top = 0;                        // highest seq seen verified
     std::uint64_t changed = 0;                    // when `whole` last grew, in Streams' counting
     std::uint64_t passed = 0;                     // PublisherOrder's: the highest passed on
@@ -131,6 +131,8 @@ public:
     const Progress& progress() const { return progress_; }
 
     Stream* find(const StreamKey& key);
+    // Its messages, its letters and its routes.
+    std::vector<const Stream*> of_run(const crypto::NodeId& publisher, std::uint64_t run) const;
     // Makes it if need be.
     Stream& get(const StreamKey& key, Instant now);
     void touch(Stream& stream, Instant now);

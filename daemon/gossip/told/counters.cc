@@ -99,6 +99,9 @@ constexpr std::array<Named, kCounterCount> kNames{{
     {Counter::direct_links_opened, "direct_links_opened"},
     {Counter::direct_sent, "direct_sent"},
     {Counter::direct_flooded, "direct_flooded"},
+    {Counter::batches_routed, "batches_routed"},
+    {Counter::routed_fetched, "routed_fetched"},
+    {Counter::routed_flooded, "routed_flooded"},
 }};
 
 constexpr bool is_in_order() {

@@ -106,6 +106,9 @@ enum class Counter : std::uint8_t {
     direct_links_opened,
     direct_sent,     // letters, once for each recipient
     direct_flooded,  // of those, left to the flood when their link broke
+    batches_routed,  // published here on a route
+    routed_fetched,  // batches of routes that were sent to a host that asked for them
+    routed_flooded,  // those that were left to the flood, as a host could not be reached
     count_,
 };
 

@@ -35,6 +35,7 @@ struct Self {
     std::vector<config::Tag> tags;
     std::string software;    // "hearsay 0.1.0"
     std::uint16_t port = 0;  // the UDP port it is bound to
+    bool knows_routes = true;  // false: it stands in for a release before 0.4.0 in the simulator
 };
 
 struct PublishOptions {

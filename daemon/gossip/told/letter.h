@@ -104,6 +104,8 @@ struct Letter {
     std::uint64_t epoch = 0;
     std::optional<Resent> resent;
 
+    // A reminder of no question carries what daemons say about routes: routes/formats.h.
+    bool is_about_routes() const { return kind == Kind::reminder && question.uid.is_zero(); }
     // Of `named`; null: none has that name.
     const crypto::NodeId* key_named(std::string_view name) const;
     bool operator==(const Letter&) const = default;

@@ -56,8 +56,9 @@ struct Delivery {
     std::uint64_t kept_number = 0;
     bool changes_topic = false;  // the message before it in its batch has another, or other headers
     ByteView body_headers{};
-    // If an automatic leaf was spared it and has fetched it for a later reader: when a full host
-    // would have had it. It is not for readers that began after that.
+    // If this host was spared it, as an automatic leaf or by a route, and has fetched it for a
+    // later reader: when the flood would have brought it. It is not for readers that began after
+    // that.
     Instant spared_at = Instant::max();
 
     // Encoded: headers.h.
@@ -97,13 +98,14 @@ enum class EventKind : std::uint8_t {
 
 std::string_view name_of(EventKind kind);
 
-// Batches of one stream that this host has not received. Their topics are unknown.
+// Batches of one stream that this host has not received.
 struct MissedBatches {
     std::uint64_t epoch = 0;
     wire::NumberRange within;    // the lowest and the highest of their numbers
     std::uint64_t batches = 0;
     std::uint64_t messages = 0;  // at least; 0 if they may all have been for other hosts
     bool was_offline = false;    // they expired while this host was not running
+    std::vector<std::string> topics{"*"};  // patterns; only those of a route are known
 };
 
 struct Event {

@@ -158,6 +158,26 @@ struct DeliverySnapshot {
     Unreadable unreadable{};
 };
 
+// How this host's own messages are routed (docs/ROUTING.md).
+struct RoutingSnapshot {
+    struct Route {
+        std::vector<std::string> topics;  // patterns
+        std::vector<crypto::NodeId> readers;
+        std::vector<crypto::NodeId> holders;
+    };
+    // Topics that are flooded at a high rate, though few hosts read them.
+    struct Advice {
+        std::string pattern;
+        std::uint64_t messages_per_second = 0;
+        std::size_t readers = 0;  // other hosts; the most that any of these topics has
+    };
+
+    std::vector<Route> routes;  // those that have living messages
+    std::vector<Advice> advice;
+    // Living hosts of releases before 0.4.0. While there is one, everything is flooded.
+    std::vector<crypto::NodeId> old_hosts;
+};
+
 struct Snapshot {
     crypto::NodeId self;
     std::uint64_t epoch = 0;
@@ -175,6 +195,7 @@ struct Snapshot {
     KeptUse kept;
     WaitingSnapshot waiting;
     DeliverySnapshot delivery;
+    RoutingSnapshot routing;
 };
 
 }  // namespace hearsay::gossip

@@ -53,6 +53,24 @@ Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& 
     return now.monotonic - age_of(is_added ? named_->saved().used : named_->saved().began, now);
 }
 
+// The patterns that a name has had before were wanted all along.
+void Follower::look_back(const std::vector<std::string>& patterns, const FollowOptions& options) {
+    const gossip::ReplayStart& start = options.start;
+    if (!start.since && !start.after && !options.name) return;
+    const Instant now = feed_.now().monotonic;
+    for (const std::string& pattern : patterns) {
+        gossip::ReplayStart from = start;
+        if (const Instant began = beginning_of(pattern, options); began != Instant::min()) {
+            from.after.reset();
+            from.since = now - began;
+            from.is_resuming = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
+        }
+        if (feed_.node().look_back({&pattern, 1}, from))
+            cursor_->add_gap({gossip::ReplayGap::dropped});
+    }
+    if (feed_.node().is_looking_back()) end_when_fetched_ = {.in_order = start.in_order};
+}
+
 void Follower::when_placed(OnSaved on_placed) {
     feed_.confirmations().urge_saving();
     feed_.confirmations().add([this, alive = std::weak_ptr(is_alive_),
@@ -136,6 +154,7 @@ void Follower::stop() {
     if (named_ != nullptr) named_->leave(std::move(*cursor_), feed_.now().wall);
     named_ = nullptr;
     cursor_.reset();
+    end_when_fetched_.reset();
     if (tail_ != nullptr)
         std::exchange(tail_, nullptr)->readers().erase(number_);
     else
@@ -171,7 +190,13 @@ bool Follower::has_room_to_follow() const {
     return may_send && !program_.is_lagging() && program_.has_room();
 }
 
-bool Follower::is_replaying() const { return cursor_ && cursor_->position() < replay_end_; }
+bool Follower::is_replaying() {
+    if (end_when_fetched_) {
+        if (feed_.node().is_looking_back()) return true;
+        replay_end_ = feed_.node().begin_replay(*std::exchange(end_when_fetched_, {})).position();
+    }
+    return cursor_ && cursor_->position() < replay_end_;
+}
 
 bool Follower::can_follow() const {
     return cursor_ && has_room_to_follow() &&

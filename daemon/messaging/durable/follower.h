@@ -39,6 +39,8 @@ public:
     std::optional<ApiError> begin(const FollowOptions& options);
     // From when on a pattern of that request is wanted. Precondition: begin() has accepted it.
     Instant beginning_of(const std::string& pattern, const FollowOptions& options) const;
+    // Has what routes have carried since then fetched. The same precondition.
+    void look_back(const std::vector<std::string>& patterns, const FollowOptions& options);
     // A new name has its place on disk before the reply, and reads nothing until then.
     bool is_unsaved() const { return is_unsaved_; }
     // Precondition: is_unsaved().
@@ -57,8 +59,9 @@ public:
                                     OnSaved on_saved);
 
     // Whether some of what was delivered before begin() has yet to be sent. Silence does not tell:
-    // after a restart a reader waits for batches that the neighbours are bringing back.
-    bool is_replaying() const;
+    // after a restart a reader waits for batches that the neighbours are bringing back, and
+    // those of routes may have to be fetched.
+    bool is_replaying();
     // Whether there is more to read and room for it.
     bool can_follow() const;
     // Reads on, as far as there is room and one turn may take. Not for one that shares the Tail.
@@ -91,6 +94,7 @@ private:
     std::optional<gossip::Cursor> cursor_;
     gossip::ReplayFilter filter_;
     gossip::Position replay_end_;
+    std::optional<gossip::ReplayStart> end_when_fetched_;  // while replay_end_ is not known yet
     NamedReader* named_ = nullptr;  // of one that reads under a name
     std::uint64_t missed_ = 0;
     bool is_unsaved_ = false;

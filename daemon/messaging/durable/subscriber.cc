@@ -23,6 +23,7 @@ std::optional<ApiError> Subscriber::subscribe(const std::vector<std::string>& pa
     if (error) return error;
     for (const std::string& pattern : patterns)
         wanted.set_beginning(pattern, follower_.beginning_of(pattern, options));
+    follower_.look_back(patterns, options);
     topics_ = std::move(wanted);
     note_patterns_changed();
     return std::nullopt;
@@ -72,9 +73,11 @@ void Subscriber::deliver(const gossip::Delivery& delivery) {
     program_.offer_message(delivery);
 }
 
-void Subscriber::tell_loss(std::uint64_t messages) {
+void Subscriber::tell_loss(const gossip::MissedBatches& missed) {
     // A reader of the store finds the gap there.
-    if (!follower_.is_on() && !topics_.empty()) program_.add_loss(messages);
+    const auto is_read = [&](const std::string& pattern) { return topics_.overlap(pattern); };
+    if (!follower_.is_on() && std::ranges::any_of(missed.topics, is_read))
+        program_.add_loss(missed.messages);
 }
 
 }  // namespace hearsay::host

@@ -24,10 +24,10 @@ public:
     // Precondition: it is among Feed::live().
     void deliver(const gossip::Delivery& delivery);
     // Messages never reached this host. Their topics are unknown, so every subscriber is told.
-    void tell_loss(std::uint64_t messages);
+    void tell_loss(const gossip::MissedBatches& missed);
 
     // These four are as in Follower.
-    bool is_replaying() const { return follower_.is_replaying(); }
+    bool is_replaying() { return follower_.is_replaying(); }
     bool can_follow() const { return follower_.can_follow(); }
     void follow(std::size_t looks);
     std::uint64_t missed() const { return follower_.missed(); }

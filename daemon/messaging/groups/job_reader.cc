@@ -32,7 +32,7 @@ gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns) {
 
 // What counts is when a message arrived here, which no publisher's clock can falsify. But all that
 // a daemon has arrived after its start, so for an older group the time of publishing has to do.
-void JobReader::rewind(WallTime began, Now now) {
+void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began, Now now) {
     read_before_ = {};
     began_ = began;
     const bool is_older = began < node_.identity().started_wall;
@@ -40,6 +40,7 @@ void JobReader::rewind(WallTime began, Now now) {
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
+    node_.look_back(patterns, {.since = std::min<Duration>(age, kWholeStore)});
     ahead_for_.clear();
 }
 

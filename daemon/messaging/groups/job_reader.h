@@ -15,7 +15,7 @@ public:
         : node_(node), jobs_(jobs), cursor_(node.begin_replay({.takes_late = true})) {}
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
-    void rewind(WallTime began, Now now);
+    void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
     // What arrives until then may be old, since this host has just started or found its network.
     void note_catching_up(Instant until, Now now);
     bool has_more() const { return is_full() ? has_more_ahead() : is_readable(cursor_); }

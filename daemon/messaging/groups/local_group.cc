@@ -25,8 +25,9 @@ bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now)
 void LocalGroup::track_patterns(Now now) {
     std::set<std::string> all = announced_patterns_;
     all.insert(patterns_.begin(), patterns_.end());
-    if (!std::ranges::includes(tracked_, all)) reader_.rewind(began_, now);
+    const bool has_more = !std::ranges::includes(tracked_, all);
     tracked_.assign(all.begin(), all.end());
+    if (has_more) reader_.rewind(tracked_, began_, now);
 }
 
 bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now) {
@@ -56,7 +57,7 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
     const Roster& roster = rosters.of(member_.name());
     if (roster.began < began_) {
         began_ = roster.began;
-        reader_.rewind(began_, now);
+        reader_.rewind(tracked_, began_, now);
     }
     announced_patterns_ = roster.topics;
     track_patterns(now);
@@ -95,7 +96,7 @@ void LocalGroup::unset_values() {
 // ---- one turn -----------------------------------------------------------------------------------
 
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
-    if (std::exchange(has_new_rules_, false)) reader_.rewind(began_, now);
+    if (std::exchange(has_new_rules_, false)) reader_.rewind(tracked_, began_, now);
     const bool activates = member_.active_at().value_or(Instant::max()) <= now.monotonic;
     if (activates) reader_.begin_broadcasts();
     // Before the jobs, since a farewell says which of them are done.

@@ -3,47 +3,6 @@
 #include <algorithm>
 
 namespace hearsay::host {
-namespace {
-
-// In UTF-8, as `?` counts them.
-std::vector<std::string_view> characters_of(std::string_view text) {
-    std::vector<std::string_view> characters;
-    while (!text.empty()) {
-        std::size_t size = 1;
-        while (size < text.size() && (static_cast<unsigned char>(text[size]) & 0xc0) == 0x80)
-            ++size;
-        characters.push_back(text.substr(0, size));
-        text.remove_prefix(size);
-    }
-    return characters;
-}
-
-}  // namespace
-
-bool globs_overlap(std::string_view one, std::string_view other) {
-    if (other.find_first_of("*?") == std::string_view::npos) return glob_matches(one, other);
-    const auto rows = characters_of(one);
-    const auto columns = characters_of(other);
-    // Whether the first `row` and the first `column` characters can stand for the same text.
-    const std::size_t width = columns.size() + 1;
-    std::vector<bool> meets((rows.size() + 1) * width);
-    meets[0] = true;
-    for (std::size_t row = 0; row <= rows.size(); ++row)
-        for (std::size_t column = 0; column < width; ++column) {
-            const std::size_t at = row * width + column;
-            if (!meets[at]) continue;
-            const std::string_view a = row < rows.size() ? rows[row] : "";
-            const std::string_view b = column < columns.size() ? columns[column] : "";
-            if (a == "*" || b == "*") {  // it ends here, or takes the other's character
-                if (!a.empty()) meets[at + width] = true;
-                if (!b.empty()) meets[at + 1] = true;
-            } else if (!a.empty() && !b.empty() && (a == b || a == "?" || b == "?")) {
-                meets[at + width + 1] = true;
-            }
-        }
-    return meets.back();
-}
-
 std::string with_own_wildcards(std::string_view pattern) {
     const auto is_separator = [](char c) { return c == '.' || c == '/'; };
     std::string own(pattern);

@@ -11,9 +11,7 @@
 namespace hearsay::host {
 
 using config::glob_matches;
-
-// Whether some text matches both patterns. Takes one size x other size steps.
-bool globs_overlap(std::string_view one, std::string_view other);
+using config::globs_overlap;
 
 // `pattern` with `*` for each level that is a wildcard in NATS (a last `>`) or in MQTT (`+`, a last
 // `#`). Here those match only themselves.

@@ -68,6 +68,10 @@ public:
                                            gossip::PublishTicket& ticket) = 0;
     // The patterns of all that programs read here.
     virtual void set_readers(std::set<std::string> patterns) = 0;
+    // For a reader that begins in the past: see Engine.
+    virtual bool look_back(std::span<const std::string> patterns,
+                           const gossip::ReplayStart& start) = 0;
+    virtual bool is_looking_back() const = 0;
 
     // What was delivered, read again: see Engine.
     virtual gossip::Cursor begin_replay(const gossip::ReplayStart& start) const = 0;

@@ -103,8 +103,11 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     const std::chrono::milliseconds age(
         std::min<std::uint64_t>(now.ms - since_ms, gossip::KeptMessage::kLifetimeMsMax));
     // The record was dated by another clock.
-    const gossip::Cursor start = node_.begin_replay(
-        {.since = age + node_.config().flood.clock_skew_max, .takes_late = true});
+    const gossip::ReplayStart from{.since = age + node_.config().flood.clock_skew_max,
+                                   .takes_late = true};
+    for (const auto& topic : topics_)
+        if (was_holder_) node_.look_back({&topic.first, 1}, from);
+    const gossip::Cursor start = node_.begin_replay(from);
     cursor_ ? cursor_->rewind(start) : void(cursor_ = start);
 }
 

@@ -323,7 +323,8 @@ std::optional<Instant> DurableQueues::save_due() const {
     return is_due ? std::optional(Instant{}) : std::nullopt;
 }
 
-// has_stopped u8 | doubt_until_ms u64 | (network[32] | name_size u8 | name | size u32 | record as JSON)...
+// has_stopped u8 | doubt_until_ms u64
+// | (network[32] | name_size u8 | name | size u32 | record as JSON)...
 Bytes DurableQueues::begin_saving() {
     Bytes content{static_cast<std::uint8_t>(has_stopped_ ? 1 : 0)};
     ByteWriter writer(content);

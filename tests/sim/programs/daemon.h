@@ -57,8 +57,13 @@ public:
                                            const gossip::PublishOptions& options,
                                            gossip::PublishTicket& ticket) override;
     void set_readers(std::set<std::string> patterns) override {
-        engine_.set_readers(std::move(patterns));
+        engine_.set_readers(std::move(patterns), now());
     }
+    bool look_back(std::span<const std::string> patterns,
+                   const gossip::ReplayStart& start) override {
+        return engine_.look_back(patterns, start, now());
+    }
+    bool is_looking_back() const override { return engine_.is_looking_back(); }
     gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override {
         return engine_.begin_replay(start, now());
     }

@@ -29,6 +29,7 @@ struct HostHistory {
     std::vector<Period> responder_ends;  // a responder has ended with its work undone
     bool has_missed = false;      // its engine has reported a loss
     bool is_outcast = false;      // it is banned at some time
+    bool is_old = false;          // from its next start on it knows nothing of routes
 };
 
 struct MessageHistory {
@@ -42,6 +43,7 @@ struct MessageHistory {
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
     std::set<std::size_t> spared{};  // automatic leaves that have fetched it only later
+    std::set<std::size_t> fetched{};  // hosts that have had it late from a route
 
     bool is_kept() const { return lifetime > std::chrono::hours(1); }
     // It outlives every story.
@@ -73,6 +75,7 @@ struct ReaderHistory {
     std::optional<Instant> began{};  // once its subscription was answered
     bool has_ended = false;
     bool is_dismissed = false;  // a worker that takes no more jobs
+    Instant resumed = Instant::min();  // last, by an id or an age
     // Each time that it had no id to give, and resumed by age.
     std::optional<Instant> resumed_by_age{};
     std::map<std::size_t, Message> seen{};
@@ -119,6 +122,7 @@ struct History {
     std::vector<std::string> restricted;  // topics that an ACL has covered at some time
     std::optional<Instant> group_began;
     std::uint64_t jobs_waiting = 0;  // at the end, by the host that counts most
+    std::uint64_t routed_deliveries = 0;
     bool has_failing_jobs = false;
     bool has_had_faults = false;  // anything but workers that come and go
     std::vector<MessageHistory> messages;

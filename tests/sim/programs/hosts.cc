@@ -65,6 +65,7 @@ void Hosts::publish(const Post& post) {
 void Hosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
     setup.values = disks_[node].values;
     setup.kept = disks_[node].kept;
+    setup.self.knows_routes = !history_.hosts[node].is_old;
 }
 
 void Hosts::handle_start(std::size_t node) {
@@ -98,7 +99,9 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             continue;
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
-        if (one.spared_at != Instant::max()) message.spared.insert(node);
+        history_.routed_deliveries += wire::route_of(one.epoch) == 0 ? 0 : 1;
+        if (one.spared_at != Instant::max())
+            (wire::route_of(one.epoch) == 0 ? message.spared : message.fetched).insert(node);
     }
     auto& crashed = history_.hosts[node].crashed;
     for (const gossip::Event& event : outputs.events) {

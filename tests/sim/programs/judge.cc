@@ -127,11 +127,12 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
 }
 
 // Order is given up after five seconds, and a crash forgets it. Kept messages have none, nor has
-// what an automatic leaf fetches for a reader that was away.
+// what is fetched for a reader that was away, on an automatic leaf or from a route.
 void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
     if (message.is_kept() || message.published < reader.began || is_exempt(message) ||
-        message.spared.contains(reader.host))
+        message.spared.contains(reader.host) ||
+        (message.fetched.contains(reader.host) && message.published < reader.resumed))
         return;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];
@@ -210,10 +211,14 @@ void Judge::check_reader(const ReaderHistory& reader) {
     if (!reader.began || reader.has_ended) return;
     for (std::size_t number = 0; number < history_.messages.size(); ++number) {
         const MessageHistory& message = history_.messages[number];
-        if (message.published <= *reader.began || !wants(reader, message) || is_exempt(message) ||
-            reader.seen.contains(number))
-            continue;
+        if (!wants(reader, message) || is_exempt(message) || reader.seen.contains(number)) continue;
         const auto lacks = [&] { return describe(reader) + " lacks " + describe(number); };
+        if (message.published <= *reader.began) {
+            if (message.published > *reader.began - reader.since + kNewsTime && is_held(message) &&
+                reader.gaps.empty())
+                object("past", lacks());
+            continue;
+        }
         const bool has_gap = has_gap_after(reader, message.published);
         // An age asks only for what still lives.
         const bool is_covered =

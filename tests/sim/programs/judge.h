@@ -9,6 +9,7 @@ namespace hearsay::sim {
 //
 //   lost       Each wanted message arrives, or its reader gets a gap.
 //   missing    One that a reachable host still has arrives, gap or no gap.
+//   past       So does one from the time that its reader has asked for.
 //   repeat     Nothing comes twice without the flag, and nothing confirmed comes again.
 //   early      Nothing comes from before its reader began.
 //   forbidden  Nothing is handed over that its host knows to be forbidden.

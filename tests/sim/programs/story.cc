@@ -19,33 +19,61 @@ constexpr std::uint64_t kQuietBytesPerHostSecond = 10'000;
 
 }  // namespace
 
-std::vector<Story::Episode> Story::all_episodes() {
-    return {{"programs stop", &Story::stop_programs},
-            {"programs fall behind", &Story::hold_up_programs},
-            {"a host restarts", &Story::restart_host},
-            {"a host crashes", &Story::crash_host},
-            {"a host starts before its network", &Story::restart_before_network},
-            {"a publisher restarts", &Story::restart_publisher},
-            {"all hosts restart", &Story::restart_all},
-            {"the workers move", &Story::move_workers},
-            {"a group begins beside a waiting store", &Story::begin_group_late},
-            {"workers come and go", &Story::change_workers},
-            {"wires are cut", &Story::cut_wires},
-            {"a host pauses", &Story::pause_host},
-            {"wires are disturbed", &Story::disturb_wires},
-            {"a topic is restricted", &Story::restrict_topic},
-            {"a host is banned", &Story::ban_host},
-            {"logs fill the stores", &Story::fill_stores},
-            {"a slow host is crowded", &Story::crowd_slow_host}};
+std::vector<Story::Episode> Story::all_episodes(Routes routes) {
+    std::vector<Episode> all{{"programs stop", &Story::stop_programs},
+                             {"programs fall behind", &Story::hold_up_programs},
+                             {"a host restarts", &Story::restart_host},
+                             {"a host crashes", &Story::crash_host},
+                             {"a host starts before its network", &Story::restart_before_network},
+                             {"a publisher restarts", &Story::restart_publisher},
+                             {"all hosts restart", &Story::restart_all},
+                             {"the workers move", &Story::move_workers},
+                             {"a group begins beside a waiting store", &Story::begin_group_late},
+                             {"workers come and go", &Story::change_workers},
+                             {"wires are cut", &Story::cut_wires},
+                             {"a host pauses", &Story::pause_host},
+                             {"wires are disturbed", &Story::disturb_wires},
+                             {"a topic is restricted", &Story::restrict_topic},
+                             {"a host is banned", &Story::ban_host},
+                             {"logs fill the stores", &Story::fill_stores},
+                             {"a slow host is crowded", &Story::crowd_slow_host}};
+    if (routes == Routes::random)
+        all.insert(all.end(), {{"pairs are blocked", &Story::block_pairs},
+                               {"a reader comes late", &Story::come_late},
+                               {"readers come and go", &Story::change_readers},
+                               {"a host runs an old release", &Story::run_old_release},
+                               {"hosts restart in turn", &Story::restart_in_turn}});
+    return all;
 }
 
-Story::Plan Story::plan_of(std::uint64_t seed) {
+void Story::plan_routes(Options& options) {
+    static const std::array<std::vector<std::string>, 5> kRouted{
+        {{"*"}, {"*"}, {"orders/*", "jobs/*", "debug"}, {"orders/new", "jobs/a", "logs/*"}, {}}};
+    crypto::Random random = plan_random("routes", options.seed);
+    options.nodes += 2;
+    const bool has_sites = random.below(4) == 0;
+    const bool is_alike = random.below(2) == 0;
+    for (std::size_t node = 0; node < options.nodes; ++node) {
+        HostSettings& host = options.host(node);
+        host.config.flood.routed = kRouted.at(is_alike ? 0 : random.below(kRouted.size()));
+        if (!has_sites) continue;
+        host.config.flood.site_tag = "site";
+        host.tags = {{"site", node % 2 == 0 ? "east" : "west"}};
+    }
+    if (random.below(4) == 0) options.host(3).is_firewalled = true;
+    if (random.below(3) != 0) return;
+    options.host(1).config.flood.leaf = true;
+    options.host(1).config.flood.topics = {"orders/*", "jobs/*", "debug"};
+}
+
+Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
     crypto::Random random = plan_random("story", seed);
     Plan plan{ethernet(4 + random.below(3), seed), {}};
     plan.options.keepers = {kKeeper};
     plan.options.config.limits.store = kStoreSize;
+    if (routes == Routes::random) plan_routes(plan.options);
     // Consecutive seeds begin with different kinds, so that a few of them have all.
-    const std::vector<Episode> all = all_episodes();
+    const std::vector<Episode> all = all_episodes(routes);
     std::vector<Episode> kinds{all[seed % all.size()]};
     for (std::uint64_t more = random.below(4); more > 0; --more)
         kinds.push_back(all[random.below(all.size())]);
@@ -55,7 +83,7 @@ Story::Plan Story::plan_of(std::uint64_t seed) {
     return plan;
 }
 
-Story::Story(std::uint64_t seed) : Story(plan_of(seed)) {}
+Story::Story(std::uint64_t seed, Routes routes) : Story(plan_of(seed, routes)) {}
 
 Story::Story(Plan plan) : episodes_(std::move(plan.episodes)), hosts_(std::move(plan.options)) {}
 
@@ -431,6 +459,83 @@ void Story::crowd_slow_host() {
     network_.bottlenecks().set_access(kSlowHost, {});
 }
 
+// ---- routes -------------------------------------------------------------------------------------
+
+// Every host still has the keeper, so the network stays whole.
+void Story::block_pairs() {
+    history_.noise.push_back({network_.time()});
+    history_.splits.push_back({network_.time()});
+    for (std::size_t one = 1; one < network_.size(); ++one)
+        for (std::size_t other = 1; other < one; ++other) {
+            if (one_in(2)) continue;
+            network_.fabric().block(one, other);
+            network_.fabric().block(other, one);
+        }
+    work_for(random_.between(2s, 8s));
+    if (one_in(2)) come_late();
+    network_.heal();
+    history_.noise.back().until = history_.splits.back().until = network_.time();
+}
+
+// It asks for all that lives, sometimes after the publisher has gone.
+void Story::come_late() {
+    const std::size_t publisher = any_host();
+    const std::size_t host = (publisher + 1 + random_.below(outcast() - 1)) % outcast();
+    for (int i = 0; i < 10; ++i) {
+        publish_some(publisher);
+        work_for(200ms);
+    }
+    const bool has_gone = one_in(2) && publisher != kKeeper;
+    if (has_gone) one_in(2) ? stop_host(publisher) : network_.kill(publisher);
+    network_.run_for(random_.between(0s, 2 * kShortLifetime));
+    readers_.push_back(&hosts_.add<ReadingProgram>(
+        ReaderHistory{one_in(2) ? ReaderKind::resuming : ReaderKind::durable,
+                      host,
+                      {"orders/*", "debug"},
+                      one_in(2),
+                      10min}));
+    work_for(random_.between(1s, 8s));
+    if (has_gone) network_.restart(publisher);
+}
+
+// Some stay away for so long that their host no longer reads their topics.
+void Story::change_readers() {
+    std::vector<ReadingProgram*> stopped;
+    for (ReadingProgram* const reader : readers_)
+        if (reader->reader().kind != ReaderKind::worker && !one_in(3)) stopped.push_back(reader);
+    for (ReadingProgram* const reader : stopped) set_stopped(*reader, true);
+    if (one_in(2)) network_.run_for(75s);
+    for (int turn = 0; turn < 4; ++turn) {
+        work_for(random_.between(0ms, 3s));
+        add_reader(one_in(2) ? ReaderKind::plain : ReaderKind::resuming, any_host());
+        for (int i = 0; i < 8; ++i) {
+            network_.run_for(random_.between(0us, 500us));
+            publish_some(random_.below(network_.size()));
+        }
+    }
+    for (ReadingProgram* const reader : stopped) set_stopped(*reader, false);
+}
+
+void Story::run_old_release() {
+    const std::size_t host = any_host();
+    for (const bool is_old : {true, false}) {
+        stop_host(host);
+        work_for(random_.between(0s, 3s));
+        history_.hosts[host].is_old = is_old;
+        network_.restart(host);
+        if (one_in(2)) add_any_reader(host);
+        work_for(random_.between(2s, 6s));
+    }
+}
+
+void Story::restart_in_turn() {
+    for (std::size_t host = 0; host < outcast(); ++host) {
+        stop_host(host);
+        network_.restart(host);
+        work_for(random_.between(1s, 3s));
+    }
+}
+
 // ---- the end ------------------------------------------------------------------------------------
 
 void Story::calm_down() {
@@ -452,6 +557,12 @@ void Story::check_traffic_ends() {
 
 std::set<std::string> Story::marks() {
     std::set<std::string> marks = happened_;
+    if (history_.routed_deliveries > 0) marks.insert("a message is routed");
+    for (std::size_t host = 0; host < network_.size(); ++host) {
+        const gossip::Counters& counters = network_.engine(host).counters();
+        if (counters[gossip::Counter::routed_fetched] > 0) marks.insert("a route is fetched");
+        if (counters[gossip::Counter::routed_flooded] > 0) marks.insert("a route is flooded");
+    }
     for (const ReaderHistory& reader : history_.readers) {
         if (!reader.seen.empty()) marks.insert("a subscriber gets a message");
         for (const ReaderHistory::Gap& gap : reader.gaps) marks.emplace(name_of(gap.reason));
@@ -466,7 +577,7 @@ std::set<std::string> Story::marks() {
     return marks;
 }
 
-std::set<std::string> Story::all_marks() {
+std::set<std::string> Story::all_marks(Routes routes) {
     std::set<std::string> marks{"a subscriber gets a message",
                                 "a job is confirmed",
                                 "a job is reported",
@@ -476,7 +587,10 @@ std::set<std::string> Story::all_marks() {
                                 "dropped",
                                 "restarted",
                                 "never_came"};
-    for (const Episode& episode : all_episodes()) marks.insert(episode.name);
+    for (const Episode& episode : all_episodes(routes)) marks.insert(episode.name);
+    if (routes == Routes::none) return marks;
+    marks.insert({"a message is routed", "a route is fetched", "a route is flooded"});
+    marks.erase("a host becomes a leaf");  // it is mostly spared the logs anyway
     return marks;
 }
 

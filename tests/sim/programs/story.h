@@ -14,14 +14,16 @@ namespace hearsay::sim {
 //   traffic  The network falls quiet when the work has ended.
 class Story {
 public:
-    explicit Story(std::uint64_t seed);
+    // With routes, hosts route random topics, and some are leaves, behind NAT or in another site.
+    enum class Routes : std::uint8_t { none, random };
+    explicit Story(std::uint64_t seed, Routes routes = Routes::none);
 
     void tell();
     // The first breach of each rule.
     const auto& breaches() { return hosts_.judge().breaches(); }
     // The episodes that have happened, and what the programs have seen of them.
     std::set<std::string> marks();
-    static std::set<std::string> all_marks();
+    static std::set<std::string> all_marks(Routes routes);
 
 private:
     struct Episode {
@@ -32,8 +34,9 @@ private:
         Options options;
         std::vector<Episode> episodes;
     };
-    static std::vector<Episode> all_episodes();
-    static Plan plan_of(std::uint64_t seed);
+    static std::vector<Episode> all_episodes(Routes routes);
+    static Plan plan_of(std::uint64_t seed, Routes routes);
+    static void plan_routes(Options& options);
     explicit Story(Plan plan);
 
     void stop_programs();
@@ -53,6 +56,11 @@ private:
     void ban_host();
     void fill_stores();
     void crowd_slow_host();
+    void block_pairs();
+    void come_late();
+    void change_readers();
+    void run_old_release();
+    void restart_in_turn();
     void calm_down();
     void check_traffic_ends();
 

@@ -158,7 +158,7 @@ void Network::set_readers(std::size_t index, std::set<std::string> patterns) {
     Node& node = *nodes_[index];
     node.settings.readers = std::move(patterns);
     if (!node.is_running()) return;
-    node.engine->set_readers(node.settings.readers);
+    node.engine->set_readers(node.settings.readers, now_of(node));
     settle(node);
 }
 
@@ -345,7 +345,7 @@ void Network::start(Node& node) {
     if (options_.shares_records) setup.record_pool = &records_;
     if (options_.tenant != nullptr) options_.tenant->prepare_start(node.index, setup);
     node.engine = std::make_unique<gossip::Engine>(std::move(setup), now);
-    node.engine->set_readers(node.settings.readers);
+    node.engine->set_readers(node.settings.readers, now_of(node));
     if (options_.tenant != nullptr) options_.tenant->handle_start(node.index);
 
     const gossip::Interface interface = interface_of(node.at);

@@ -176,6 +176,10 @@ public:
     bool allows(const crypto::NodeId&, std::string_view) const override { return true; }
     void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
     std::set<std::string> readers;
+    bool look_back(std::span<const std::string>, const gossip::ReplayStart&) override {
+        return false;
+    }
+    bool is_looking_back() const override { return false; }
 
     ReloadResult reload() override { return reload_result; }
     void stop() override { calls.push_back("stop"); }

@@ -1,0 +1,249 @@
+#include "daemon/gossip/routes/carrier.h"
+
+#include "base/byte_io.h"
+#include "daemon/gossip/messages/portable.h"
+#include "daemon/gossip/statements/clock.h"
+#include "wire/signed_bytes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Of a letter about routes. Whoever waits for one asks again before that.
+constexpr std::uint32_t kRouteLetterLifetimeMs = 5000;
+// For so long a link has to be full before its rate is judged.
+constexpr Duration kReaderRateTime = 10s;
+constexpr Duration kHolderRateTime = 2s;
+// With more batches waiting for a dial, the publisher waits too.
+constexpr std::size_t kDialBacklogMax = 16;
+
+}  // namespace
+
+// ---- sending ------------------------------------------------------------------------------------
+
+bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
+                        Instant now) {
+    holds_routed_ |= batch.is_routed;
+    using enum DirectLetters::Way;
+    const auto way = waiting_.contains(host) ? not_yet : letters_.way_to(host, kDialPatience, now);
+    if (way == direct) return push(batch, host, purpose);
+    if (way == flood) {
+        fall_back(batch, purpose, now);
+        return true;
+    }
+    std::vector<Waiting>& waiting = waiting_[host];
+    if (waiting.size() >= kWaitingMax) return false;
+    waiting.push_back({batch.uid, purpose});
+    return true;
+}
+
+bool RouteCarrier::push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose) {
+    if (!links_.has_room(host, sizeof(DirectLetter) + batch.byte_count)) return false;
+    const bool is_live = purpose == Purpose::reader || purpose == Purpose::holder;
+    DirectLetter letter;
+    letter.payload = to_portable(batch);
+    letter.created.monotonic = batch.published_by();
+    letter.until = batch.deadline;
+    letter.routed = {batch.uid, is_live, is_live && batch.is_urgent};
+    links_.send(host, std::move(letter));
+    if (is_live && is_full(*links_.find(host)))
+        members_[host].is_reader |= purpose == Purpose::reader;
+    return true;
+}
+
+void RouteCarrier::fall_back(StoredBatch& batch, Purpose purpose, Instant now) {
+    if (purpose == Purpose::spare || !batch.is_routed) return;
+    core_.count(Counter::routed_flooded);
+    intake_.flood(batch, now);
+}
+
+void RouteCarrier::send_waiting(Instant now) {
+    using enum DirectLetters::Way;
+    std::erase_if(waiting_, [&](const auto& entry) {
+        const auto& [host, batches] = entry;
+        const auto way = letters_.way_to(host, kDialPatience, now);
+        if (way == not_yet) return false;
+        for (const auto& [uid, purpose] : batches)
+            if (StoredBatch* const batch = parts_.store.find(uid))
+                way == direct ? void(push(*batch, host, purpose)) : fall_back(*batch, purpose, now);
+        return true;
+    });
+}
+
+std::set<crypto::Uid> RouteCarrier::under_way(const crypto::NodeId& host) const {
+    std::set<crypto::Uid> uids;
+    if (const DirectLink* const link = links_.find(host)) link->sender().list_routed(uids);
+    if (const auto waiting = waiting_.find(host); waiting != waiting_.end())
+        for (const Waiting& one : waiting->second) uids.insert(one.uid);
+    return uids;
+}
+
+// One that finds no room is lost, and whoever waits for it asks again.
+void RouteCarrier::send_letter(const RouteLetter& letter, const crypto::NodeId* host, Now now) {
+    PublishOptions options;
+    options.letter.emplace().kind = Letter::Kind::reminder;
+    options.letter->is_cancel = host == nullptr;  // which is for all hosts
+    if (host != nullptr) {
+        options.letter->silent = {first_bytes_of(*host)};
+        options.recipients = {host, 1};
+    }
+    letters_.push("", encode_route_letter(letter), kRouteLetterLifetimeMs, options, 0, now);
+}
+
+void RouteCarrier::hand_over(Instant now) {
+    if (std::exchange(has_handed_over_, true)) return;
+    for (const auto& [key, route] : table_.routes()) {
+        const Stream* const stream = parts_.streams.find(key);
+        if (stream == nullptr || stream->slots.empty()) continue;
+        const auto members = table_.members_of(key, route);
+        if (members.size() > 1 || !table_.is_kept_here(key, route, now)) continue;
+        const std::vector<crypto::NodeId> holders = table_.holders_for(key.publisher);
+        const auto next = std::ranges::find_if(holders, [&](const crypto::NodeId& id) {
+            return id != core_.self_id &&
+                   std::ranges::count(members, id, &RouteTable::Host::id) == 0;
+        });
+        // The newest first, as they live longest.
+        for (auto slot = stream->slots.rbegin(); slot != stream->slots.rend(); ++slot)
+            if (StoredBatch& batch = parts_.store.at(slot->second);
+                next == holders.end() ||
+                (batch.is_routed && !send(batch, *next, Purpose::spare, now)))
+                break;
+    }
+}
+
+void RouteCarrier::flood_all(Instant now) {
+    for (const auto& [key, stream] : parts_.streams.all())
+        if (wire::route_of(key.epoch) != 0) intake_.flood(key, {1, Progress::kNumberMax}, now);
+}
+
+// ---- backpressure -------------------------------------------------------------------------------
+
+bool RouteCarrier::is_shunned(const crypto::NodeId& holder, Instant now) const {
+    const auto found = shunned_.find(holder);
+    return found != shunned_.end() && now < found->second;
+}
+
+void RouteCarrier::judge_rate(const crypto::NodeId& host, Member& member, const DirectLink& link,
+                              Instant now) {
+    const std::uint64_t acked = link.sender().acked_segments();
+    // A new link counts from zero again.
+    if (member.was_full && acked >= member.acked) {
+        member.full_for += now - member.looked_at;
+        member.bytes += (acked - member.acked) * wire::kSegmentSize;
+    }
+    member.acked = acked;
+    if (member.full_for < (member.is_reader ? kReaderRateTime : kHolderRateTime)) return;
+    const std::uint64_t rate =
+        std::exchange(member.bytes, 0) * 1000 / whole_ms(std::exchange(member.full_for, {}));
+    member.is_outrun = rate < DeliverySnapshot::kRateMin;
+    std::erase_if(shunned_, [&](const auto& one) { return one.second <= now; });
+    if (!member.is_reader && rate < kHolderRateMin && shunned_.size() < kShunnedMax)
+        shunned_[host] = now + kShunnedFor;
+}
+
+std::optional<crypto::NodeId> RouteCarrier::slow_member(Instant now) {
+    std::optional<crypto::NodeId> slow;
+    for (const auto& [host, batches] : waiting_)
+        if (batches.size() > kDialBacklogMax && batches.back().purpose <= Purpose::holder)
+            slow = host;
+    for (auto next = members_.begin(); next != members_.end();) {
+        auto& [host, member] = *next++;
+        const DirectLink* const link = links_.find(host);
+        const RouteTable::Host* const known = table_.find(host);
+        if (link == nullptr || known == nullptr ||
+            (!is_full(*link) && now - member.looked_at > kReaderRateTime)) {
+            members_.erase(std::prev(next));
+            continue;
+        }
+        if (is_full(*link)) {
+            judge_rate(host, member, *link, now);
+            member.looked_at = now;
+        }
+        member.was_full = is_full(*link);
+        const bool is_passed_over =
+            member.is_outrun || !known->is_waited_for ||
+            (!member.is_reader && is_shunned(host, now)) ||
+            (link->is_stalled(now) && link->sender().backlog() < kBacklogMax);
+        if (member.was_full && !is_passed_over) slow = host;
+    }
+    return slow;
+}
+
+// ---- receiving ----------------------------------------------------------------------------------
+
+bool RouteCarrier::handle_batch(ByteView bytes, Instant now) {
+    if (unchecked_bytes_ + bytes.size() > kUncheckedBytesMax) {
+        core_.count(Counter::refused_verify_busy);
+        return false;
+    }
+    const auto refuse = [&](Counter why) {
+        core_.count(why);
+        return true;
+    };
+    ByteReader reader(bytes);
+    const std::chrono::milliseconds age(std::min(reader.u32(), wire::kLifetimeMsMax));
+    const auto read = read_portable_batch(reader.rest(), core_.network.id, nullptr);
+    if (!read || wire::route_of(read->header.epoch) == 0)
+        return refuse(Counter::refused_malformed_frames);
+    if (!intake_.is_missing(stream_of(read->header), read->header.seq))
+        return refuse(Counter::duplicates);
+    auto cut = chunks_of(*read);
+    const auto is_consistent = [&](const wire::Chunk& chunk) {
+        return wire::is_consistent_but_path(read->header, chunk);
+    };
+    if (!cut || !std::ranges::all_of(cut->chunks, is_consistent))
+        return refuse(Counter::refused_inconsistent);
+
+    Bytes signed_bytes;
+    wire::write_signed_bytes(core_.network.id, read->header, read->root, signed_bytes);
+    if (!parts_.desk.ask(VerifyDesk::Purpose::routed, ++last_check_, read->header.publisher,
+                         std::move(signed_bytes), read->signature, now))
+        return false;
+    Unchecked& unchecked = unchecked_[last_check_];
+    unchecked.published_at = now - age;
+    PendingBatch& batch = unchecked.batch;
+    batch.topic = read->header.topic;
+    batch.header = read->header;
+    batch.header.topic = batch.topic;
+    batch.signature = read->signature;
+    batch.uid = read->uid;
+    batch.tree = std::move(cut->tree);
+    batch.chunks.reserve(cut->chunks.size());
+    for (const wire::Chunk& chunk : cut->chunks)
+        batch.chunks.push_back({chunk.index, chunk.first_message, chunk.lead, 0,
+                                Bytes(chunk.bytes.begin(), chunk.bytes.end())});
+    unchecked_bytes_ += batch.byte_count = bytes.size();
+    return true;
+}
+
+void RouteCarrier::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
+    const auto checked = unchecked_.extract(key);
+    if (checked.empty()) return;
+    auto& [batch, published_at] = checked.mapped();
+    unchecked_bytes_ -= batch.byte_count;
+    core_.count(is_valid ? Counter::batches_verified : Counter::refused_bad_signature);
+    if (!is_valid) return;
+    holds_routed_ = true;
+    intake_.accept_routed(batch, published_at, now);
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+void RouteCarrier::handle_timeout(Instant now) {
+    for (const crypto::Uid& uid : links_.take_acked_routed())
+        if (StoredBatch* const batch = parts_.store.find(uid))
+            for (StoredChunk& chunk : batch->chunks) chunk.is_acked = true;
+    for (const crypto::Uid& uid : links_.take_lost_routed())
+        if (StoredBatch* const batch = parts_.store.find(uid))
+            fall_back(*batch, Purpose::reader, now);
+    if (!waiting_.empty()) send_waiting(now);
+    look_at_ = now + DirectLetters::kRoomPause;
+    if (!table_.old_hosts().empty() && std::exchange(holds_routed_, false)) flood_all(now);
+}
+
+std::optional<Instant> RouteCarrier::next_deadline() const {
+    return waiting_.empty() ? std::nullopt : std::optional(look_at_);
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,120 @@
+#pragma once
+
+#include "daemon/gossip/messages/direct_letters.h"
+#include "daemon/gossip/messages/intake.h"
+#include "daemon/gossip/routes/table.h"
+
+namespace hearsay::gossip {
+
+// Takes batches of routes to single hosts on direct links, and receives them. Where there is no
+// link, or it breaks, the batch is put on the flood, and so is all that lives when a host of an
+// older release appears.
+//
+// A publisher waits for the links to its members as it waits for its neighbours, but not for one
+// that has stalled, is a configured leaf or is too slow. What then finds no room on a link is left
+// out, and that host asks for it.
+class RouteCarrier {
+public:
+    // On a LAN a dial takes a few milliseconds.
+    static constexpr Duration kDialPatience = std::chrono::milliseconds(200);
+    static constexpr std::size_t kWaitingMax = 16'384;  // batches, for the dial of one host
+    // A publisher waits once a link has one window queued, and at least this.
+    static constexpr std::size_t kBacklogMin = std::size_t{64} << 10;
+    // With so much it also waits for a link that has stalled, until that counts as broken.
+    static constexpr std::size_t kBacklogMax = std::size_t{8} << 20;
+    // A reader is waited for down to DeliverySnapshot::kRateMin. A holder that is slower than this
+    // is replaced, up to kShunnedMax of them, as all may be equally slow.
+    static constexpr std::uint64_t kHolderRateMin = 1'000'000;
+    static constexpr std::size_t kShunnedMax = 2;
+    static constexpr Duration kShunnedFor = std::chrono::minutes(10);
+    static constexpr std::size_t kUncheckedBytesMax = std::size_t{16} << 20;
+
+    enum class Purpose : std::uint8_t {
+        reader,   // it has just been published
+        holder,   // likewise
+        fetched,  // the host has asked for it
+        spare,    // this host stops. It is not worth a flood
+    };
+
+    RouteCarrier(Core& core, MessageParts parts, Intake& intake, DirectLinks& links,
+                 DirectLetters& letters, const RouteTable& table)
+        : core_(core),
+          parts_(parts),
+          intake_(intake),
+          links_(links),
+          letters_(letters),
+          table_(table) {}
+
+    // Whether a link to that host stands or may come. It is dialled if need be.
+    bool reaches(const crypto::NodeId& host, Instant now) {
+        return letters_.way_to(host, kDialPatience, now) != DirectLetters::Way::flood;
+    }
+    bool is_shunned(const crypto::NodeId& holder, Instant now) const;
+    // False: there is no room for it now. Precondition: it is whole.
+    bool send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose, Instant now);
+    // The batches that are on their way to that host.
+    std::set<crypto::Uid> under_way(const crypto::NodeId& host) const;
+    // Without a host it is for all.
+    void send_letter(const RouteLetter& letter, const crypto::NodeId* host, Now now);
+    // The host for which the publisher has to wait.
+    std::optional<crypto::NodeId> slow_member(Instant now);
+    // Before a clean stop: what would be left on one other host is given to a second.
+    void hand_over(Instant now);
+    bool is_empty() const { return waiting_.empty(); }
+
+    // False: not now.
+    bool handle_batch(ByteView bytes, Instant now);
+    void handle_verdict(std::uint64_t key, bool is_valid, Now now);
+
+    void handle_timeout(Instant now);
+    std::optional<Instant> next_deadline() const;
+
+private:
+    struct Waiting {
+        crypto::Uid uid;
+        Purpose purpose{};
+    };
+    // A member whose link has been full.
+    struct Member {
+        bool is_reader = false;
+        bool is_outrun = false;
+        bool was_full = false;  // at the last look
+        Instant looked_at{};
+        std::uint64_t acked = 0;  // DirectLink's count of segments, then
+        // While it was full, since the rate was last judged.
+        Duration full_for{};
+        std::uint64_t bytes = 0;
+    };
+    struct Unchecked {
+        PendingBatch batch;
+        Instant published_at;
+    };
+
+    bool push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose);
+    void fall_back(StoredBatch& batch, Purpose purpose, Instant now);
+    static bool is_full(const DirectLink& link) {
+        return link.sender().backlog() > std::max(kBacklogMin, link.window());
+    }
+    void judge_rate(const crypto::NodeId& host, Member& member, const DirectLink& link,
+                    Instant now);
+    void send_waiting(Instant now);
+    void flood_all(Instant now);
+
+    Core& core_;
+    MessageParts parts_;
+    Intake& intake_;
+    DirectLinks& links_;
+    DirectLetters& letters_;
+    const RouteTable& table_;
+    std::map<crypto::NodeId, std::vector<Waiting>> waiting_;
+    Instant look_at_{};
+    std::map<crypto::NodeId, Member> members_;
+    std::map<crypto::NodeId, Instant> shunned_;  // until when
+    std::map<std::uint64_t, Unchecked> unchecked_;
+    std::size_t unchecked_bytes_ = 0;
+    std::uint64_t last_check_ = 0;
+    bool holds_routed_ = false;
+    bool has_handed_over_ = false;
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,390 @@
+#include "daemon/gossip/routes/fetcher.h"
+
+#include "config/text/glob.h"
+#include "daemon/gossip/statements/clock.h"
+
+namespace hearsay::gossip {
+namespace {
+
+// Heads reach a host some seconds late, and so may the last batches.
+constexpr Duration kHeadDelayMax = std::chrono::seconds(30);
+// Nothing that is older can be fetched.
+constexpr Duration kLookBackMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
+
+std::uint32_t age_to_ask(Instant time, Instant now) {
+    if (time == Instant::max() || time < now - 24 * kLookBackMax) return RouteRequest::kNoAge;
+    return static_cast<std::uint32_t>(whole_ms(std::max(now - time, Duration{})));
+}
+
+}  // namespace
+
+void RouteFetcher::begin() {
+    for (const auto& [key, numbers] : deliveries_.awaited())
+        if (wire::route_of(key.epoch) != 0) awaited_.insert(key);
+}
+
+Gaps::RouteSearch RouteFetcher::search_of(const StreamKey& key) const {
+    const auto search = searches_.find(key);
+    const auto route = table_.routes().find(key);
+    if (search == searches_.end() || route == table_.routes().end()) return {};
+    const RouteStatement& says = route->second.says;
+    return {std::max(search->second.searched_to, says.first - 1), says.first, says.topics};
+}
+
+// ---- what is wanted -----------------------------------------------------------------------------
+
+bool RouteFetcher::look_back(std::span<const std::string> patterns, const ReplayStart& start,
+                             Instant now) {
+    const auto arrived = start.after ? deliveries_.arrival_of(start.after->uid) : std::nullopt;
+    const Duration age = start.since.value_or(start.after ? kLookBackMax : Duration{});
+    const Instant began = arrived.value_or(now - age);
+    Demand demand{began, now};
+    if (arrived || (start.is_resuming && !start.after))
+        demand.owed_since = demand.resumed_since = began;
+    bool is_more = false;
+    for (const std::string& pattern : patterns) is_more |= wants_.add(pattern, demand, now);
+    follow_changes(now);
+    // Also a round that another reader has caused may bring what this one wants.
+    for (const StreamKey& key : active_) {
+        Search& search = searches_.at(key);
+        const auto is_read = [&](const std::string& topic) {
+            return std::ranges::any_of(patterns, [&](const std::string& own) {
+                return config::globs_overlap(own, topic);
+            });
+        };
+        if (std::ranges::none_of(table_.routes().at(key).says.topics, is_read)) continue;
+        if (!std::exchange(search.is_looking_back, true)) ++looking_back_;
+        if (start.in_order && !std::exchange(search.holds_order, true))
+            deliveries_.order().pause(key.publisher);
+    }
+    return is_more && demand.resumed_since < now && may_have_passed_unknown(began, now);
+}
+
+// Whether a route has had batches since then of which nothing says any more what they were about.
+// Just after a start its statement may be on its way, so they become holes instead.
+bool RouteFetcher::may_have_passed_unknown(Instant since, Instant now) {
+    bool has_found = false;
+    for (const auto* each = progress_.changed_after(0); each != nullptr;
+         each = progress_.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        if (wire::route_of(key.epoch) == 0 || entry.grown_at < since || is_own(key)) continue;
+        const auto route = table_.routes().find(key);
+        if (route != table_.routes().end())
+            has_found |= route->second.says.first > 1 && route->second.known_since > since;
+        else if (progress_.was_joining(now))
+            reopen(key, 1, true, now);
+        else
+            has_found = true;
+    }
+    return has_found;
+}
+
+bool RouteFetcher::may_live(const StreamKey& key, const Route& route, Instant now) const {
+    const RouteTable::Host* const publisher = table_.find(key.publisher);
+    const Progress::Entry* const entry = progress_.find(key);
+    return entry == nullptr ||
+           (publisher != nullptr && publisher->epoch == wire::run_of(key.epoch)) ||
+           now - entry->grown_at <
+               std::chrono::milliseconds(route.says.lifetime_ms) + kHeadDelayMax;
+}
+
+Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instant now) const {
+    const auto passes_filter = [&](const std::string& topic) {
+        return std::ranges::any_of(
+            filter_, [&](const std::string& own) { return config::globs_overlap(own, topic); });
+    };
+    Demand demand;
+    if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
+        std::ranges::any_of(route.says.topics, passes_filter))
+        demand = wants_.demand_for(route.says.topics);
+    if (awaited_.contains(key) || table_.is_kept_here(key, route, now))
+        demand.since = Instant::min();
+    return demand;
+}
+
+void RouteFetcher::follow_changes(Instant now) {
+    const bool has_new_hosts = hosts_version_ != table_.hosts_version();
+    const bool awaits_no_more = !awaited_.empty() && !deliveries_.awaits_any();
+    if (awaits_no_more) awaited_.clear();
+    const bool is_all = has_new_hosts || awaits_no_more || wants_version_ != wants_.version() ||
+                        filter_ != core_.config.flood.topics;
+    for (const StreamKey& key : table_.take_changed()) follow_route(key, now);
+    if (!is_all) return;
+    hosts_version_ = table_.hosts_version();
+    wants_version_ = wants_.version();
+    filter_ = core_.config.flood.topics;
+    for (auto& [key, search] : searches_) {
+        follow_route(key, now);
+        if (has_new_hosts) follow_hosts(key, search, table_.routes().at(key), now);
+    }
+}
+
+void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
+    if (is_own(key)) return;
+    const auto route = table_.routes().find(key);
+    Search& search = searches_[key];
+    if (route == table_.routes().end() || route->second.says.first != search.first) {
+        stop_looking_back(key, search);
+        active_.erase(key);
+        progress_.set_unwanted_from(key, UINT64_MAX, now);
+        if (route == table_.routes().end()) return void(searches_.erase(key));
+        search = {.first = route->second.says.first};
+    }
+    const Demand before = std::exchange(search.demand, demand_for(key, route->second, now));
+    const bool is_resumed = search.demand.resumed_since < before.resumed_since;
+    if (!before.covers(search.demand) || is_resumed) {
+        // A head may have come before the word that the route has a further topic.
+        const Progress::Entry* const entry = progress_.find(key);
+        const bool was_passed_over = entry != nullptr && entry->unwanted_from != UINT64_MAX &&
+                                     search.demand.owed_since < now - Gaps::kInquireAfter;
+        widen(key, search, is_resumed || was_passed_over, now);
+    }
+    pass_over_old(key, search, now);
+}
+
+// What has not come becomes a hole again, and is passed over anew as far as it is known to be old.
+void RouteFetcher::widen(const StreamKey& key, Search& search, bool takes_back_excuses,
+                         Instant now) {
+    search.old_to = search.excused_to = search.searched_to = 0;
+    search.expired_to = search.asked_all_to = 0;
+    search.round.reset();
+    make_due(key, search);
+    reopen(key, search.first, takes_back_excuses, now);
+}
+
+void RouteFetcher::reopen(const StreamKey& key, std::uint64_t first, bool takes_back_excuses,
+                          Instant now) {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr) return;
+    progress_.set_unwanted_from(key, UINT64_MAX, now);
+    RangeSet numbers;
+    numbers.add({first, entry->head});
+    parts_.streams.reopen(key, numbers, now);
+    if (takes_back_excuses) progress_.set_excused_to(key, std::min(entry->excused_to, first - 1));
+}
+
+// A member that has gone may have left one with more than this host has. One that has come may have
+// what was missing.
+void RouteFetcher::follow_hosts(const StreamKey& key, Search& search, const Route& route,
+                                Instant now) {
+    if (!search.demand || !may_live(key, route, now)) return;
+    std::uint64_t digest = 0;
+    for (const RouteTable::Host* const member : table_.members_of(key, route))
+        digest += first_bytes_of(member->id) ^ member->epoch;
+    const Progress::Entry* const entry = progress_.find(key);
+    if (std::exchange(search.members_digest, digest) == digest &&
+        (entry == nullptr || missing(key, search, {1, entry->head}).empty()))
+        return;
+    search.asked_all_to = 0;
+    search.offerers.clear();
+    make_due(key, search);
+}
+
+void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant now) {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr) return;
+    deliveries_.note_skipped();
+    if (!search.demand) return progress_.set_unwanted_from(key, search.first, now);
+    search.old_to = std::max(search.old_to, entry->last_before(search.demand.since).number);
+    progress_.account(key, {search.first, search.old_to});
+    const std::uint64_t excused =
+        std::max(search.excused_to, entry->last_before(search.demand.owed_since).number);
+    // The holes of an earlier route on this stream may have been for anybody.
+    if (excused > entry->excused_to && entry->reported_to() + 1 >= search.first)
+        progress_.set_excused_to(key, excused);
+}
+
+void RouteFetcher::look_at_holes(Instant now) {
+    std::vector<StreamKey> keys;
+    for (const StreamKey& key : progress_.with_holes())
+        if (wire::route_of(key.epoch) != 0 && searches_.contains(key)) keys.push_back(key);
+    for (const StreamKey& key : keys) {
+        Search& search = searches_.at(key);
+        pass_over_old(key, search, now);
+        const auto hole =
+            progress_.find(key)->first_hole(std::max(search.searched_to + 1, search.first));
+        if (!hole || search.round) continue;
+        if (std::exchange(search.hole, hole->first) != hole->first) search.hole_since = now;
+        if (now - search.hole_since >= kHolePatience) make_due(key, search);
+    }
+}
+
+// ---- rounds -------------------------------------------------------------------------------------
+
+void RouteFetcher::make_due(const StreamKey& key, Search& search) {
+    search.is_due = true;
+    active_.insert(key);
+    tick_at_ = {};
+}
+
+// The lowest ones. What has been reported is among them, as a late copy is still delivered.
+std::vector<wire::NumberRange> RouteFetcher::missing(const StreamKey& key, const Search& search,
+                                                     wire::NumberRange within) const {
+    std::vector<wire::NumberRange> ranges;
+    const Stream* const stream = parts_.streams.find(key);
+    within.first = std::max({within.first, search.first, search.old_to + 1, search.expired_to + 1});
+    while (within.first <= within.last && ranges.size() < RouteRequest::kRangesMax) {
+        const auto allowed = parts_.forbidden.first_allowed(key, within.first);
+        if (!allowed || *allowed > within.last) break;
+        wire::NumberRange range{*allowed, within.last};
+        if (stream != nullptr && range.first <= stream->settled.top()) {
+            const std::uint64_t top = std::min(stream->settled.top(), within.last);
+            range = stream->settled.next_missing(range.first - 1)
+                        .value_or(wire::NumberRange{top + 1, within.last});
+            range.last = std::min(range.last, within.last);
+        }
+        if (range.first > range.last) break;
+        ranges.push_back(range);
+        within.first = range.last + 1;
+    }
+    return ranges;
+}
+
+void RouteFetcher::begin_round(const StreamKey& key, Search& search, Instant now) {
+    search.is_due = false;
+    const Route& route = table_.routes().at(key);
+    const Progress::Entry* const entry = progress_.find(key);
+    Round& round = search.round.emplace(Round{{}, entry == nullptr ? 0 : entry->head});
+    round.is_final = !search.demand || !may_live(key, route, now);
+    if (round.is_final) return;
+    for (const RouteTable::Host* const member : table_.members_of(key, route))
+        round.sources.push_back(member->id);
+    for (const crypto::NodeId& host : search.offerers)
+        if (std::ranges::count(round.sources, host) == 0) round.sources.push_back(host);
+    std::ranges::reverse(round.sources);
+}
+
+// False: there is nothing more to be had from it.
+bool RouteFetcher::ask_source(const StreamKey& key, Search& search, Now now) {
+    Round& round = *search.round;
+    const bool is_late = now.monotonic >= round.until;
+    if (table_.find(round.sources.back()) == nullptr) return false;
+    const bool awaits_page = round.awaited != 0 && intake_.is_missing(key, round.awaited);
+    if (round.request != 0 || awaits_page) {
+        if (!is_late) return true;
+        if (round.request != 0 || ++round.tries == kTriesMax) {
+            round.is_incomplete = true;
+            return false;
+        }
+        round.next = round.page_first;
+    } else {
+        round.tries = 0;
+    }
+    RouteRequest request{key};
+    if (round.knows_source) {
+        request.wanted = missing(key, search, {round.next, round.last});
+        if (request.wanted.empty()) return false;
+        round.page_first = request.wanted.front().first;
+    } else {
+        request.ages_ms = {age_to_ask(search.demand.since, now.monotonic),
+                           age_to_ask(search.demand.owed_since, now.monotonic)};
+    }
+    round.request = request.id = last_request_ = last_request_ % UINT32_MAX + 1;
+    round.awaited = 0;
+    round.until = now.monotonic + kReplyWait;
+    carrier_.send_letter(request, &round.sources.back(), now);
+    return true;
+}
+
+bool RouteFetcher::advance(const StreamKey& key, Search& search, Now now) {
+    Round& round = *search.round;
+    for (; !round.sources.empty(); round.sources.pop_back()) {
+        const bool was_incomplete = round.is_incomplete;
+        if (ask_source(key, search, now)) return true;
+        if (round.is_final && round.is_incomplete == was_incomplete && round.knows_source)
+            return false;
+        round = {.sources = std::move(round.sources),
+                 .last = round.last,
+                 .is_incomplete = round.is_incomplete};
+    }
+    if (round.has_asked_all) return now.monotonic < round.until;
+    const auto wanted = missing(key, search, {search.asked_all_to + 1, round.last});
+    if (round.is_final || wanted.empty() || table_.hosts().empty()) return false;
+    RouteRequest request{key};
+    request.wanted = wanted;
+    request.wanted.back().last =
+        wanted.size() < RouteRequest::kRangesMax ? wanted.back().last : round.last;
+    carrier_.send_letter(request, nullptr, now);
+    search.asked_all_to = round.last;
+    round.has_asked_all = true;
+    round.until = now.monotonic + kOfferWait;
+    return true;
+}
+
+void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) {
+    const Round round = *std::exchange(search.round, std::nullopt);
+    search.hole_since = now;
+    if (search.is_due) return;  // there is news, such as an offer
+    active_.erase(key);
+    stop_looking_back(key, search);
+    if (round.is_incomplete) return;
+    search.searched_to = std::max(search.searched_to, round.last);
+    if (round.is_final && round.knows_source) search.expired_to = round.last;
+}
+
+void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {
+    if (std::exchange(search.is_looking_back, false)) --looking_back_;
+    if (std::exchange(search.holds_order, false)) deliveries_.order().resume(key.publisher);
+}
+
+void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& reply, Now now) {
+    const StreamKey& key = reply.stream;
+    const auto found = searches_.find(key);
+    if (found == searches_.end() || !found->second.demand) return;
+    Search& search = found->second;
+    const auto time_of = [&](const RouteReply::Dated& dated) {
+        return now.monotonic - std::chrono::milliseconds(dated.age_ms);
+    };
+    const bool is_awaited = search.round && search.round->request == reply.id && reply.id != 0 &&
+                            search.round->sources.back() == from;
+    if (!is_awaited && reply.id != 0) return;
+    progress_.note_claim(key, reply.head.number, time_of(reply.head), now.monotonic);
+    if (!is_awaited) {
+        if (search.offerers.size() == kOfferersMax || std::ranges::count(search.offerers, from) > 0)
+            return;
+        search.offerers.push_back(from);
+        return make_due(key, search);
+    }
+    const auto believe = [&](std::uint64_t& last, const RouteReply::Dated& dated, Instant before) {
+        if (time_of(dated) < before)
+            last = std::max(last, std::min(dated.number, reply.head.number));
+    };
+    believe(search.old_to, reply.dated[0], search.demand.since);
+    believe(search.excused_to, reply.dated[1], search.demand.owed_since);
+    pass_over_old(key, search, now.monotonic);
+
+    Round& round = *search.round;
+    round.is_final = reply.is_final && from == key.publisher;
+    if (!std::exchange(round.knows_source, true)) {
+        round.last = std::max(round.last, reply.head.number);
+    } else if (reply.looked_to < round.page_first) {
+        return;  // it has no room, which counts as no reply
+    } else {
+        round.next = reply.looked_to + 1;
+        round.awaited = reply.last_sent;
+        round.until = now.monotonic + kReplyWait;
+    }
+    round.request = 0;
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+void RouteFetcher::handle_timeout(Now now) {
+    if (searches_.empty()) return;
+    if (tick_at_ <= now.monotonic) look_at_holes(now.monotonic);
+    for (auto next = active_.begin(); next != active_.end();) {
+        const StreamKey key = *next++;
+        Search& search = searches_.at(key);
+        if (!search.round) begin_round(key, search, now.monotonic);
+        if (!advance(key, search, now)) end_round(key, search, now.monotonic);
+    }
+    if (tick_at_ <= now.monotonic) tick_at_ = now.monotonic + kTick;
+}
+
+std::optional<Instant> RouteFetcher::next_deadline() const {
+    const bool is_busy =
+        !active_.empty() || (!searches_.empty() && !progress_.with_holes().empty());
+    return is_busy ? std::optional(tick_at_) : std::nullopt;
+}
+
+}  // namespace hearsay::gossip

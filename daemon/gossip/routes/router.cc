@@ -1,0 +1,259 @@
+#include "daemon/gossip/routes/router.h"
+
+#include "config/text/glob.h"
+#include "daemon/gossip/statements/clock.h"
+
+namespace hearsay::gossip {
+namespace {
+
+template <typename Test>
+bool all_topics(const Draft& draft, const Test& test) {
+    return test(draft.topic) && std::ranges::all_of(draft.more_topics, test, &Draft::Topic::name);
+}
+
+bool matches_one_of(const std::vector<std::string>& patterns, std::string_view topic) {
+    return std::ranges::any_of(
+        patterns, [&](const std::string& pattern) { return config::glob_matches(pattern, topic); });
+}
+
+// Such batches are never mixed with others.
+bool is_for_subscribers(const Draft& draft) {
+    return !draft.is_copy &&
+           (draft.letter.empty() || Letter::Kind{draft.letter[0]} == Letter::Kind::message) &&
+           !config::glob_matches(config::kInternalTopics, draft.topic) &&
+           !config::glob_matches(config::kDutyTopics, draft.topic);
+}
+
+}  // namespace
+
+// ---- who reads a batch --------------------------------------------------------------------------
+
+bool Router::is_routed(const Draft& draft) const {
+    const std::vector<std::string>& routed = core_.config.flood.routed;
+    return draft.has_jobs || (!routed.empty() && all_topics(draft, [&](const std::string& topic) {
+               return matches_one_of(routed, topic);
+           }));
+}
+
+// nullopt: too many, or not all hosts have said.
+std::optional<Router::Hosts> Router::readers_of(const Draft& draft) const {
+    if (!table_.knows_all_interests()) return std::nullopt;
+    Hosts readers;
+    for (const RouteTable::Host& host : table_.hosts()) {
+        if (all_topics(draft, [&](const std::string& topic) {
+                return !host.interest->reads(topic, !draft.letter.empty());
+            }))
+            continue;
+        if (readers.size() == RouteStatement::kMembersMax) return std::nullopt;
+        readers.push_back(host.id);
+    }
+    return readers;
+}
+
+std::uint64_t Router::group_of(const Draft& draft) const {
+    const auto readers = is_routed(draft) ? readers_of(draft) : std::nullopt;
+    if (!readers) return 0;
+    std::uint64_t group = 1;
+    for (const crypto::NodeId& reader : *readers) group += first_bytes_of(reader);
+    return group;
+}
+
+bool Router::is_read_by_others(const Route& route, std::string_view pattern) const {
+    return std::ranges::any_of(table_.hosts(), [&](const RouteTable::Host& host) {
+        return host.interest != nullptr && !std::ranges::binary_search(route.readers, host.id) &&
+               host.interest->reads(pattern, route.is_addressed());
+    });
+}
+
+// ---- choosing a route ---------------------------------------------------------------------------
+
+// False: its statement has no room for that topic.
+bool Router::cover(Route& route, const std::string& topic) const {
+    std::vector<std::string>& topics = route.says.topics;
+    if (matches_one_of(topics, topic)) return true;
+    std::string added = topic;
+    if (topics.size() >= kExactTopicsMax) {
+        std::size_t size = 0;
+        for (const std::string& known : topics)
+            size = std::max(size, static_cast<std::size_t>(std::ranges::mismatch(topic, known).in1 -
+                                                           topic.begin()));
+        while (size < topic.size() && is_read_by_others(route, config::starred(topic, size)))
+            ++size;
+        if (size < topic.size()) added = config::starred(topic, size);
+    }
+    std::erase_if(topics,
+                  [&](const std::string& known) { return config::glob_covers(added, known); });
+    topics.push_back(std::move(added));
+    return route.says.fits();
+}
+
+// False: too few can be reached.
+bool Router::choose_holders(Route& route, Instant now) {
+    const std::size_t needed = route.copies - std::min(route.copies, 1 + route.readers.size());
+    const auto is_fit = [&](const crypto::NodeId& id) {
+        const RouteTable::Host* const host = table_.find(id);
+        return host != nullptr && !host->is_leaf && !carrier_.is_shunned(id, now) &&
+               carrier_.reaches(id, now);
+    };
+    std::erase_if(route.holders, std::not_fn(is_fit));
+    if (route.holders.size() == needed) return true;
+    std::size_t tries = needed + kSpareCandidates;
+    for (const crypto::NodeId& id : table_.holders_for(core_.self_id)) {
+        if (std::ranges::count(route.readers, id) + std::ranges::count(route.holders, id) > 0)
+            continue;
+        if (is_fit(id)) route.holders.push_back(id);
+        if (route.holders.size() == needed || --tries == 0) break;
+    }
+    return route.holders.size() == needed;
+}
+
+// Whether it costs less than the flood.
+bool Router::is_narrow(const Route& route) const {
+    const auto& sites = core_.sites.site_of;
+    const auto own = sites.find(core_.self_id);
+    if (own == sites.end()) return true;
+    std::map<std::size_t, std::size_t> counts;
+    return std::ranges::none_of(route.readers, [&](const crypto::NodeId& reader) {
+        const auto site = sites.find(reader);
+        return site != sites.end() && site->second != own->second &&
+               ++counts[site->second] > kMembersPerSiteMax;
+    });
+}
+
+// A stream is used again once every host takes its last statement to have ended.
+std::optional<Router::Route> Router::new_route(const Draft& draft, Hosts readers,
+                                               WallTime now) const {
+    const std::uint64_t margin_ms = 2 * whole_ms(core_.config.flood.clock_skew_max);
+    for (std::uint64_t number = 1; number <= wire::kRoutesMax; ++number) {
+        const auto used = routes_.find(number);
+        if (used != routes_.end() && now.ms < used->second.until_ms + margin_ms) continue;
+        Route route{
+            epoch_ | number << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch),
+            std::move(readers), RouteStatement::copies_for(draft.lifetime_ms)};
+        if (const auto last = last_.find(route.epoch); last != last_.end())
+            route.says.first = last->second.seq + 1;
+        return route;
+    }
+    return std::nullopt;
+}
+
+// Makes that route fit the draft, and states what has changed. False: it cannot carry the draft.
+bool Router::take(Route route, const Draft& draft, Now now) {
+    const RouteStatement said = route.says;
+    if (!all_topics(draft, [&](const std::string& topic) { return cover(route, topic); }) ||
+        !is_narrow(route) || !choose_holders(route, now.monotonic))
+        return false;
+    route.says.lifetime_ms = std::max(route.says.lifetime_ms, draft.lifetime_ms);
+    route.says.members.clear();
+    for (const Hosts* const hosts : {&route.readers, &route.holders})
+        for (const crypto::NodeId& id : *hosts) route.says.members.push_back(first_bytes_of(id));
+    const std::uint64_t ends_ms = now.wall.ms + draft.lifetime_ms;
+    route.used_until_ms = std::max(route.used_until_ms, ends_ms);
+    // After a step of the clock, the statement may have ended early.
+    if (route.says != said || route.until_ms < ends_ms + whole_ms(kStatedAheadMin) ||
+        !table_.routes().contains({core_.self_id, route.epoch})) {
+        route.until_ms = route.used_until_ms + whole_ms(kStatedAhead);
+        if (!statements_.take(1, now.monotonic) ||
+            board_.set(
+                {route_key(route.epoch), encode_route(route.says), route.until_ms, false, true},
+                now))
+            return false;
+    }
+    routes_.insert_or_assign(wire::route_of(route.epoch), std::move(route));
+    return true;
+}
+
+// 0: there is none.
+std::uint64_t Router::find_route(const Draft& draft, Now now) {
+    auto readers = readers_of(draft);
+    const std::size_t copies = RouteStatement::copies_for(draft.lifetime_ms);
+    // A route that spares nobody is no better than the flood, which also has detours.
+    if (!readers || std::max(readers->size(), copies - 1) >= table_.hosts().size() ||
+        !mixing_.is_on(now.monotonic) || epoch_ >> wire::kRouteShift != 0)
+        return 0;
+    bool reaches_all = true;
+    for (const crypto::NodeId& reader : *readers)
+        reaches_all &= carrier_.reaches(reader, now.monotonic);
+    if (!reaches_all) return 0;
+    for (const auto& [number, route] : routes_) {
+        if (route.is_resting || route.readers != *readers || route.copies != copies ||
+            route.is_addressed() == draft.letter.empty() || route.until_ms <= now.wall.ms)
+            continue;
+        if (take(route, draft, now)) return number;
+    }
+    auto route = new_route(draft, std::move(*readers), now.wall);
+    const std::uint64_t number = route ? wire::route_of(route->epoch) : 0;
+    return route && take(std::move(*route), draft, now) ? number : 0;
+}
+
+// Readers wait for a batch for no longer than PublisherOrder::kPatience.
+void Router::name_followed(Draft& draft, Instant now) {
+    if (routes_.empty() || !mixing_.is_on(now)) return;
+    const std::uint64_t own =
+        epoch_ | draft.route << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch);
+    for (const auto& [epoch, last] : last_)
+        if (epoch != own && (draft.route != 0 || wire::route_of(epoch) != 0) &&
+            now - last.at < 2 * PublisherOrder::kPatience)
+            append_followed({epoch, last.seq}, draft.follows);
+    if (!draft.follows.empty()) mixing_.note_mixed(draft);
+}
+
+void Router::plan(Draft& draft, Now now) {
+    is_read_ = is_for_subscribers(draft);
+    if (!is_read_) return;
+    handle_timeout(now);
+    if (is_routed(draft)) {
+        table_.ask_interests(now.monotonic);
+        draft.route = find_route(draft, now);
+    } else {
+        advisor_.note_flooded(draft, now.monotonic);
+    }
+    name_followed(draft, now.monotonic);
+}
+
+void Router::send(StoredBatch& batch, Instant now) {
+    if (is_read_) last_[batch.header.epoch] = {batch.header.seq, now};
+    if (!batch.is_routed) return;
+    core_.count(Counter::batches_routed);
+    const Route& route = routes_.at(wire::route_of(batch.header.epoch));
+    for (const crypto::NodeId& reader : route.readers)
+        carrier_.send(batch, reader, RouteCarrier::Purpose::reader, now);
+    for (const crypto::NodeId& holder : route.holders)
+        carrier_.send(batch, holder, RouteCarrier::Purpose::holder, now);
+}
+
+// ---- when readers change ------------------------------------------------------------------------
+
+// A new reader has asked how far the route goes, but more may have followed before its interest
+// came.
+void Router::handle_timeout(Now now) {
+    if (std::exchange(epoch_, core_.epoch) != core_.epoch) {
+        routes_.clear();
+        last_.clear();
+    }
+    if (std::exchange(table_version_, table_.version()) == table_.version()) return;
+    for (auto& [number, route] : routes_) {
+        const bool was_in_use =
+            !std::exchange(route.is_resting, false) && now.wall.ms < route.used_until_ms;
+        for (const RouteTable::Host& host : table_.hosts()) {
+            const auto is_read = [&, &route = route](const std::string& pattern) {
+                return host.interest->reads(pattern, route.is_addressed());
+            };
+            if (host.interest == nullptr || std::ranges::binary_search(route.readers, host.id) ||
+                std::ranges::none_of(route.says.topics, is_read))
+                continue;
+            route.is_resting = true;
+            if (was_in_use) server_.offer({core_.self_id, route.epoch}, host.id, now);
+        }
+    }
+}
+
+RoutingSnapshot Router::snapshot(Now now) const {
+    RoutingSnapshot result{{}, advisor_.advice(now.monotonic), table_.old_hosts()};
+    for (const auto& [number, route] : routes_)
+        if (now.wall.ms < route.used_until_ms)
+            result.routes.push_back({route.says.topics, route.readers, route.holders});
+    return result;
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,97 @@
+#pragma once
+
+#include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/routes/advisor.h"
+#include "daemon/gossip/routes/server.h"
+
+namespace hearsay::gossip {
+
+// The publisher's side of routes: decides for each batch whether it takes one, and which.
+//
+// A route is a further stream of this host. Its readers never change, so topics share one while the
+// same hosts read them. Its patterns only grow, and never beyond what other hosts do not read. When
+// one of those begins to, the route rests and its topics go to another.
+//
+// Whatever finds no route is flooded, which is always right.
+class Router {
+public:
+    // Further topics of a route are covered by wider patterns, as each change is flooded.
+    static constexpr std::size_t kExactTopicsMax = 4;
+    static constexpr double kStatementRate = 10;
+    static constexpr double kStatementBurst = 128;
+    // A statement lasts for up to so long after the last message of its route, and at least for the
+    // second, in which that message's loss is reported.
+    static constexpr Duration kStatedAhead = std::chrono::minutes(10);
+    static constexpr Duration kStatedAheadMin = std::chrono::minutes(1);
+    // More copies would cross the link to another site than on the flood.
+    static constexpr std::size_t kMembersPerSiteMax = 2;
+    // So many hosts are tried as holders, beyond those that are needed.
+    static constexpr std::size_t kSpareCandidates = 3;
+
+    Router(Core& core, const Membership& membership, Board& board, Mixing& mixing,
+           RouteTable& table, RouteCarrier& carrier, RouteServer& server)
+        : core_(core),
+          board_(board),
+          mixing_(mixing),
+          table_(table),
+          carrier_(carrier),
+          server_(server),
+          advisor_(membership, table) {}
+
+    // Sets its route and what it follows.
+    void plan(Draft& draft, Now now);
+    // The batch of the draft that was planned last.
+    void send(StoredBatch& batch, Instant now);
+    // See PublishGate::route_group_of.
+    std::uint64_t group_of(const Draft& draft) const;
+
+    void handle_timeout(Now now);
+    RoutingSnapshot snapshot(Now now) const;
+
+private:
+    using Hosts = std::vector<crypto::NodeId>;
+    struct Route {
+        std::uint64_t epoch = 0;  // of its stream
+        Hosts readers;
+        std::size_t copies = 0;
+        Hosts holders{};
+        RouteStatement says{};
+        std::uint64_t until_ms = 0;       // of the statement
+        std::uint64_t used_until_ms = 0;  // the end of its last batch
+        bool is_resting = false;
+
+        bool is_addressed() const { return (epoch & wire::kLetterEpoch) != 0; }
+    };
+    // Of a stream, for subscribers.
+    struct LastBatch {
+        std::uint64_t seq = 0;
+        Instant at{};
+    };
+
+    bool is_routed(const Draft& draft) const;
+    std::optional<Hosts> readers_of(const Draft& draft) const;
+    bool is_read_by_others(const Route& route, std::string_view pattern) const;
+    bool cover(Route& route, const std::string& topic) const;
+    bool choose_holders(Route& route, Instant now);
+    bool is_narrow(const Route& route) const;
+    std::optional<Route> new_route(const Draft& draft, Hosts readers, WallTime now) const;
+    bool take(Route route, const Draft& draft, Now now);
+    std::uint64_t find_route(const Draft& draft, Now now);
+    void name_followed(Draft& draft, Instant now);
+
+    Core& core_;
+    Board& board_;
+    Mixing& mixing_;
+    RouteTable& table_;
+    RouteCarrier& carrier_;
+    RouteServer& server_;
+    RouteAdvisor advisor_;
+    std::uint64_t epoch_ = 0;
+    std::map<std::uint64_t, Route> routes_;    // by wire::route_of()
+    std::map<std::uint64_t, LastBatch> last_;  // by epoch
+    bool is_read_ = false;                     // of the last draft: subscribers get it
+    std::uint64_t table_version_ = 0;
+    TokenBucket statements_{kStatementRate, kStatementBurst};
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,98 @@
+#include "daemon/gossip/routes/wants.h"
+
+#include <algorithm>
+
+#include "config/settings/config.h"
+#include "config/text/glob.h"
+
+namespace hearsay::gossip {
+
+void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bool lingers,
+                        Instant now) {
+    std::set<std::string> read;
+    for (const std::string& pattern : patterns)
+        if (!config::glob_covers(config::kInternalTopics, pattern)) read.insert(pattern);
+    const auto few = config::covering_patterns(std::move(read), kCountMax, SIZE_MAX);
+    for (const std::string& pattern : few) {
+        if (wants_.contains(pattern)) continue;
+        Demand demand = demand_covering(pattern);
+        demand.add({since, since});
+        wants_[pattern].demand = demand;
+        ++version_;
+    }
+    for (auto& [pattern, want] : wants_) {
+        const bool was_read = std::exchange(want.is_read, std::ranges::binary_search(few, pattern));
+        if (was_read && !want.is_read && lingers) want.until = now + kLinger;
+        if (want.is_read && want.demand.owed_since == Instant::max()) {
+            want.demand.owed_since = since;
+            ++version_;
+        }
+    }
+    if (!lingers) expire(now);
+    limit();
+}
+
+bool Wants::add(const std::string& pattern, const Demand& demand, Instant now) {
+    if (config::glob_covers(config::kInternalTopics, pattern)) return false;
+    Demand known = demand_covering(pattern);
+    if (known.covers(demand)) return false;
+    known.add(demand);
+    Want& want = wants_[pattern];
+    want.demand = known;
+    want.until = now + kLinger;
+    ++version_;
+    limit();
+    return true;
+}
+
+// A wider and newer pattern may stand for a reader that is still there, as readers are summed up.
+bool Wants::is_needed(const std::string& pattern, const Want& want) const {
+    return std::ranges::any_of(wants_, [&](const auto& other) {
+        return other.second.is_read && !other.second.demand.covers(want.demand) &&
+               config::glob_covers(other.first, pattern);
+    });
+}
+
+void Wants::expire(Instant now) {
+    for (auto next = wants_.begin(); next != wants_.end();) {
+        auto& [pattern, want] = *next++;
+        if (want.is_read || now < want.until) continue;
+        if (is_needed(pattern, want)) {
+            want.until = now + kLinger;
+        } else {
+            wants_.erase(std::prev(next));
+            ++version_;
+        }
+    }
+}
+
+void Wants::limit() {
+    const auto last_used = [](const auto& one) {
+        return one.second.is_read ? Instant::max() : one.second.until;
+    };
+    while (wants_.size() > 2 * kCountMax)
+        wants_.erase(std::ranges::min_element(wants_, {}, last_used));
+}
+
+Demand Wants::demand_for(std::span<const std::string> patterns) const {
+    Demand demand;
+    for (const auto& [own, want] : wants_)
+        for (const std::string& pattern : patterns)
+            if (config::globs_overlap(own, pattern)) demand.add(want.demand);
+    return demand;
+}
+
+Demand Wants::demand_covering(std::string_view pattern) const {
+    Demand demand;
+    for (const auto& [own, want] : wants_)
+        if (config::glob_covers(own, pattern)) demand.add(want.demand);
+    return demand;
+}
+
+std::set<std::string> Wants::patterns() const {
+    std::set<std::string> all;
+    for (const auto& [pattern, want] : wants_) all.insert(all.end(), pattern);
+    return all;
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+
+#include "base/time.h"
+
+namespace hearsay::gossip {
+
+// How far back this host wants some topics. Instant::max(): not at all.
+struct Demand {
+    Instant since = Instant::max();       // what was published later is fetched if it lives
+    Instant owed_since = Instant::max();  // and is a gap if it does not
+    // The same, of a reader that goes on where it was: also what this host has passed over before.
+    Instant resumed_since = Instant::max();
+
+    explicit operator bool() const { return since != Instant::max(); }
+    bool covers(const Demand& other) const {
+        return since <= other.since && owed_since <= other.owed_since;
+    }
+    void add(const Demand& other) {
+        since = std::min(since, other.since);
+        owed_since = std::min(owed_since, other.owed_since);
+        resumed_since = std::min(resumed_since, other.resumed_since);
+    }
+};
+
+// The patterns that programs on this host read, and since when. A pattern stays for kLinger after
+// its last reader, so a program that restarts changes no route.
+//
+// Bound: more than kCountMax patterns are replaced by wider ones, and at most as many linger.
+class Wants {
+public:
+    static constexpr Duration kLinger = std::chrono::minutes(1);
+    static constexpr std::size_t kCountMax = 256;
+
+    // `since`: from when on those are wanted that are new.
+    void set_readers(const std::set<std::string>& patterns, Instant since, bool lingers,
+                     Instant now);
+    // False: all of that was wanted already.
+    bool add(const std::string& pattern, const Demand& demand, Instant now);
+    void expire(Instant now);
+
+    // Of topics that match any of these patterns.
+    Demand demand_for(std::span<const std::string> patterns) const;
+    // What is wanted of all topics that match this one.
+    Demand demand_covering(std::string_view pattern) const;
+    std::set<std::string> patterns() const;
+    // Rises with every change.
+    std::uint64_t version() const { return version_; }
+
+private:
+    struct Want {
+        Demand demand;
+        bool is_read = false;
+        Instant until = Instant::min();  // if it is not
+    };
+
+    bool is_needed(const std::string& pattern, const Want& want) const;
+    void limit();
+
+    std::map<std::string, Want> wants_;
+    std::uint64_t version_ = 0;
+};
+
+}  // namespace hearsay::gossip
