@@ -2,14 +2,18 @@
 import collections
 import concurrent.futures
 import contextlib
+import datetime
+import itertools
 import os
 import pathlib
 import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
+import unittest.mock
 
 import celery
 import kombu
@@ -42,7 +46,7 @@ class Case(unittest.TestCase):
         (self.folder / "notes").touch()
 
     def start_worker(self, host, name, command=WORKER):
-        command = [*command, "--hostname", f"{name}@test"]
+        command = [*command, "--hostname", f"{name}@test", "--include", "libraries.celery_tasks"]
         worker = subprocess.Popen(command, start_new_session=True, cwd=self.folder, env={
             **os.environ, "HEARSAY_SOCKET": host.path, "NOTES": str(self.folder / "notes"), "C_FORCE_ROOT": "1",
             "PYTHONPATH": f"{ROOT}/client/python:{ROOT}/tests"})
@@ -51,6 +55,9 @@ class Case(unittest.TestCase):
 
     def await_workers(self, count):
         eventually(lambda: [queue["workers"] for queue in self.client.queues()] == [count], f"{count} workers")
+
+    def await_empty_queue(self, seconds=PATIENCE):
+        eventually(lambda: not self.client.queue_jobs("celery"), "all tasks to be acknowledged", seconds)
 
     def notes(self):
         return (self.folder / "notes").read_text().splitlines()
@@ -70,9 +77,14 @@ class Features(Case):
         with self.subTest("countdown"):
             began, later = time.time(), send("clock", countdown=1)
             self.assertGreater(later.get(WAIT), began + 1)
+            self.await_empty_queue()  # a result can overtake its task's acknowledgement
             send("clock", countdown=3600)
-            self.assertEqual(len(self.client.queue_jobs("celery", state="delayed")), 1)
-            self.assertEqual(self.app.control.purge(), 1)
+            send("clock", eta=datetime.datetime.utcnow() + datetime.timedelta(hours=1))
+            self.assertEqual(len(self.client.queue_jobs("celery", state="delayed")), 2)
+            self.assertEqual(self.app.control.purge(), 2)
+        with self.subTest("arguments or a result that are too large"):
+            self.assertRaisesRegex(kombu.exceptions.EncodeError, "1 MiB", send, "add", ("x" * 800_000, ""))
+            self.assertRaisesRegex(kombu.exceptions.EncodeError, "1 MiB", send("text", (800_000,)).get, WAIT)
         with self.subTest("retries"):
             self.assertEqual(send("flaky", (2,)).get(WAIT), 2)
             self.assertRaisesRegex(OSError, "not now", send("flaky", (3,)).get, WAIT)
@@ -98,7 +110,7 @@ class Features(Case):
             eventually(lambda: {"crashes 1", "ends 0"} <= set(self.notes()), "both to run")
             worker.terminate()
             self.assertEqual(worker.wait(WAIT), 0)
-            eventually(lambda: not self.client.queue_jobs("celery"), "all to be acknowledged")
+            self.await_empty_queue()
 
     def test_the_application_of_the_manual(self):
         self.begin(1)
@@ -107,7 +119,7 @@ class Features(Case):
         self.assertEqual(self.app.send_task("shop.add", (2, 3)).get(WAIT), 5)
 
     def test_routing_and_what_is_refused(self):
-        def received(key, durable):
+        def received(key, durable, expected=()):
             got, name = [], f"q{len(names)}"
             names.append(name)
             queue = kombu.Queue(name, exchange, key, auto_delete=not durable)
@@ -115,26 +127,163 @@ class Features(Case):
                 for each in keys:
                     connection.Producer().publish(each, exchange=exchange, routing_key=each)
                 connection.Producer().publish("end", routing_key=name)
-                while "end" not in got:
+                while not {"end", *expected} <= set(got):  # different bindings keep no order
                     connection.drain_events(timeout=WAIT)
                 with contextlib.suppress(socket.timeout):
                     connection.drain_events(timeout=0.1)
-            return sorted(set(got) - {"end"})
+            return sorted(each for each in got if each != "end")
 
         self.begin(1)
         connection, names = self.enterContext(kombu.Connection(self.url)), []
-        keys = ["*", "a", "a.b", "a.b.c", "ab", "c"]
+        keys = ["*", "a", "a.a", "a.b", "a.b.c", "ab", "c"]
         for kind, key, expected in (("direct", "*", ["*"]), ("fanout", "a", keys), ("topic", "#", keys),
-                                    ("topic", "a.#", ["a", "a.b", "a.b.c"]), ("topic", "#.c", ["a.b.c", "c"])):
+                                    ("topic", "a.#", ["a", "a.a", "a.b", "a.b.c"]), ("topic", "#.c", ["a.b.c", "c"]),
+                                    ("topic", "#.a.#", ["a", "a.a", "a.b", "a.b.c"])):
             exchange = kombu.Exchange(kind, kind)
             for durable in (False, True):
-                self.assertEqual(received(key, durable), expected, (kind, key, durable))
+                self.assertEqual(received(key, durable, expected), expected, (kind, key, durable))
         eventually(lambda: not self.client.status()["api"]["subscribers"], "the subscriptions to end with their queues")
         self.assertRaises(NotImplementedError, received, "a.*", True)
         self.app.send_task("add", (1, 1))
         self.client.delete_queue("celery")
         with self.assertRaises(kombu.exceptions.OperationalError):
             self.app.send_task("add", (1, 1), retry=False)
+
+    def test_a_restart_of_the_daemon_runs_no_prefetched_task_twice(self):
+        self.begin(1)
+        for number in range(10):
+            self.app.send_task("wait", (number, str(self.folder / "go")), ignore_result=True)
+        worker = self.start_worker(self.hosts[0], "one")
+        inspect = self.app.control.inspect(["one@test"], timeout=WAIT)
+        eventually(lambda: len(self.notes()) == 2 and len(self.client.queue_jobs("celery")) == 8, "two tasks to run")
+        eventually(lambda: len(inspect.reserved()["one@test"]) == 8, "the others to be prefetched")
+        self.hosts[0].stop()
+        self.hosts[0].start()
+        self.await_workers(1)
+        (self.folder / "go").touch()
+        self.await_empty_queue()
+        worker.terminate()
+        self.assertEqual(worker.wait(WAIT), 0)
+        self.assertEqual(sorted(self.notes()), [str(number) for number in range(10)])
+
+    def test_a_revocation_outlasts_a_rolling_deployment(self):
+        self.begin(1)
+        old = self.start_worker(self.hosts[0], "old")
+        self.await_workers(1)
+        self.app.control.revoke("unwanted", reply=True, limit=1, timeout=WAIT)
+
+        def has_learnt():  # Celery waits only a second for the other workers
+            new = self.start_worker(self.hosts[0], "new")
+            self.await_workers(2)
+            if self.app.control.inspect(["new@test"], timeout=WAIT).revoked() == {"new@test": ["unwanted"]}:
+                return True
+            kill(new)
+            return self.await_workers(1)
+
+        eventually(has_learnt, "a new worker to learn of it")
+        kill(old)
+        self.assertRaises(celery.exceptions.TaskRevokedError, self.app.send_task("clock", task_id="unwanted").get, WAIT)
+
+    def test_a_task_that_kombu_sends_again_is_stored_once(self):
+        self.begin(1)
+        publish, calls = hearsay.Client.publish, []
+
+        def lose_first_reply(*arguments, **keys):
+            calls.append(publish(*arguments, **keys))
+            if len(calls) == 1:
+                raise hearsay.Closed
+
+        with unittest.mock.patch.object(hearsay.Client, "publish", lose_first_reply):
+            for _ in range(2):  # the application may use an id again
+                self.app.send_task("clock", task_id="same")
+        self.assertEqual((len(calls), len(self.client.queue_jobs("celery"))), (3, 2))
+
+    def test_a_forked_web_server_gets_an_early_result(self):
+        self.begin(1)
+        self.start_worker(self.hosts[0], "one")
+        self.app.send_task("clock")
+        if (child := os.fork()) == 0:
+            try:
+                with hearsay.subscribe(f"kombu//{self.app.thread_oid}", path=self.hosts[0].path) as results:
+                    result = self.app.send_task("add", (2, 3))
+                    while result.id not in results.receive(WAIT).text():
+                        pass
+                os._exit(result.get(WAIT))
+            finally:
+                os._exit(1)
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 5)
+
+
+class Kombu(Case):
+    def setUp(self):
+        self.begin(1)
+
+    def connect(self, **options):
+        return self.enterContext(kombu.Connection(self.url, transport_options=options))
+
+    def test_workers_share_a_queue_that_is_not_durable(self):
+        self.connect().Producer().publish("", routing_key="q", declare=[kombu.Queue("q", durable=False)])
+        self.assertEqual(len(self.client.queue_jobs("q")), 1)
+
+    def test_a_prefix_keeps_applications_apart(self):
+        queues = {prefix: self.connect(prefix=prefix).SimpleQueue("celery") for prefix in ("kombu", "shop", "a/blog")}
+        for prefix, queue in queues.items():
+            queue.put(prefix)
+        for prefix, queue in queues.items():
+            self.assertEqual(queue.get(timeout=WAIT).payload, prefix)
+        self.assertEqual([len(self.client.queue_jobs(each["name"])) for each in self.client.queues()], [1, 1, 1])
+
+    def test_two_copies_are_refused_on_one_host(self):
+        with self.assertRaises(hearsay.Refused) as refused:
+            self.connect(copies=2).SimpleQueue("q").put("")
+        self.assertEqual(refused.exception.code, "too_few_copies")
+
+    def test_a_requeued_message_is_redelivered(self):
+        queue = self.connect().SimpleQueue("q")
+        queue.put("")
+        queue.get(timeout=WAIT).requeue()
+        self.assertTrue(queue.get(timeout=WAIT).delivery_info["redelivered"])
+
+    def test_results_that_nobody_reads_expire(self):
+        connection = self.connect()
+        queue = kombu.Queue("replies", auto_delete=True, expires=0.1)(connection)
+        queue.declare()
+        connection.Producer().publish("old", routing_key="replies")
+        eventually(lambda: queue.queue_declare(passive=True).message_count, "the first to come")
+        time.sleep(0.2)
+        arrived = threading.Event()
+        queue.channel._transient["replies"].listeners.append(arrived.set)  # to look would take the first
+        connection.Producer().publish("new", routing_key="replies")
+        self.assertTrue(arrived.wait(WAIT))
+        self.assertEqual(queue.get().payload, "new")
+
+    def test_a_refusal_that_will_pass_does_not_end_a_worker(self):
+        """Celery connects again after one of `connection_errors`, and ends after any other."""
+        connection = self.connect()
+        queue = kombu.Queue("q", kombu.Exchange("e"), "key")(connection)
+        queue.declare()
+        for code, step in itertools.product(("leaving", "no_network", "too_many_clients"),
+                                            (queue.queue_declare, queue.queue_bind, queue.consume)):
+            with unittest.mock.patch.object(hearsay.Client, "ask", side_effect=hearsay.Refused(code, "")):
+                self.assertRaises(connection.connection_errors, step)
+
+
+class Crash(Case):
+    def test_a_command_is_not_obeyed_again_after_a_crash_of_the_daemon(self):
+        self.begin(2)
+        here, there = (self.enterContext(kombu.Connection(f"hearsay://{host.path}")) for host in self.hosts)
+        there.Producer().publish("for an earlier worker", routing_key="commands")
+        with hearsay.subscribe("kombu//commands", path=self.hosts[0].path, since=60) as witness:
+            self.assertTrue(witness.receive(WAIT))
+        commands = here.SimpleBuffer("commands")
+        there.Producer().publish("first", routing_key="commands")
+        self.assertEqual(commands.get(timeout=WAIT).payload, "first")
+        self.hosts[0].kill()
+        self.hosts[0].start()
+        with hearsay.subscribe("kombu//commands", path=self.hosts[0].path, since=60) as witness:
+            self.assertTrue(witness.receive(WAIT) and witness.receive(WAIT))
+        there.Producer().publish("second", routing_key="commands")
+        self.assertEqual(commands.get(timeout=WAIT).payload, "second")
 
 
 class ThreeHosts(Case):
@@ -160,7 +309,7 @@ class ThreeHosts(Case):
         self.assertLess(len(self.notes()), 5_000, "most of the work is left")
         list(sending)
         eventually(lambda: len({line.split()[0] for line in self.notes()}) == 10_000, "all tasks", seconds=300)
-        eventually(lambda: not self.client.queue_jobs("celery"), "the queue to be empty", seconds=120)
+        self.await_empty_queue(120)
         notes = collections.Counter(self.notes())
         redelivered = sum(line.endswith(" 1") for line in notes)
         print(f"{redelivered} tasks were redelivered, and {sum(notes.values()) - 10_000} ran twice")

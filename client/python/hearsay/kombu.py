@@ -5,8 +5,9 @@
 
     app = celery.Celery("shop", broker="hearsay://", backend="rpc://")
 
-A message has the topic PREFIX/EXCHANGE/ROUTING_KEY and a binding is a pattern, so hearsay does the routing. A durable
-queue of kombu is one of hearsay. Any other, as for results and remote control, is a subscription of this process.
+A message has the topic PREFIX/EXCHANGE/ROUTING_KEY and a binding is a pattern, so hearsay does the routing. An
+exclusive or auto-delete queue, as for results and remote control, is a subscription of this process. Any other is a
+durable queue.
 """
 from __future__ import annotations
 
@@ -19,15 +20,17 @@ import math
 import os
 import select
 import socket
+import sys
 import threading
 import time
 import urllib.parse
 import uuid
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import kombu.transport
+from kombu.exceptions import EncodeError
 from kombu.transport import virtual
 from kombu.utils import json
 
@@ -40,26 +43,33 @@ __all__ = ["Channel", "Transport"]
 
 kombu.transport.TRANSPORT_ALIASES["hearsay"] = f"{__name__}:Transport"
 
+_PREFIX = "kombu"
+_JOB_ID = "hearsay_job_id"  # a property of a message
+_REPEAT_WINDOW = 120.0      # seconds: twice the lifetime of a message
+
 
 class _Inbox:
     """What has come for one queue. Threads read it at once, so that it neither expires nor waits for kombu to ask."""
 
-    def __init__(self, queue: str, auto_delete: bool = False) -> None:
-        self.queue, self.auto_delete = queue, auto_delete
+    def __init__(self) -> None:
         self.items: collections.deque[Message | Error] = collections.deque()
-        self.feeds: dict[str, Jobs | Subscription] = {}  # subscriptions by their pattern, or one worker
         self.listeners: list[Callable[[], None]] = []
 
-    def read(self, pattern: str, feed: Jobs | Subscription) -> None:
-        self.feeds[pattern] = feed
+    def read(self, feed: Jobs | Subscription) -> None:
         threading.Thread(target=self._fill, args=(feed,), name="hearsay.kombu", daemon=True).start()
 
-    def _fill(self, feed: Iterable[Message]) -> None:
+    def _fill(self, feed: Jobs | Subscription) -> None:
         try:
             for message in feed:
-                self.add(message)
+                self._receive(message)
         except Error as error:
-            self.add(error)
+            self._fail(error)
+
+    def _receive(self, message: Message) -> None:
+        self.add(message)
+
+    def _fail(self, error: Error) -> None:
+        self.add(error)
 
     def add(self, item: Message | Error) -> None:
         self.items.append(item)
@@ -76,10 +86,88 @@ class _Inbox:
         return item
 
 
+class _Share(_Inbox):
+    """One consumer's jobs of a durable queue."""
+
+    def __init__(self, worker: Jobs) -> None:
+        super().__init__()
+        self.worker = worker
+        # The jobs end with their connection. Celery has to hear of that, or it runs those that it has prefetched while
+        # other workers run them too.
+        worker._reconnect = False
+        self.read(worker)
+
+    def _fail(self, error: Error) -> None:
+        self.items.clear()
+        self.add(error)
+
+    def drain(self) -> None:
+        self.listeners.append(self._release_all)  # its thread may be adding one more
+        self.worker.drain()
+        self._release_all()
+
+    def _release_all(self) -> None:
+        with contextlib.suppress(Error):
+            for job in iter(self.take, None):
+                if isinstance(job, Job):
+                    job.release()
+
+
+class _Transient(_Inbox):
+    """A queue of this process. It has each message once, and for `lifetime` seconds if nobody takes it."""
+
+    def __init__(self, name: str, auto_delete: bool, lifetime: float) -> None:
+        super().__init__()
+        self.name, self.auto_delete = name, auto_delete
+        self.subscriptions: dict[str, Subscription] = {}  # by pattern
+        self._lifetime = lifetime
+        self._began = time.time()
+        self._seen: collections.OrderedDict[str, float] = collections.OrderedDict()  # when each id came
+        self._lock = threading.RLock()
+
+    def _receive(self, message: Message) -> None:
+        """Two bindings may match one message. A daemon that has crashed gives earlier ones again, even a command to
+        shut down that was meant for this worker's predecessor."""
+        now = time.time()
+        with self._lock:
+            if message.id in self._seen or message.repeat and message.created.timestamp() < self._began:
+                return
+            self._seen[message.id] = now
+            while next(iter(self._seen.values())) < now - _REPEAT_WINDOW:
+                self._seen.popitem(last=False)
+            while self.items and isinstance(oldest := self.items[0], Message) and (
+                    oldest.created.timestamp() < now - self._lifetime):
+                self.items.popleft()
+        self.add(message)
+
+    def take(self) -> Message | None:
+        with self._lock:
+            return super().take()
+
+
 # Celery declares a queue on one connection and reads it on another, so these are the process's. By socket and prefix.
-_transient: dict[tuple[str, str], dict[str, _Inbox]] = collections.defaultdict(dict)
+_transient: dict[tuple[str, str], dict[str, _Transient]] = collections.defaultdict(dict)
 _durable_patterns: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
-os.register_at_fork(after_in_child=_transient.clear)
+
+
+def _forget_transient() -> None:
+    """A child has none of their threads. It may go on with its parent's channels, which refer to these tables."""
+    for queues in _transient.values():
+        queues.clear()
+
+
+os.register_at_fork(after_in_child=_forget_transient)
+
+
+@contextlib.contextmanager
+def _retryable_as_closed() -> Iterator[None]:
+    """A worker of Celery connects again after an error of its connection, and ends after any other."""
+    try:
+        yield
+    except Refused as error:
+        if error.retryable:
+            raise Closed(str(error)) from error
+        raise
 
 
 class Channel(virtual.Channel):
@@ -87,7 +175,7 @@ class Channel(virtual.Channel):
 
     do_restore = False  # the daemon takes back what a worker has not confirmed
     supports_fanout = True
-    prefix = "kombu"
+    prefix = _PREFIX
     copies = 1
     from_transport_options = (*virtual.Channel.from_transport_options, "prefix", "copies")
 
@@ -103,12 +191,22 @@ class Channel(virtual.Channel):
 
     # ---- queues
 
-    def _new_queue(self, queue: str, durable: bool = False, auto_delete: bool = False, exclusive: bool = False,
-                   **_: Any) -> None:
-        if not durable or auto_delete or exclusive:
-            self._transient.setdefault(queue, _Inbox(queue, auto_delete))
+    def prepare_queue_arguments(self, arguments: dict[str, Any], expires: float | None = None,
+                                message_ttl: float | None = None, **_: Any) -> dict[str, Any]:
+        return {**arguments, "lifetime": max(expires or 0, message_ttl or 0) or math.inf}
+
+    @_retryable_as_closed()
+    def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
+        return super().queue_declare(queue, passive, **options)
+
+    def _new_queue(self, queue: str, auto_delete: bool = False, exclusive: bool = False,
+                   arguments: dict[str, Any] | None = None, **_: Any) -> None:
+        if (auto_delete or exclusive) and queue not in self._transient:
+            lifetime = (arguments or {}).get("lifetime", math.inf)
+            self._transient.setdefault(queue, _Transient(queue, auto_delete, lifetime))
         self._bind(queue, self._topic("", queue))
 
+    @_retryable_as_closed()
     def queue_bind(self, queue: str, exchange: str = "", routing_key: str = "", **_: Any) -> None:
         kind = self.state.exchanges.get(exchange, {}).get("type", "direct")
         if kind == "direct":
@@ -124,11 +222,12 @@ class Channel(virtual.Channel):
 
     def _bind(self, queue: str, pattern: str) -> None:
         if inbox := self._transient.get(queue):
-            if pattern not in inbox.feeds:
-                inbox.read(pattern, subscribe(pattern, path=self._path, reconnect=True))
+            if pattern not in inbox.subscriptions:
+                inbox.subscriptions[pattern] = subscribe(pattern, path=self._path, reconnect=True)
+                inbox.read(inbox.subscriptions[pattern])
             return
         if pattern not in self._described(queue).get("topics", ()):  # only a change needs the right `manage`
-            self._client.create_queue(queue, pattern)
+            self._client.create_queue(self._name(queue), pattern)
         self._patterns.add(pattern)
 
     def queue_unbind(self, queue: str, *_: Any, **__: Any) -> None:
@@ -138,10 +237,10 @@ class Channel(virtual.Channel):
         if if_empty and self._size(queue):
             return
         if inbox := self._transient.pop(queue, None):
-            for feed in inbox.feeds.values():
-                feed.close()
+            for subscription in inbox.subscriptions.values():
+                subscription.close()
         elif described := self._described(queue):
-            self._client.delete_queue(queue)
+            self._client.delete_queue(self._name(queue))
             self._patterns.difference_update(described["topics"])
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
@@ -156,10 +255,14 @@ class Channel(virtual.Channel):
     def _purge(self, queue: str) -> int:
         if inbox := self._transient.get(queue):
             return sum(1 for _ in iter(inbox.take, None))
-        return self._client.purge_queue(queue) if self._described(queue) else 0
+        return self._client.purge_queue(self._name(queue)) if self._described(queue) else 0
 
     def _described(self, queue: str) -> dict[str, Any]:
-        return next((each for each in self._client.queues() if each["name"] == queue), {})
+        return next((each for each in self._client.queues() if each["name"] == self._name(queue)), {})
+
+    def _name(self, queue: str) -> str:
+        """Of the durable queue. Every application has one that Celery calls `celery`."""
+        return queue if self.prefix == _PREFIX else f"{self.prefix.replace('/', '.')}.{queue}"
 
     def _topic(self, exchange: str, routing_key: str) -> str:
         return f"{self.prefix}/{_quoted(exchange)}/{_quoted(routing_key)}"
@@ -168,11 +271,18 @@ class Channel(virtual.Channel):
 
     def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
         self._inplace_augment_message(message, exchange, routing_key)
-        topic, copies, delay = self._topic(exchange, routing_key), None, None
-        # With `copies` a task is refused, and not lost, if its queue has been deleted.
+        topic, keys = self._topic(exchange, routing_key), {}
         if any(fnmatch.fnmatchcase(topic, pattern) for pattern in list(self._patterns)):
-            copies, delay = self.copies, _delay_of(message["headers"].get("eta"))
-        self._client.publish(topic, json.dumps(message), copies=copies, delay=delay)
+            # With `copies` a task is refused, and not lost, if its queue has been deleted. kombu publishes again after
+            # an error that may have left the job stored, and then with the same properties.
+            keys = {"copies": self.copies, "delay": _delay_of(message["headers"].get("eta")),
+                    "job_id": message["properties"].setdefault(_JOB_ID, message["properties"]["delivery_tag"])}
+        try:
+            self._client.publish(topic, json.dumps(message), **keys)
+        except Refused as error:
+            if error.code == "payload_too_large":  # kombu does not retry this one, and Celery fails a task with it
+                raise EncodeError(str(error)) from None
+            raise
 
     # ---- consuming
 
@@ -181,33 +291,34 @@ class Channel(virtual.Channel):
         for worker in self._workers:
             worker.set_limit(self._prefetch)
 
+    @_retryable_as_closed()
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Any], None], consumer_tag: str,
                       **_: Any) -> None:
-        inbox = self._transient.get(queue) or _Inbox(queue)
+        inbox = self._transient.get(queue) or self._join(queue)
         self._readers[consumer_tag] = inbox, no_ack, callback
         inbox.listeners.append(self.connection.wake)
         self.connection.wake()
-        if queue not in self._transient:
-            # As in AMQP, a job is held for as long as its process lives. Celery has time limits of its own.
-            patterns = self._described(queue).get("topics") or [self._topic("", queue)]
-            self._workers.append(jobs(*patterns, queue=queue, limit=self._prefetch, run_max=math.inf, path=self._path))
-            inbox.read("", self._workers[-1])
+
+    def _join(self, queue: str) -> _Share:
+        """As in AMQP, a job is held for as long as its process lives. Celery has time limits of its own."""
+        patterns = self._described(queue).get("topics") or [self._topic("", queue)]
+        worker = jobs(*patterns, queue=self._name(queue), limit=self._prefetch, run_max=math.inf, path=self._path)
+        self._workers.append(worker)
+        return _Share(worker)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         if consumer_tag not in self._readers:
             return
         inbox = self._readers.pop(consumer_tag)[0]
         inbox.listeners.remove(self.connection.wake)
-        if inbox.auto_delete and not inbox.listeners and self._transient.get(inbox.queue) is inbox:
-            self.queue_delete(inbox.queue)
-        for worker in inbox.feeds.values():
-            if isinstance(worker, Jobs):
-                inbox.listeners.append(lambda: _release_all(inbox))  # its thread may be adding one more
-                worker.drain()
-                _release_all(inbox)
-                if all(source is not inbox for source, _ in list(self._unacknowledged.values())):
-                    self._workers.remove(worker)
-                    worker.__exit__(None, None, None)
+        if isinstance(inbox, _Share):
+            inbox.drain()
+            if all(source is not inbox for source, _ in list(self._unacknowledged.values())):
+                self._workers.remove(inbox.worker)
+                inbox.worker.__exit__(None, None, None)
+        elif isinstance(inbox, _Transient):
+            if inbox.auto_delete and not inbox.listeners and self._transient.get(inbox.name) is inbox:
+                self.queue_delete(inbox.name)
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
         if queue not in self._transient:
@@ -220,7 +331,8 @@ class Channel(virtual.Channel):
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         inbox, message = self._unacknowledged.pop(delivery_tag)
         if isinstance(message, Job):
-            message.release() if requeue else message.confirm()
+            # Only a failed attempt shows in the next delivery, and a task whose process was lost has begun to run.
+            message.release(0, failed=True, error="requeued") if requeue else message.confirm()
         elif requeue:
             inbox.add(message)
 
@@ -239,9 +351,11 @@ class Channel(virtual.Channel):
             try:
                 raw = json.loads(message.payload)
                 raw["properties"]["delivery_tag"] = tag
-                raw["properties"]["delivery_info"]["redelivered"] = message.repeat
+                raw["properties"]["delivery_info"]["redelivered"] = _is_redelivered(message)
+                raw["properties"].pop(_JOB_ID, None)  # or a message that is forwarded would be taken for a retry
                 taken = self.Message(raw, channel=self)
-            except (ValueError, LookupError, TypeError) as error:  # it must not end one worker after the other
+            except (ValueError, LookupError, TypeError, AttributeError) as error:
+                # It must not end one worker after the other.
                 _log.warning("%s of %r is no message of kombu: %r", message.id, message.topic, error)
                 if isinstance(message, Job):
                     message.release(failed=True, error="no message of kombu")
@@ -279,6 +393,9 @@ class Transport(virtual.Transport):
         for end in self._woken, self._waker:
             weakref.finalize(self, end.close)
         self._hub: Any = None
+        # In this step a new worker learns from the others what is revoked. It needs only remote control.
+        if mingle := sys.modules.get("celery.worker.consumer.mingle"):
+            mingle.Mingle.compatible_transports.add(self.driver_type)
 
     def establish_connection(self) -> Transport:
         self.hearsay = Client(self.path, reconnect=True)
@@ -324,11 +441,8 @@ def _quoted(name: str | None) -> str:
     return urllib.parse.quote(name or "", safe="@")
 
 
-def _release_all(inbox: _Inbox) -> None:
-    with contextlib.suppress(Error):
-        for job in iter(inbox.take, None):
-            if isinstance(job, Job):
-                job.release()
+def _is_redelivered(message: Message) -> bool:
+    return message.repeat or isinstance(message, Job) and message.attempt > 1
 
 
 def _delay_of(eta: object) -> float | None:
@@ -337,4 +451,5 @@ def _delay_of(eta: object) -> float | None:
         due = datetime.datetime.fromisoformat(str(eta))
     except ValueError:
         return None
-    return min(max(0.0, due.timestamp() - time.time()), _DELAY_MAX) if due.tzinfo else None
+    due = due if due.tzinfo else due.replace(tzinfo=datetime.timezone.utc)  # as Celery reads it
+    return min(max(0.0, due.timestamp() - time.time()), _DELAY_MAX)
