@@ -12,4 +12,12 @@ class HearsayError extends Error {
   }
 }
 
-module.exports = { HearsayError };
+/**
+ * Whether another try may succeed. Unless the error is `retryable`, the first may have too.
+ * @param {unknown} error
+ */
+function mayPass(error) {
+  return error instanceof HearsayError && (error.retryable || error.code === "disconnected");
+}
+
+module.exports = { HearsayError, mayPass };

@@ -2,21 +2,29 @@
 // socket-io.d.ts documents what this module exports.
 
 const { createHash } = require("node:crypto");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const v8 = require("node:v8");
 // @ts-ignore: it comes with the program's socket.io, and this package depends on neither.
 const socketIo = require("socket.io-adapter");
+const { RETRY_PAUSE_MS } = require("./connection");
+const { mayPass } = require("./errors");
 const { PAYLOAD_MAX, checkOptions } = require("./options");
+const { AGAIN, Outbox, unpack } = require("./socket-io-outbox");
 const { Recovery } = require("./socket-io-recovery");
 
-/** @typedef {Record<string, any>} ClusterMessage That of the base class, with `seq`, which counts those of a server. */
+/**
+ * That of the base class, with `seq`, which counts those of a server, and `closed` after that server's farewell.
+ * @typedef {Record<string, any>} ClusterMessage
+ */
 
 /** @type {new (namespace: any, heartbeats: object) => Record<string, any>} */
 const ClusterAdapterWithHeartbeat = socketIo.ClusterAdapterWithHeartbeat;
 
 const SERVERS_MAX = 10000; // that are remembered; the one that has been silent for longest goes
-const LENGTH_SIZE = 4; // a payload is a run of cluster messages, each behind its length
 const OPENING_BRACE = 0x7b; // JSON begins with it, and V8's format with 0xff
+const PART_SIZE = PAYLOAD_MAX - 1024; // leaves room for the rest of a part's cluster message
+const PACKET_MAX = 16 << 20; // fetchSockets() of 10,000 browsers, with 1.5 KiB of handshake each
 
 /** @type {import("./socket-io").createAdapter} */
 function createAdapter(client, options = {}) {
@@ -29,20 +37,19 @@ function createAdapter(client, options = {}) {
   };
 }
 
-/** One namespace on one server. What it sends in one turn of the event loop becomes one message of its topic. */
+/** One namespace on one server. */
 class Adapter extends ClusterAdapterWithHeartbeat {
   #client;
   #topic;
+  #outbox;
   #subscribed;
   #recovery;
   #seq = 0;
   /** @type {Map<string, number>} The highest `seq` of each other server. */
   #heard = new Map();
-  /** @type {Buffer[]} */
-  #batch = [];
-  #batchSize = 0;
-  /** @type {Promise<unknown>} */
-  #published = Promise.resolve();
+  /** @type {Map<string, {first: number, parts: Buffer[]}>} The beginning of a large packet, of each server. */
+  #partial = new Map();
+  #isClosed = false;
 
   /**
    * @param {any} namespace @param {object} heartbeats @param {import("./index").Client} client @param {string} topic
@@ -53,23 +60,26 @@ class Adapter extends ClusterAdapterWithHeartbeat {
     this.#recovery = recovery ? new Recovery(recovery.maxDisconnectionDuration) : undefined;
     this.#client = client;
     this.#topic = topic;
-    this.#subscribed = client.subscribe(topic, { ordered: true });
+    this.#outbox = new Outbox(client, topic, (error) => warn(`packets on ${topic} may be lost`, error));
+    this.#subscribed = this.#subscribe().finally(() => this.#outbox.start()); // answers must find the subscription
     this.#listen().catch((error) => warn(`${topic} is no longer received`, error));
     this.init(); // older releases of Socket.IO do not call it
   }
 
   /** @param {ClusterMessage} message */
   async doPublish(message) {
+    const seq = ++this.#seq; // also if it fails, so that the others know of the loss
+    const envelope = { uid: this.uid, closed: this.#isClosed || undefined };
     try {
-      const bytes = encode({ ...message, seq: this.#seq + 1 });
-      if (this.#batchSize + bytes.length > PAYLOAD_MAX) this.#flush();
-      if (this.#batch.push(bytes) === 1) setImmediate(() => this.#flush());
-      this.#batchSize += bytes.length;
+      const body = encode({ ...message, ...envelope, seq });
+      if (body.length > PACKET_MAX) throw new RangeError(`${body.length} bytes are more than 16 MiB`);
+      if (body.length <= PART_SIZE) this.#outbox.add(body);
+      else this.#addParts(body, envelope);
     } catch (error) {
-      warn(`a packet on ${this.#topic} stays on this server`, error); // the base class would say nothing
-      throw error;
+      // After an exception the base class would say nothing, and leave out this server's clients too.
+      warn(`a packet on ${this.#topic} stays on this server`, error);
     }
-    return { uid: this.uid, seq: ++this.#seq };
+    return { uid: this.uid, seq };
   }
 
   /** @param {string} _ the server that has asked; the others ignore it @param {ClusterMessage} response */
@@ -101,48 +111,95 @@ class Adapter extends ClusterAdapterWithHeartbeat {
     return session ?? null;
   }
 
-  async close() {
-    super.close();
-    this.#recovery?.close();
-    this.#flush();
-    await this.#published;
-    await this.#subscribed.then((subscription) => subscription.close(), () => {});
+  /**
+   * The base class calls it when a server has left or is silent.
+   * @param {string} uid
+   */
+  removeNode(uid) {
+    super.removeNode(uid);
+    this.#partial.delete(uid);
   }
 
-  #flush() {
-    if (this.#batch.length === 0) return;
-    const payload = Buffer.concat(this.#batch.splice(0));
-    this.#batchSize = 0;
-    // The answers to the first heartbeat must find the subscription.
-    this.#published = this.#subscribed.then(() => this.#client.publish(this.#topic, payload))
-      .catch((error) => warn(`packets on ${this.#topic} may not have reached the other servers`, error));
+  async close() {
+    super.close();
+    this.#isClosed = true;
+    this.#recovery?.close();
+    const subscription = await this.#subscribed.catch(() => undefined);
+    await this.#outbox.flush();
+    await subscription?.close();
+  }
+
+  /** A namespace may be made while the daemon is away. */
+  async #subscribe() {
+    for (;;) {
+      try {
+        return await this.#client.subscribe(this.#topic, { ordered: true });
+      } catch (error) {
+        if (this.#isClosed || !mayPass(error)) throw error;
+      }
+      await sleep(RETRY_PAUSE_MS);
+    }
+  }
+
+  /**
+   * Each part has a `seq`, and the first has that of the packet.
+   * @param {Buffer} body @param {object} envelope
+   */
+  #addParts(body, envelope) {
+    const [first, count] = [this.#seq, Math.ceil(body.length / PART_SIZE)];
+    for (let index = 0; index < count; index++) {
+      const bytes = body.subarray(index * PART_SIZE, (index + 1) * PART_SIZE);
+      this.#seq = first + index;
+      this.#outbox.add(encode({ ...envelope, seq: this.#seq, type: "part", data: { first, count, bytes } }));
+    }
   }
 
   async #listen() {
     const began = new Date();
-    for await (const { payload, repeat, created } of await this.#subscribed) {
+    for await (const { payload, headers, repeat, created } of await this.#subscribed) {
       if (repeat && created < began) continue; // a daemon that has crashed gives earlier messages again
-      try {
-        for (const message of decode(payload)) this.#receive(message, repeat);
-      } catch (error) {
-        warn(`a message on ${this.#topic} could not be handled`, error);
+      for (const body of unpack(payload)) {
+        try {
+          const message = decode(body);
+          if (message.uid === this.uid) break; // and so is the rest of this payload
+          this.#receive(message, repeat || AGAIN in headers);
+        } catch (error) { // also what a listener of serverSideEmit() throws
+          warn(`a packet on ${this.#topic} could not be handled`, error);
+        }
       }
     }
   }
 
   /** @param {ClusterMessage} message @param {boolean} mayBeRepeat */
   #receive(message, mayBeRepeat) {
-    const { uid, seq, type, data } = message;
+    const { uid, seq } = message;
     const last = this.#heard.get(uid) ?? seq - 1;
-    if (uid === this.uid || (mayBeRepeat && seq <= last)) return;
+    if (mayBeRepeat && seq <= last) return;
     // The daemon waits only some seconds for a missing message, and delivers it later if it still comes.
     if (seq !== last + 1) this.#recovery?.noteLoss();
     this.#heard.delete(uid);
     this.#heard.set(uid, Math.max(seq, last));
     if (this.#heard.size > SERVERS_MAX) this.#heard.delete(this.#heard.keys().next().value);
-    if (type === "session") this.#recovery?.keep(data);
-    if (type === "restored") this.#recovery?.forget(data);
-    this.onMessage(message, message);
+    const whole = message.type === "part" ? this.#assemble(message) : message;
+    if (!whole) return;
+    if (whole.type === "session") this.#recovery?.keep(whole.data);
+    if (whole.type === "restored") this.#recovery?.forget(whole.data);
+    this.onMessage(whole, whole);
+    // A handler of "disconnect" may still broadcast, and the base class would wait for that server again.
+    if (whole.closed) this.removeNode(uid);
+  }
+
+  /**
+   * Returns the packet with its last part.
+   * @param {ClusterMessage} part
+   */
+  #assemble({ uid, seq, data: { first, count, bytes } }) {
+    if (seq === first) this.#partial.set(uid, { first, parts: [] });
+    const partial = this.#partial.get(uid);
+    if (!partial || partial.first !== first || seq !== first + partial.parts.length) return undefined;
+    if (partial.parts.push(bytes) < count) return undefined;
+    this.#partial.delete(uid);
+    return decode(Buffer.concat(partial.parts));
   }
 }
 
@@ -151,19 +208,12 @@ class Adapter extends ClusterAdapterWithHeartbeat {
  * @param {ClusterMessage} message
  */
 function encode(message) {
-  const body = hasBinary(message) ? v8.serialize(message) : Buffer.from(JSON.stringify(message));
-  if (LENGTH_SIZE + body.length > PAYLOAD_MAX) throw new RangeError(`${body.length} bytes are more than 1 MiB`);
-  const length = Buffer.allocUnsafe(LENGTH_SIZE);
-  length.writeUInt32BE(body.length);
-  return Buffer.concat([length, body]);
+  return hasBinary(message) ? v8.serialize(message) : Buffer.from(JSON.stringify(message));
 }
 
-/** @param {Buffer} payload @returns {Generator<ClusterMessage>} */
-function *decode(payload) {
-  for (let at = 0; at < payload.length;) {
-    const body = payload.subarray(at + LENGTH_SIZE, at += LENGTH_SIZE + payload.readUInt32BE(at));
-    yield body[0] === OPENING_BRACE ? JSON.parse(body.toString()) : v8.deserialize(body);
-  }
+/** @param {Buffer} body @returns {ClusterMessage} */
+function decode(body) {
+  return body[0] === OPENING_BRACE ? JSON.parse(body.toString()) : v8.deserialize(body);
 }
 
 /** @param {any} value @returns {boolean} */

@@ -3,7 +3,7 @@
 const { once } = require("node:events");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { RETRY_PAUSE_MS, onAbort } = require("./connection");
-const { HearsayError } = require("./errors");
+const { HearsayError, mayPass } = require("./errors");
 
 /** @typedef {import("./connection").Connection} Connection */
 /** @typedef {import("./connection").Line} Line */
@@ -147,8 +147,7 @@ class Stream {
       try {
         return await this.connect();
       } catch (error) {
-        const mayPass = error instanceof HearsayError && (error.retryable || error.code === "disconnected");
-        if (!mayPass || this.life.signal.aborted) throw error;
+        if (!mayPass(error) || this.life.signal.aborted) throw error;
       }
       await sleep(RETRY_PAUSE_MS);
     }

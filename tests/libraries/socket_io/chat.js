@@ -31,4 +31,4 @@ async function enter(server, room, servers, namespace = "/") {
   return user;
 }
 
-module.exports = { enter, startServer, until };
+module.exports = { PATIENCE_MS, enter, startServer, until };
