@@ -193,17 +193,58 @@ class Async(Case):
         await asyncio.to_thread(eventually, lambda: self.counted("clients") == before, "the connections to end")
         self.assertEqual((await (await self.other.subscribe("t", name="reader")).receive(PATIENCE)).text(), "at hand")
 
+    async def test_a_handler_that_awaits_a_cancelled_task_has_failed(self):
+        async def work(job):
+            attempts.put_nowait(job.attempt)
+            if job.attempt == 1:
+                (inner := asyncio.create_task(asyncio.sleep(600))).cancel()
+                await inner
+
+        attempts = asyncio.Queue()
+        with self.assertLogs("hearsay"):
+            await self.other.work("t", work, queue="q", retry_delay=0)
+            await self.other.publish("t", "")
+            self.assertEqual([await asyncio.wait_for(attempts.get(), PATIENCE) for _ in range(2)], [1, 2])
+
+    async def test_a_task_that_a_handler_has_started_drains_as_any_other(self):
+        async def work(job):
+            if job.text() == "stop":
+                await began.wait()
+                stopping.set_result(asyncio.create_task(worker.drain()))
+            else:
+                began.set()
+                await stopping
+                await asyncio.sleep(0.2)
+                finished.append(job)
+
+        began, stopping, finished = asyncio.Event(), asyncio.Future(), []
+        worker = await self.other.work("t", work, queue="q", limit=2)
+        await self.other.publish_many("t", ["slow", "stop"])
+        await asyncio.wait_for(await asyncio.wait_for(stopping, PATIENCE), PATIENCE)
+        self.assertEqual(len(finished), 1)
+
+    async def test_a_backlog_lets_other_tasks_run(self):
+        for messages in [await self.other.subscribe(f"t/{number}") for number in range(9)][::8]:  # the last shares
+            topic = messages._request["topics"][0]
+            self.client.publish_many(topic, [bytes(20_000)] * 100)
+            turns = []
+            for number in range(100):
+                await messages.receive(PATIENCE)
+                time.sleep(0.001)  # work that does not await
+                asyncio.get_running_loop().call_soon(lambda n=number, t=turns: t.append(n))
+                self.assertLess(number - len(turns), 50, "messages without a turn of the loop")
+
 
 class Extension(Case):
     def test_jobs_that_wait_behind_a_long_one_are_extended_too(self):
         def work(job):
-            time.sleep(0 if done else 2.5)
+            time.sleep(0 if done else 4.5)
             done.append((job.attempt, job.repeat))
             if len(done) == 3:
                 jobs.drain()
 
         done = []
-        with self.assertNoLogs("hearsay"), hearsay.jobs("t", group="g", limit=3, timeout=1, run_max=600,
+        with self.assertNoLogs("hearsay"), hearsay.jobs("t", group="g", limit=3, timeout=3, run_max=600,
                                                         path=self.path) as jobs:
             self.client.publish_many("t", ["", "", ""])
             jobs.run(work)

@@ -7,7 +7,7 @@ import copy
 import functools
 import time
 import weakref
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._ask import AnswerList
@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 
 _Listening = TypeVar("_Listening", bound="_AsyncListener[Any]")
 
-_serving: contextvars.ContextVar[Service | None] = contextvars.ContextVar("hearsay.serving", default=None)
+# Has the service whose handler this is, until that returns. The tasks that a handler starts inherit it.
+_serving: contextvars.ContextVar[Sequence[Service]] = contextvars.ContextVar("hearsay.serving", default=())
 
 
 class AsyncClient(_Operations):
@@ -120,7 +121,7 @@ class AsyncClient(_Operations):
         """Answers questions in the background with what `handler` returns or raises, in up to `limit` tasks. A task is
         cancelled when its asker has given up or its deadline has passed."""
         questions = await self._open(_AsyncQuestions(topics, self._path, self._restart_wait, limit))
-        return Service(questions, lambda: questions.run(handler), self._services)
+        return Service(questions, questions.run, handler, self._services)
 
     async def work(self, topics: str | Iterable[str], handler: Callable[[Job], Awaitable[object]], *,
                    queue: str | None = None, group: str | None = None, limit: int = 1, timeout: float | None = None,
@@ -130,7 +131,7 @@ class AsyncClient(_Operations):
         _check_retry_delay(retry_delay)
         jobs = await self._open(jobs_async(*_words(topics), queue=queue, group=group, limit=limit, timeout=timeout,
                                            attempts=attempts, since=since, run_max=run_max, path=self._path))
-        return Worker(jobs, lambda: jobs.run(handler, retry_delay=retry_delay), self._services)
+        return Worker(jobs, functools.partial(jobs.run, retry_delay=retry_delay), handler, self._services)
 
     async def watch(self, *keys: str) -> AsyncValues:
         """As hearsay.watch()."""
@@ -167,11 +168,11 @@ class Service:
     """A responder or worker that runs in the background; AsyncClient makes it. If the daemon refuses it for good, it
     ends, and the log says so."""
 
-    def __init__(self, feed: AsyncJobs | _AsyncQuestions, run: Callable[[], Awaitable[None]],
-                 running: set[Service]) -> None:
+    def __init__(self, feed: AsyncJobs | _AsyncQuestions, run: Callable[[Any], Awaitable[None]],
+                 handler: Callable[[Any], Awaitable[object]], running: set[Service]) -> None:
         import asyncio
         self._feed, self._running = feed, running
-        self._task = asyncio.create_task(self._serve(run))
+        self._task = asyncio.create_task(self._serve(run, handler))
         self._task.add_done_callback(self._note_end)
         running.add(self)
 
@@ -190,15 +191,21 @@ class Service:
     async def wait(self) -> None:
         """Until it has ended. Raises the error that has ended it, if any."""
         import asyncio
-        if _serving.get() is not self:  # a handler would wait for itself
+        if self not in _serving.get():  # a handler would wait for itself
             await asyncio.wait({self._task})
             if not self._task.cancelled():
                 self._task.result()
 
-    async def _serve(self, run: Callable[[], Awaitable[None]]) -> None:
-        _serving.set(self)
+    async def _serve(self, run: Callable[[Any], Awaitable[None]], handler: Callable[[Any], Awaitable[object]]) -> None:
+        async def handle(given: Question | Job) -> object:
+            _serving.set(serving := [self])
+            try:
+                return await handler(given)
+            finally:
+                serving.clear()
+
         async with self._feed:
-            await run()
+            await run(handle)
 
     def _note_end(self, task: asyncio.Task[None]) -> None:
         self._running.discard(self)

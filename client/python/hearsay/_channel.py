@@ -77,6 +77,8 @@ class _Channel(_Connection):
         woken = loop.create_future()
         with self._waking(lambda: loop.call_soon_threadsafe(woken.set_result, None)) as is_ready:
             left = None if deadline is None else max(0.0, deadline - time.monotonic())
+            if is_ready:
+                await asyncio.sleep(0)  # as with a socket, or a backlog would keep the loop from all other tasks
             return is_ready or bool((await asyncio.wait({woken}, timeout=left))[0])
 
     @contextlib.contextmanager

@@ -286,20 +286,29 @@ class AsyncJobs(_Worker, _AsyncListener[Job]):
         import asyncio
         _check_retry_delay(retry_delay)
         running: set[asyncio.Task[None]] = set()
+        is_ending = False
 
         async def attempt(job: Job) -> None:
             with self._attempt(job, retry_delay):
-                await asyncio.wait_for(function(job), self._run_max if 0 < self._run_max < math.inf else None)
+                try:
+                    await asyncio.wait_for(function(job), self._run_max if 0 < self._run_max < math.inf else None)
+                except asyncio.CancelledError as error:
+                    # Task.cancelling() is new in Python 3.11.
+                    if is_ending or getattr(asyncio.current_task(), "cancelling", bool)():
+                        raise
+                    raise RuntimeError("the handler has awaited something that was cancelled") from error
 
         try:
             async for job in self:
                 # This waits only if a task still runs whose job has timed out or was settled early.
-                while len(running := {task for task in running if not task.done()}) >= self._request["limit"]:
+                while len(running) >= self._request["limit"]:
                     await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
-                running.add(asyncio.create_task(attempt(job)))
+                running.add(task := asyncio.create_task(attempt(job)))
+                task.add_done_callback(running.discard)
             if running:
                 await asyncio.wait(running)
         finally:
+            is_ending = True
             for task in running:
                 task.cancel()
 
