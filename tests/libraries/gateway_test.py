@@ -75,7 +75,8 @@ class Deployment(Gateway):
             self.assertEqual(responder.wait(PATIENCE * SLACK), 0)
             time.sleep(0.5)
         self.start(hosts[2], "node", "worker.js")
-        self.await_responders(gateway, 2)
+        with hearsay.Client(gateway.path) as client:  # a count could still include the host that has just left
+            eventually(lambda: hosts[2].name in [value.name for value in client.values("hearsay/answers")], "its host")
         responders[2].terminate()
         self.assertEqual(responders[2].wait(PATIENCE * SLACK), 0)
         time.sleep(1)

@@ -64,10 +64,10 @@ class Python(unittest.IsolatedAsyncioTestCase):
                     await jobs.run(print, retry_delay=number)
 
     def test_extend_keeps_a_job(self):
-        with self.jobs(timeout=1, limit=2) as jobs:
+        with self.jobs(timeout=3, limit=2) as jobs:
             self.client.publish("t", "")
             job = jobs.receive(PATIENCE)
-            for _ in range(6):
+            for _ in range(16):
                 self.assertIsNone(jobs.receive(0.25))
                 job.extend()
             job.confirm()

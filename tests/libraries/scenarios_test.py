@@ -20,7 +20,7 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     answer TOPIC LIMIT          responds in the background, with so many handlers at once
     leave                       drains that responder
     queue PATTERN NAME          works on a durable queue; the error of `fail` is `as told`
-    extend queue|group NAME MS  works on t/* with 1 s to confirm, which the library extends for so long
+    extend queue|group NAME MS  works on t/* with 3 s to confirm, which the library extends for so long
     overdue                     waits until the library has cancelled the job's handler, which then fails
     limit N                     changes how many jobs the worker takes; `done` is for the last one given
     last                        the job's handler drains its own worker and returns; waits until the worker has ended
@@ -377,6 +377,7 @@ class Faults(Hosts):
         program = Program(self, self.host)
         self.assertEqual(program("request price trace"), "refused no_responders")
         self.host.stop()
+        time.sleep(0.1 * SLACK)  # a request that is sent before the library notices may have been done, and so fails
         program.tell("request price trace")
         self.assertFalse(program.has_answer(0.5))
         self.host.start()
@@ -454,7 +455,7 @@ class Faults(Hosts):
         self.assertEqual(worker("job"), "t/long 1 0 -")
         other = self.worker(self.host)
         other.tell("job")
-        self.assertFalse(other.has_answer(2.5))
+        self.assertFalse(other.has_answer(4.5))
 
     def test_limit_is_changed_and_outlasts_a_restart(self):
         self.start_hosts(2)
@@ -496,15 +497,15 @@ class Queues(Hosts):
     @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
     def test_running_job_is_extended_until_its_handler_is_cancelled(self):
         self.start_hosts(1)
-        worker = self.obeying(self.host, "extend queue q 3000")
+        worker = self.obeying(self.host, "extend queue q 5000")
         began = time.monotonic()
         self.publish("t/long")
         self.assertEqual(worker("job"), "t/long 1 0 -")
         other = self.obeying(self.host, "queue t/* q")
         other.tell("job")
-        self.assertFalse(other.has_answer(2) and time.monotonic() < began + 3)
+        self.assertFalse(other.has_answer(4) and time.monotonic() < began + 5)
         self.assertEqual(worker("overdue"), "ok")
-        self.assertGreater(time.monotonic() - began, 3)
+        self.assertGreater(time.monotonic() - began, 5)
         self.assertRegex(other.answer(), "^t/long 2 ")
 
     def test_delay_and_job_id(self):
@@ -692,14 +693,16 @@ class Requests(unittest.TestCase):
         for number in range(150):
             time.sleep(max(0, began + number / 30 - time.monotonic()))
             asker.send(b"sleep 200", op="ask", id=number, topic="service", one=True, timeout=1)
-        numbers, answered, ended = {}, [], 0
-        while ended < 150:
+        numbers, questions, replies, ended = {}, [], 0, 0
+        while ended < 150 or replies < 150:  # an answer can overtake the reply that names its question
             line, _ = asker.read()
             ended += line.get("event") == "answer" or "error" in line
             if "id" in line:
                 numbers[line.get("question")] = line["id"]
+                replies += 1
             elif line.get("status") == "ok":
-                answered.append(numbers[line["question"]])
+                questions.append(line["question"])
+        answered = [numbers[question] for question in questions]
         self.assertGreaterEqual(sum(number >= 60 for number in answered), 0.9 * 60 / SLACK, answered)
 
 

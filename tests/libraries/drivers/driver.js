@@ -39,7 +39,7 @@ async function main() {
   const commands = {
     queue: async (topic, name) => void (worker = await queues.work(name, topic, handler)),
     async extend(kind, name, runMaxMs) {
-      const options = { timeoutMs: 1000, runMaxMs: Number(runMaxMs) };
+      const options = { timeoutMs: 3000, runMaxMs: Number(runMaxMs) };
       worker = await (kind === "queue" ? queues : client).work(name, "t/*", handler, options);
     },
     async overdue() {

@@ -57,7 +57,7 @@ for line in sys.stdin:
         elif verb == "queue":
             jobs = hearsay.jobs(words[0], queue=words[1])
         elif verb == "extend":
-            jobs = hearsay.jobs("t/*", **{words[0]: words[1]}, timeout=1, run_max=int(words[2]) / 1000)
+            jobs = hearsay.jobs("t/*", **{words[0]: words[1]}, timeout=3, run_max=int(words[2]) / 1000)
         elif verb == "limit":
             jobs.set_limit(int(words[0]))
         elif verb == "job":

@@ -68,7 +68,7 @@ class Driver:
         self.worker = await self.client.work(pattern, self.do_job, queue=name)
 
     async def extend(self, kind, name, milliseconds):
-        self.worker = await self.client.work("t/*", self.do_job, **{kind: name}, timeout=1,
+        self.worker = await self.client.work("t/*", self.do_job, **{kind: name}, timeout=3,
                                              run_max=int(milliseconds) / 1000)
 
     async def limit(self, count):

@@ -193,7 +193,7 @@ func (d *driver) obey(words []string) (said string, err error) {
 		if topic == "queue" {
 			work = d.client.WorkQueue
 		}
-		options := &hearsay.WorkOptions{Timeout: time.Second, RunMax: milliseconds(last)}
+		options := &hearsay.WorkOptions{Timeout: 3 * time.Second, RunMax: milliseconds(last)}
 		d.worker, err = work(ctx, word, []string{"t/*"}, d.work, options)
 	case "limit":
 		err = d.worker.SetConcurrency(number(topic))
