@@ -33,8 +33,8 @@ inline constexpr std::string_view kAclQueuePrefix = "hearsay/queue/";
 
 // The values by which daemons route messages: gossip::RouteTable. Programs neither see nor set
 // them.
-inline constexpr std::string_view kRoutingKeyPrefix = "hearsay/route/";
-constexpr bool is_routing_key(std::string_view key) { return key.starts_with(kRoutingKeyPrefix); }
+inline constexpr std::string_view kAclRoutingPrefix = "hearsay/route/";
+constexpr bool is_routing_key(std::string_view key) { return key.starts_with(kAclRoutingPrefix); }
 
 // The topic by which the ACLs judge a value. None applies to the empty one.
 constexpr std::string_view acl_topic_of_key(std::string_view key) {

@@ -49,6 +49,11 @@ bool Interest::reads(std::string_view pattern, bool is_addressed) const {
            (is_addressed || std::ranges::any_of(filter, overlaps));
 }
 
+const std::string& interest_key() {
+    static const std::string kKey = std::string(config::kAclRoutingPrefix) + "reads";
+    return kKey;
+}
+
 std::string encode_interest(const Interest& interest) {
     std::string text = interest.asks ? "1" : "0";
     for (const Interest::Pattern& one : interest.patterns)
@@ -80,13 +85,13 @@ bool RouteStatement::fits() const {
 }
 
 std::string route_key(std::uint64_t epoch) {
-    return std::string(config::kRoutingKeyPrefix) + std::to_string(epoch);
+    return std::string(config::kAclRoutingPrefix) + std::to_string(epoch);
 }
 
 std::optional<std::uint64_t> epoch_in_route_key(std::string_view key) {
     std::uint64_t epoch = 0;
     const bool is_route = config::is_routing_key(key) &&
-                          read_decimal(key.substr(config::kRoutingKeyPrefix.size()), epoch) &&
+                          read_decimal(key.substr(config::kAclRoutingPrefix.size()), epoch) &&
                           wire::route_of(epoch) != 0 && route_key(epoch) == key;
     return is_route ? std::optional(epoch) : std::nullopt;
 }

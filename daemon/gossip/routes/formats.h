@@ -13,7 +13,6 @@ namespace hearsay::gossip {
 
 // What a host reads. It is a value of that host, and only a hint for publishers.
 struct Interest {
-    static constexpr const char* kKey = "hearsay/route/reads";
     // With the times, these fit a value.
     static constexpr std::size_t kPatternsMax = 24;
     static constexpr std::size_t kPatternBytesMax = 400;
@@ -35,6 +34,7 @@ struct Interest {
     bool reads(std::string_view pattern, bool is_addressed) const;
     bool operator==(const Interest&) const = default;
 };
+const std::string& interest_key();
 std::string encode_interest(const Interest& interest);
 std::optional<Interest> decode_interest(std::string_view text);
 

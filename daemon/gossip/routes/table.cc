@@ -142,7 +142,7 @@ bool RouteTable::read_news(Now now) {
         const Value* const value = board_.find(host, key);
         if (const auto epoch = epoch_in_route_key(key))
             read_route({host, *epoch}, value, now.monotonic);
-        if (key != Interest::kKey) continue;
+        if (key != interest_key()) continue;
         has_new_interest = true;
         if (auto interest = value == nullptr ? std::nullopt : decode_interest(value->text))
             interests_[host] = std::move(*interest);
@@ -164,7 +164,7 @@ bool RouteTable::read_news(Now now) {
     });
     return std::erase_if(interests_,
                          [&](const auto& entry) {
-                             return board_.find(entry.first, Interest::kKey) == nullptr;
+                             return board_.find(entry.first, interest_key()) == nullptr;
                          }) > 0 ||
            has_new_interest;
 }
@@ -200,9 +200,9 @@ Interest RouteTable::own_interest(Now now) const {
 void RouteTable::announce(Now now) {
     if ((is_asked_ || asks(now.monotonic)) && old_hosts_.empty() && !hosts_.empty())
         answers_until_ = now.monotonic + kAnswerFor;
-    const Value* const said = board_.find(core_.self_id, Interest::kKey);
+    const Value* const said = board_.find(core_.self_id, interest_key());
     if (now.monotonic >= answers_until_) {
-        if (said != nullptr) board_.unset(Interest::kKey, now);
+        if (said != nullptr) board_.unset(interest_key(), now);
         return;
     }
     if (announced_version_ == wants_.version() || !announcements_.can_take(1, now.monotonic))
@@ -211,7 +211,7 @@ void RouteTable::announce(Now now) {
     std::string text = encode_interest(own_interest(now));
     if (said != nullptr && said->text == text) return;
     announcements_.take(1, now.monotonic);
-    board_.set({Interest::kKey, std::move(text), 0, false, true}, now);
+    board_.set({interest_key(), std::move(text), 0, false, true}, now);
 }
 
 // ---- time ---------------------------------------------------------------------------------------
