@@ -253,7 +253,7 @@ class PowerCuts(HandlersCase):
         for thread in (*self.writers, reader):
             thread.start()
         try:
-            yield
+            yield failures
         finally:
             self.is_over.set()
             self.disk.cut_power([self.a.process, self.service.process, self.files.service])
@@ -292,9 +292,9 @@ class PowerCuts(HandlersCase):
             self.a.call("connect", address=self.b.address())
             self.service.start()
             self.files.start()
-            with self.work(draw):
+            with self.work(draw) as failures:
                 # On a slow machine, a few short rounds would end before the first one.
-                eventually(lambda: self.jobs.withdrawn and self.queue.cancelled, "a withdrawal")
+                eventually(lambda: failures or self.jobs.withdrawn and self.queue.cancelled, "a withdrawal")
                 time.sleep(draw.uniform(0.05, 0.8))
                 if number % 3 != 0:
                     self.disk.fill()

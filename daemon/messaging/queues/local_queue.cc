@@ -257,7 +257,9 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     if (auto* const page = std::get_if<JobPage>(&body); page != nullptr && seat_)
         seat_->window.handle_page(sender, std::move(*page), now);
     if (const auto* const command = std::get_if<JobCommand>(&body)) {
-        if (database_.exists() && (command->verb == JobCommand::Verb::list || may_work()))
+        // A new holder's database is being made, and the command waits behind that.
+        const bool has_database = database_.exists() || holders_.has_self;
+        if (has_database && (command->verb == JobCommand::Verb::list || may_work()))
             commands_.carry_out(sender, *command, now.monotonic);
         else
             this->sender()(sender,

@@ -93,6 +93,14 @@ TEST_CASE("a job that was started before a crash is flagged after any restarts",
         }
 }
 
+TEST_CASE("a queue can be listed as soon as it is created", "[sim]") {
+    QueueHosts hosts(ethernet(1, base_seed()));
+    hosts.create(0);
+    const auto result = hosts.command(0, {.verb = host::JobCommand::Verb::list});
+    REQUIRE(result);
+    CHECK(result->problem.empty());
+}
+
 TEST_CASE("a purge on a holder that has just returned removes all jobs", "[sim]") {
     QueueHosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
