@@ -43,7 +43,7 @@ if [ -n "$is_long" ]; then
     first=$!
     result=0
     "$program" "[chaos][odd],[hours][odd]" || result=$?
-    HEARSAY_SIM_SEEDS=500 "$program" "[invariant],[churn],[programs]" || result=$?
+    HEARSAY_SIM_SEEDS=500 "$program" "[invariant],[churn],[programs],[routed]" || result=$?
     wait "$first" || result=$?
     exit "$result"
 fi
