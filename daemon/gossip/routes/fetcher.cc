@@ -175,7 +175,7 @@ void RouteFetcher::follow_hosts(const StreamKey& key, Search& search, const Rout
     if (std::exchange(search.members_digest, digest) == digest &&
         (entry == nullptr || missing(key, search, {1, entry->head}).empty()))
         return;
-    search.asked_all_to = 0;
+    search.searched_to = search.asked_all_to = 0;
     search.offerers.clear();
     make_due(key, search);
 }
@@ -383,7 +383,8 @@ void RouteFetcher::handle_timeout(Now now) {
 
 std::optional<Instant> RouteFetcher::next_deadline() const {
     const bool is_busy =
-        !active_.empty() || (!searches_.empty() && !progress_.with_holes().empty());
+        !active_.empty() ||
+        (!searches_.empty() && !progress_.with_holes().empty() && parts_.links.size() > 0);
     return is_busy ? std::optional(tick_at_) : std::nullopt;
 }
 

@@ -23,10 +23,9 @@ void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bo
     for (auto& [pattern, want] : wants_) {
         const bool was_read = std::exchange(want.is_read, std::ranges::binary_search(few, pattern));
         if (was_read && !want.is_read && lingers) want.until = now + kLinger;
-        if (want.is_read && want.demand.owed_since == Instant::max()) {
-            want.demand.owed_since = since;
-            ++version_;
-        }
+        if (was_read || !want.is_read || want.demand.covers({since, since})) continue;
+        want.demand.add({since, since});
+        ++version_;
     }
     if (!lingers) expire(now);
     limit();
