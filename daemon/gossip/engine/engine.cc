@@ -507,13 +507,13 @@ bool Engine::forget(const crypto::NodeId& member, Now now) {
     parts_->begin(now);
     parts_->is_due_now = true;
     if (member == parts_->core.self_id) return false;
-    if (parts_->membership.find(member) != nullptr) return parts_->forget(member, 0);
+    if (parts_->membership.find(member) != nullptr) return parts_->forgetting.forget(member, 0);
     // An epoch is the time of a start, so any later start of that host outweighs this.
-    parts_->forget_absent(member, now.wall.ms, 0);
+    parts_->forgetting.forget_absent(member, now.wall.ms, 0);
     return true;
 }
 
-bool Engine::take_forgotten_changed() { return std::exchange(parts_->has_forgotten_more, false); }
+bool Engine::take_forgotten_changed() { return parts_->forgetting.take_changed(); }
 
 RollNews Engine::take_roll_news() { return std::exchange(parts_->roll_news, {}); }
 
@@ -598,7 +598,7 @@ bool Engine::is_unlisted(const crypto::NodeId& host) const {
     const Member* member = parts_->membership.find(host);
     if (parts_->keeping.is_out(host)) return true;
     if (member != nullptr) return parts_->keeping.is_hidden(*member);
-    if (parts_->forgotten.contains(host)) return true;
+    if (parts_->forgetting.is_forgotten(host)) return true;
     // Who came with a passing invitation is not expected back.
     const Decisions& decisions = parts_->keeping.decisions();
     const SignedDecision* const admission = decisions.admission_of(host);

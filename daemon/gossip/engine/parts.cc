@@ -40,11 +40,6 @@ Core make_core(EngineSetup setup, Now now) {
 constexpr Duration kTrialTime = 300ms;
 constexpr std::size_t kTrialsMax = 4;  // each takes the place of a link
 
-// That a member is forgotten may be heard before it has failed here, or is known at all: a host
-// that has just started needs some ten seconds for that.
-constexpr Duration kEarlyForgetTime = 1min;
-constexpr std::size_t kEarlyForgetsMax = 1024;
-
 // Calls `visit` with all of the range but what is awaited, which is ascending.
 template <typename Visit>
 void for_others(wire::NumberRange range, std::span<const std::uint64_t> awaited,
@@ -194,7 +189,7 @@ void Engine::Parts::handle_timeout(Now now) {
     pings.handle_timeout(now.monotonic);
     membership.handle_timeout(now.monotonic);
     failure_reports.handle_timeout(now.monotonic);
-    follow_early_forgets(now.monotonic);
+    forgetting.handle_timeout(now.monotonic);
     intake.handle_timeout(now.monotonic);
     keeping.handle_timeout(now);
     secrets.handle_timeout(now.monotonic);
@@ -657,7 +652,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     inventory.handle_link_up(link, now.monotonic);
     gaps.handle_link_up(now.monotonic);
     sweep.handle_link_up(now.monotonic);
-    tell_all_forgotten(link);
+    forgetting.handle_link_up(link);
     Event event;
     event.kind = EventKind::link_up;
     event.member = id;
@@ -713,7 +708,7 @@ void Engine::Parts::watch_clock(Now now) {
 void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now) {
     if (extra == wire::Extra::secret_wanted || extra == wire::Extra::secret)
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
-    if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
+    if (extra == wire::Extra::forget) return forgetting.handle_extra(link, bytes, now.monotonic);
     if ((extra >= wire::Extra::heads && extra <= wire::Extra::congestion) ||
         extra == wire::Extra::too_slow || extra == wire::Extra::mixing_notice) {
         if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
@@ -808,96 +803,6 @@ void Engine::Parts::enforce_decisions(Now now) {
         if (host == core.self_id && !is_in) pause_dialling(now);
     }
     judge_trials(now);
-}
-
-// ---- members that are gone for good -------------------------------------------------------------
-// A member that is gone for good leaves the lists at once, on every host that reads extras; its
-// record stays, as released hosts keep it too. It needs no signature: whoever is alive cannot be
-// hidden by it, and who comes back is listed again.
-//     forget: member[32] | epoch u64
-
-void Engine::Parts::handle_forget(Link& from, ByteView bytes, Instant now) {
-    ByteReader reader(bytes);
-    const auto id = reader.fixed<crypto::NodeId>();
-    const std::uint64_t epoch = reader.u64();
-    if (!reader.ok()) return core.count(Counter::refused_malformed_frames);
-    if (id != core.self_id && membership.find(id) == nullptr) forget_absent(id, epoch, from.mask());
-    if (!follow_forget(id, epoch, from.mask()) && early_forgets.size() < kEarlyForgetsMax)
-        early_forgets[id] = {epoch, now + kEarlyForgetTime};
-}
-
-// False: it is not known here to be gone.
-bool Engine::Parts::follow_forget(const crypto::NodeId& id, std::uint64_t epoch,
-                                  LinkMask known_by) {
-    const Member* member = membership.find(id);
-    return member != nullptr &&
-           (member->epoch > epoch || member->is_forgotten || forget(id, known_by));
-}
-
-// With the heartbeats, which make a turn anyway.
-void Engine::Parts::follow_early_forgets(Instant now) {
-    if ((early_forgets.empty() && forgotten.empty()) || now < early_forgets_at) return;
-    early_forgets_at = now + core.config.link.heartbeat_interval;
-    std::erase_if(forgotten, [&](const auto& entry) {  // it has come back
-        const Member* const member = membership.find(entry.first);
-        return member != nullptr && !member->is_gone();
-    });
-    std::erase_if(early_forgets, [&](const auto& early) {
-        return early.second.until <= now || follow_forget(early.first, early.second.epoch, 0);
-    });
-}
-
-bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {
-    if (!membership.forget(id)) return false;
-    overlay.forget_places_of(id);
-    const std::uint64_t epoch = membership.find(id)->epoch;
-    note_forgotten(id, epoch);
-    has_forgotten_more = true;
-    links.for_each([&](Link& link) {
-        if ((known_by & link.mask()) == 0) tell_forgotten(link, id, epoch);
-    });
-    return true;
-}
-
-// Of a host that is no member here. Passed on only when it is news, which ends the flood.
-void Engine::Parts::forget_absent(const crypto::NodeId& id, std::uint64_t epoch,
-                                  LinkMask known_by) {
-    if (!note_forgotten(id, epoch)) return;
-    overlay.forget_places_of(id);
-    has_forgotten_more = true;
-    links.for_each([&](Link& link) {
-        if ((known_by & link.mask()) == 0) tell_forgotten(link, id, epoch);
-    });
-}
-
-// Whether that is news, and has found room.
-bool Engine::Parts::note_forgotten(const crypto::NodeId& id, std::uint64_t epoch) {
-    if (const auto known = forgotten.find(id); known != forgotten.end())
-        return std::exchange(known->second, std::max(known->second, epoch)) < epoch;
-    forgotten[id] = epoch;
-    if (forgotten.size() <= kForgottenMax) return true;
-    forgotten.erase(
-        std::ranges::min_element(forgotten, {}, [](const auto& entry) { return entry.second; }));
-    return forgotten.contains(id);
-}
-
-void Engine::Parts::tell_all_forgotten(Link& link) const {
-    for (const auto& [id, member] : membership.all())
-        if (member.is_forgotten) tell_forgotten(link, id, member.epoch);
-    std::vector<std::pair<std::uint64_t, crypto::NodeId>> absent;
-    for (const auto& [id, epoch] : forgotten)
-        if (membership.find(id) == nullptr) absent.emplace_back(epoch, id);
-    std::ranges::sort(absent, std::greater<>());
-    absent.resize(std::min(absent.size(), kForgottenToldMax));
-    for (const auto& [epoch, id] : absent) tell_forgotten(link, id, epoch);
-}
-
-void Engine::Parts::tell_forgotten(Link& link, const crypto::NodeId& id, std::uint64_t epoch) {
-    if (!link.reads_extras()) return;
-    Bytes said;
-    ByteWriter(said).bytes(id.view());
-    ByteWriter(said).u64(epoch);
-    link.queue_extra(wire::Extra::forget, std::move(said));
 }
 
 // ---- over a restart -----------------------------------------------------------------------------

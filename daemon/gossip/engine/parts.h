@@ -2,6 +2,7 @@
 
 #include "daemon/gossip/engine/departure.h"
 #include "daemon/gossip/engine/engine.h"
+#include "daemon/gossip/engine/forgetting.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
 #include "daemon/gossip/messages/auto_leaf.h"
@@ -55,16 +56,8 @@ struct Engine::Parts {
     void handle_listing(const Link& from, const Listing& listing, Instant now);
     void handle_have(Link& from, const wire::Have& have, Now now);
     void follow_mode(Now now);
-    void handle_forget(Link& from, ByteView bytes, Instant now);
     void handle_past_record(Link& from, ByteView bytes, Now now);
     void handle_roll(const Link& from, wire::Extra extra, ByteView bytes);
-    bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
-    void follow_early_forgets(Instant now);
-    bool forget(const crypto::NodeId& id, LinkMask known_by);
-    void forget_absent(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
-    bool note_forgotten(const crypto::NodeId& id, std::uint64_t epoch);
-    void tell_all_forgotten(Link& link) const;
-    static void tell_forgotten(Link& link, const crypto::NodeId& id, std::uint64_t epoch);
     bool may_try(const crypto::NodeId& outcast) const;
     void try_outcast(Link& link, Now now);
     void judge_trials(Now now);
@@ -133,6 +126,7 @@ struct Engine::Parts {
     Overlay overlay;
     Sweep sweep;
     Scan scan;
+    Forgetting forgetting{core, links, membership, overlay};
     SourceBuckets sources;
     wire::FrameArena arena;
     wire::Bundle bundle;  // scratch
@@ -157,22 +151,10 @@ struct Engine::Parts {
                         kept, inventory,       overlay};
     bool is_due_now = false;  // a command waits: the deadline is now
 
-    std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when
-    // Forgotten hosts and their last epoch. Other hosts keep them on disk long after they were
-    // members, so each new neighbour is told. The lowest epoch makes room.
-    static constexpr std::size_t kForgottenMax = 4096;
-    static constexpr std::size_t kForgottenToldMax = 64;  // a quarter of a link's queue of extras
-    std::map<crypto::NodeId, std::uint64_t> forgotten;
-    bool has_forgotten_more = false;
+    std::map<crypto::NodeId, Instant> trials;          // neighbours that are out, and until when
     static constexpr std::size_t kRollPartsMax = 256;  // that the host has yet to take
     std::optional<std::uint64_t> roll_since_day;
     RollNews roll_news;
-    struct EarlyForget {
-        std::uint64_t epoch = 0;
-        Instant until;
-    };
-    std::map<crypto::NodeId, EarlyForget> early_forgets;  // of members not known here to be gone
-    Instant early_forgets_at;                             // are looked at again
 
     std::uint64_t decided = 0;  // the digest of the decisions that the other parts go by
     std::uint64_t last_epoch = 0;
