@@ -242,9 +242,10 @@ struct LocalUse {
     }
 };
 
-struct Hub {
+struct LabelledHost {
     std::string id;
     std::string label;
+    bool operator==(const LabelledHost&) const = default;
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
@@ -297,14 +298,29 @@ struct AutoLeaf {
     }
 };
 
+// The other hosts to which this one sends some topics, in place of all.
+struct Route {
+    Texts topics;  // patterns
+    std::vector<LabelledHost> readers;
+    std::vector<LabelledHost> holders;  // of spare copies
+    bool operator==(const Route&) const = default;
+
+    static void fields(auto& field, auto& self) {
+        field.required("topics", self.topics);
+        field.required("readers", self.readers);
+        field.required("holders", self.holders);
+    }
+};
+
 struct Delivery {
     bool is_leaf = false;
     Texts topics;
-    std::vector<Hub> hubs;
+    std::vector<LabelledHost> hubs;
     std::vector<Loss> losses;
     std::vector<SlowHost> slow_hosts;
     Duration congested_for{};
     std::optional<AutoLeaf> auto_leaf;
+    std::vector<Route> routes;
 
     static void fields(auto& field, auto& self) {
         field.required("leaf", self.is_leaf);
@@ -314,6 +330,7 @@ struct Delivery {
         field.required("losses", self.losses);
         field.required("slow_hosts", self.slow_hosts);
         field.required("congested_for", self.congested_for);
+        field.sparse("routes", self.routes);
     }
 };
 

@@ -101,17 +101,36 @@ void print_waiting(const api::Waiting& waiting) {
                             size_text(topic.bytes) + ", since " + age_text(topic.age));
 }
 
+std::string host_words(const std::vector<api::LabelledHost>& hosts) {
+    std::vector<std::string> labels;
+    labels.reserve(hosts.size());
+    for (const api::LabelledHost& host : hosts) labels.push_back(host.label);
+    return all_of(labels);
+}
+
 void print_leaf(const api::Delivery& delivery) {
     if (!delivery.is_leaf) return;
-    std::vector<std::string> hubs;
-    for (const api::Hub& hub : delivery.hubs) hubs.push_back(hub.label);
     const api::Texts& topics = delivery.topics;
-    print_field("leaf", (hubs.empty() ? "no hub" : "hubs " + all_of(hubs)) +
+    print_field("leaf", (delivery.hubs.empty() ? "no hub" : "hubs " + host_words(delivery.hubs)) +
                             (topics.empty() ? "; no topics" : "; topics " + all_of(topics)));
     if (const auto& leaf = delivery.auto_leaf)
         print_field("slow link", "a leaf for " + age_text(leaf->duration) +
                                      ", because it slowed publishers; retries as a full host in " +
                                      age_text(leaf->next_try));
+}
+
+void print_routes(const std::vector<api::Route>& routes) {
+    constexpr std::size_t kShownMax = 5;
+    for (std::size_t i = 0; i < std::min(routes.size(), kShownMax); ++i) {
+        const api::Route& route = routes[i];
+        std::string words = some_of(route.topics) + ": read by " +
+                            (route.readers.empty() ? "no other host" : host_words(route.readers));
+        if (!route.holders.empty()) words += "; held by " + host_words(route.holders);
+        print_field(i == 0 ? "routes" : "", words);
+    }
+    if (routes.size() > kShownMax)
+        print_field("", "and " + std::to_string(routes.size() - kShownMax) +
+                            " more; --json lists all");
 }
 
 void print_components(const std::vector<api::Component>& components) {
@@ -167,6 +186,7 @@ void print_status(const api::Status& status, const Painter& paint) {
     print_field("members", member_words(status.members));
     if (status.scan) print_field("scan", scan_words(*status.scan));
     print_rates(status.rates);
+    if (status.delivery) print_routes(status.delivery->routes);
     if (status.waiting) print_waiting(*status.waiting);
     if (status.kept) print_kept_use(*status.kept);
     if (status.components) print_components(*status.components);

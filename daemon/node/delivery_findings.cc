@@ -5,6 +5,7 @@
 
 #include "config/text/glob.h"
 #include "config/text/hint.h"
+#include "config/text/toml.h"
 #include "daemon/messaging/hosts/labels.h"
 
 namespace hearsay::host {
@@ -25,6 +26,14 @@ std::string label_or_key(const std::map<crypto::NodeId, std::string>& labels,
                          const crypto::NodeId& id) {
     const auto found = labels.find(id);
     return found == labels.end() || found->second.empty() ? crypto::short_text(id) : found->second;
+}
+
+std::string name_list(const gossip::Snapshot& snapshot, const auto& ids) {
+    const auto labels = labels_of(snapshot);
+    std::vector<std::string> names;
+    names.reserve(ids.size());
+    for (const crypto::NodeId& id : ids) names.push_back(label_or_key(labels, id));
+    return some_of(names);
 }
 
 // Each other host once, with who says so: a report may be a lie.
@@ -86,17 +95,10 @@ void find_losses(const gossip::Snapshot& snapshot, const config::Flood& flood,
 void find_unreadable(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
     const auto& [hosts, publishers] = snapshot.delivery.unreadable;
     if (hosts.empty()) return;
-    const auto labels = labels_of(snapshot);
-    const auto names_of = [&](const std::set<crypto::NodeId>& ids) {
-        std::vector<std::string> names;
-        names.reserve(ids.size());
-        for (const crypto::NodeId& id : ids) names.push_back(label_or_key(labels, id));
-        return some_of(names);
-    };
     findings.push_back({"messages_unreadable",
                         Severity::notice,
-                        names_of(hosts) + " cannot read some messages from " +
-                            names_of(publishers) +
+                        name_list(snapshot, hosts) + " cannot read some messages from " +
+                            name_list(snapshot, publishers) +
                             ", published before it joined, and reports no gap: they need 0.3.0",
                         {"hearsay members   # upgrade that host, then publish them again"}});
 }
@@ -188,6 +190,27 @@ void find_full_tables(const NodeFacts& facts, std::vector<Finding>& findings) {
                             {"hearsay kept", "hearsay withdraw ID   # where it was published"}});
 }
 
+std::string describe_busy_topics(const gossip::RoutingSnapshot::Advice& busy) {
+    const std::string readers = busy.readers == 0   ? "no other host"
+                                : busy.readers == 1 ? "1 other host"
+                                                    : std::to_string(busy.readers) + " other hosts";
+    // A few large messages are busy too.
+    const std::string rate =
+        busy.messages_per_second == 0 ? "under 1" : std::to_string(busy.messages_per_second);
+    return busy.pattern + " (" + rate + "/s, read by " + readers + ")";
+}
+
+// The line replaces the one that is there. Patterns are widened only if the key cannot take all.
+std::string routed_line(std::vector<std::string> patterns) {
+    if (patterns.size() > config::kLeafTopicsMax)
+        patterns = config::covering_patterns({patterns.begin(), patterns.end()},
+                                             config::kLeafTopicsMax, SIZE_MAX);
+    std::string list;
+    for (const std::string& pattern : patterns)
+        list += (list.empty() ? "" : ", ") + config::toml_string(pattern);
+    return "routed = [" + list + "]";
+}
+
 }  // namespace
 
 void find_delivery_problems(const NodeFacts& facts, const config::Config& config,
@@ -235,6 +258,43 @@ std::optional<Finding> advice_on_sites(const gossip::Snapshot& snapshot,
                        ", and again between other hosts. With sites only two copies cross it",
                    {edit_command("on every host, then restart: [node] tags = { site = \"NAME\" }"),
                     edit_command("and [flood] site_tag = \"site\"")}};
+}
+
+std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
+                                        const config::Flood& flood) {
+    const gossip::RoutingSnapshot& routing = snapshot.routing;
+    if (!flood.routed.empty() && !routing.old_hosts.empty())
+        return Finding{"routes_blocked",
+                       Severity::notice,
+                       "flood.routed has no effect, and every host gets all messages, while these "
+                       "hosts are older than 0.4.0: " +
+                           name_list(snapshot, routing.old_hosts),
+                       {"hearsay members   # upgrade them"},
+                       true};
+    auto advice = routing.advice;
+    // The advice outlasts the reload that has followed it.
+    std::erase_if(advice, [&](const gossip::RoutingSnapshot::Advice& busy) {
+        return std::ranges::any_of(flood.routed, [&](const std::string& own) {
+            return config::glob_covers(own, busy.pattern);
+        });
+    });
+    if (advice.empty()) return std::nullopt;
+    std::ranges::stable_sort(advice, std::greater(),
+                             &gossip::RoutingSnapshot::Advice::messages_per_second);
+    std::vector<std::string> patterns = flood.routed;
+    std::vector<std::string> descriptions;
+    for (const gossip::RoutingSnapshot::Advice& busy : advice) {
+        patterns.push_back(busy.pattern);
+        descriptions.push_back(describe_busy_topics(busy));
+    }
+    return Finding{"not_routed",
+                   Severity::notice,
+                   "this host sends busy topics to every host, though few read them: " +
+                       some_of(descriptions) +
+                       ". Routed topics go only to their readers and to holders of spare copies",
+                   {edit_command("[flood] " + routed_line(std::move(patterns))),
+                    config::hint::reload_daemon()},
+                   true};
 }
 
 std::string slowed_text(const gossip::Snapshot& snapshot, Duration at_least) {

@@ -27,8 +27,10 @@ std::string unsent_text(const std::map<std::string, std::size_t>& by_topic);
 // For the log and the event: "at least 3 messages never reached this host".
 std::string loss_text(const gossip::MissedBatches& missed);
 
-// For `doctor` alone, as nothing is wrong with the health.
+// These two are for `doctor` alone, as nothing is wrong with the health.
 std::optional<Finding> advice_on_sites(const gossip::Snapshot& snapshot,
                                        const config::Flood& flood);
+std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
+                                        const config::Flood& flood);
 
 }  // namespace hearsay::host

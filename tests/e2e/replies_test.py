@@ -103,6 +103,17 @@ class Replies(unittest.TestCase):
         self.maxDiff = None
         self.assertEqual(text, OUTPUT.read_text())
 
+    def test_status_shows_a_few_routes(self):
+        pi, nas = {"id": "aa", "label": "pi"}, {"id": "bb", "label": "nas"}
+        self.assertNotIn("routes ", self.outcome("status")[1])
+        self.server.replies["status"]["delivery"]["routes"] = [
+            {"topics": ["telemetry/*", "logs"], "readers": [pi, nas], "holders": []},
+            *({"topics": [f"t{number}\x1b"], "readers": [], "holders": [nas]} for number in range(6))]
+        output = self.outcome("status")[1]
+        self.assertRegex(output, r"\nroutes     telemetry/\*, logs: read by pi, nas\n"
+                                 r"( {11}t\d[^\x1b\n]*: read by no other host; held by nas\n){4}"
+                                 r" {11}and 2 more; --json lists all\n")
+
     def test_a_key_that_is_left_out_gives_its_default_or_one_error(self):
         for op, commands in READERS.items():
             for path in [path for path, _, _ in keys_in(recorded_replies()[op]) if path != "ok"]:

@@ -92,8 +92,9 @@ void answer_doctor(const ApiCall& to) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
         auto findings =
             all_findings(to.context, facts, component_states(to.context), visible_queues(to));
-        if (const auto advice = advice_on_sites(facts.snapshot, to.context.target.config().flood))
-            findings.push_back(*advice);
+        for (const auto advise : {advice_on_sites, advice_on_routes})
+            if (const auto advice = advise(facts.snapshot, to.context.target.config().flood))
+                findings.push_back(*advice);
         json.key("findings").begin_array();
         for (const Finding& finding : findings) json.raw(api::to_json(listed_finding(finding)));
         json.end_array();

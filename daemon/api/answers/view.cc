@@ -95,6 +95,12 @@ api::Delivery delivery_of(const gossip::Snapshot& snapshot, const config::Flood&
         if (labels.empty()) labels = labels_of(snapshot);
         return labels[id].empty() ? crypto::short_text(id) : labels[id];
     };
+    const auto labelled = [&](const std::vector<crypto::NodeId>& ids) {
+        std::vector<api::LabelledHost> hosts;
+        hosts.reserve(ids.size());
+        for (const crypto::NodeId& id : ids) hosts.push_back({crypto::to_text(id), label(id)});
+        return hosts;
+    };
     api::Delivery result;
     result.is_leaf = flood.leaf || snapshot.delivery.auto_leaf;
     if (flood.leaf) result.topics = flood.topics;
@@ -102,8 +108,7 @@ api::Delivery delivery_of(const gossip::Snapshot& snapshot, const config::Flood&
         result.topics = leaf->topics;
         result.auto_leaf = {leaf->duration, leaf->next_try};
     }
-    for (const crypto::NodeId& hub : snapshot.delivery.hubs)
-        result.hubs.push_back({crypto::to_text(hub), label(hub)});
+    result.hubs = labelled(snapshot.delivery.hubs);
     for (const auto& loss : snapshot.delivery.losses)
         result.losses.push_back(
             {crypto::to_text(loss.publisher), label(loss.publisher), loss.batches, loss.age});
@@ -112,6 +117,8 @@ api::Delivery delivery_of(const gossip::Snapshot& snapshot, const config::Flood&
                                      slow.host == snapshot.self, crypto::to_text(slow.reported_by),
                                      slow.rate, slow.duration, slow.is_outrun});
     result.congested_for = snapshot.delivery.congested_for;
+    for (const auto& route : snapshot.routing.routes)
+        result.routes.push_back({route.topics, labelled(route.readers), labelled(route.holders)});
     return result;
 }
 

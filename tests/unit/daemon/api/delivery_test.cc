@@ -86,6 +86,25 @@ TEST_CASE("a publisher that is held or refused is told which host limits it") {
     CHECK(status["delivery"]["slow_hosts"][0]["label"] == "pi");
 }
 
+TEST_CASE("status lists routes if there are any, and only doctor advises them") {
+    Fixture f;
+    CHECK_FALSE(f.ask(R"({"op":"status"})")["delivery"].contains("routes"));
+    gossip::MemberSnapshot& pi = f.target.node_snapshot.members.emplace_back();
+    pi.id.bytes[0] = 1;
+    pi.name = "pi";
+    f.target.node_snapshot.routing.routes = {{{"a/*", "b"}, {pi.id}, {}}, {{"c"}, {}, {pi.id}}};
+    f.target.node_snapshot.routing.advice = {{"telemetry/*", 900, 2}};
+    const Json status = f.ask(R"({"op":"status"})");
+    const Json& routes = status["delivery"]["routes"];
+    REQUIRE(routes.size() == 2);
+    CHECK(routes[0]["topics"] == Json::array({"a/*", "b"}));
+    CHECK(routes[0]["readers"][0]["label"] == "pi");
+    CHECK(routes[0]["holders"] == Json::array());
+    CHECK(routes[1]["holders"][0]["id"] == crypto::to_text(pi.id));
+    CHECK_THAT(status["findings"].dump(), !Catch::Contains("not_routed"));
+    CHECK_THAT(f.ask(R"({"op":"doctor"})")["findings"].dump(), Catch::Contains("not_routed"));
+}
+
 TEST_CASE("patterns outside a leaf's filter are named, also after the filter is narrowed") {
     Fixture f;
     const std::string request = R"({"op":"subscribe","topics":["a/b*","a/?","x1","x*","*",)"

@@ -1,5 +1,7 @@
 #include "daemon/node/findings.h"
 
+#include "config/load.h"
+#include "config/text/glob.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/net/interfaces.h"
 #include "daemon/node/delivery_findings.h"
@@ -358,6 +360,56 @@ TEST_CASE("sites are suggested for several busy long links beside a short one", 
     CHECK_FALSE(advises({1ms, 30ms, 30ms}, 50'000));
     CHECK_FALSE(advises({1ms, 1ms, 30ms}, 1'000'000));
     CHECK_FALSE(advises({30ms, 30ms, 30ms}, 1'000'000));
+}
+
+TEST_CASE("busy topics with few readers get the line that routes them", "[findings]") {
+    gossip::Snapshot snapshot;
+    config::Flood flood;
+    CHECK_FALSE(advice_on_routes(snapshot, flood));
+    snapshot.routing.advice = {{"images", 0, 0}, {"logs.*", 40, 1}, {"telemetry/*", 900, 2}};
+    const Finding advice = advice_on_routes(snapshot, flood).value();
+    CHECK(advice.code == "not_routed");
+    CHECK(health_of({advice}).sentences.empty());
+    CHECK_THAT(advice.text, Catch::Contains("telemetry/* (900/s, read by 2 other hosts), "
+                                            "logs.* (40/s, read by 1 other host), "
+                                            "images (under 1/s, read by no other host)"));
+
+    // What a person gets who pastes the line.
+    const auto pasted = [&] {
+        const std::string command = advice_on_routes(snapshot, flood).value().commands.at(0);
+        const auto loaded = config::load_text(
+            "[flood]\n" + command.substr(command.find("routed = ")), "hearsay.toml");
+        CHECK(loaded.problems.empty());
+        return loaded.config.flood.routed;
+    };
+    using Patterns = std::vector<std::string>;
+    CHECK(pasted() == Patterns{"telemetry/*", "logs.*", "images"});
+    flood.routed = {"a\"b\\c", "log*", "telemetry/cpu"};
+    CHECK(pasted() == Patterns{"a\"b\\c", "log*", "telemetry/cpu", "telemetry/*", "images"});
+    while (flood.routed.size() < config::kLeafTopicsMax)
+        flood.routed.push_back("sensors/" + std::to_string(flood.routed.size()));
+    const Patterns before = std::exchange(flood.routed, pasted());
+    CHECK_FALSE(advice_on_routes(snapshot, flood));
+    for (const std::string& pattern : before)
+        CHECK(std::ranges::any_of(flood.routed, [&](const std::string& own) {
+            return config::glob_covers(own, pattern);
+        }));
+}
+
+TEST_CASE("old hosts are named if they keep flood.routed from working", "[findings]") {
+    gossip::Snapshot snapshot;
+    gossip::MemberSnapshot& pi = snapshot.members.emplace_back();
+    pi.id.bytes[0] = 1;
+    pi.name = "pi";
+    config::Flood flood;
+    flood.routed = {"telemetry/*"};
+    CHECK_FALSE(advice_on_routes(snapshot, flood));
+    snapshot.routing.old_hosts = {pi.id};
+    const Finding advice = advice_on_routes(snapshot, flood).value();
+    CHECK(advice.code == "routes_blocked");
+    CHECK(health_of({advice}).sentences.empty());
+    CHECK_THAT(advice.text, Catch::EndsWith("older than 0.4.0: pi"));
+    CHECK_FALSE(advice_on_routes(snapshot, {}));
 }
 
 TEST_CASE("a stop names the topics of what it could not send", "[findings]") {
