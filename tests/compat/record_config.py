@@ -13,6 +13,7 @@ ENTRIES = {
     "wire.plugins": "/usr/lib/codec{n}.so", "api.publishers": "user{n}",
     "api.administrators": "@group{n}", "files.senders": "role{n}",
     "api.runners": "runner{n}", "api.keepers": "keeper{n}", "flood.topics": "t{n}/*",
+    "flood.routed": "r{n}/*",
 }
 KEEPER = "4cvsf4myi6rwwhmvo52pxiidw56jprtpwpbtewvjnjqyz5e5evqa"
 # Given to a daemon too: nothing here leads off the machine.
@@ -35,6 +36,7 @@ USUAL = {
     "files.senders": ["ops"], "files.folder": "/srv/files", "files.room": "50GiB", "files.rate": "20MB",
     "files.port": 4329, "flood.rate": "1MB", "files.group": "adm",
     "flood.leaf": True, "flood.auto_leaf": False, "flood.topics": ["alarm/*"], "flood.site_tag": "role",
+    "flood.routed": ["telemetry/*"],
     "api.runners": ["@wheel"], "api.keepers": ["root"],
     "api.topic": [{"match": "db/*", "read": ["alice"], "write": ["@wheel"]}],
 }
