@@ -10,7 +10,7 @@ require("nacl", "flatbuffers")
 
 import vector_file
 from protocol import batch, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
-from protocol import direct, headers, letters, records, sealed
+from protocol import direct, headers, letters, records, routes, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
 
@@ -184,6 +184,33 @@ class Direct(unittest.TestCase):
     def test_each_is_made_again(self):
         vectors = vector_file.read("direct.txt")
         for name, made in direct_vectors().items():
+            self.assertEqual(made, vectors[name], name)
+
+
+def route_vectors():
+    publisher, reader, holder = Identity(s(0x00, 32)), s(0x40, 32), s(0x80, 32)
+    epoch = routes.epoch_of(1700000000000, 5)
+    follows = routes.follows([(0, False, 41), (63, True, 2)])
+    parts, types = [b"telemetry/cpu", follows, b"0.42"], [batch.TOPIC_PART, routes.FOLLOWS_PART, batch.PAYLOAD_PART]
+    made = batch.Batch.make(s(0x40, 32), publisher, batch.pieces_at(parts, [20], types), epoch=epoch, seq=7,
+                            created_ms=1700000001234, lifetime_ms=60000, kind=0, flags=batch.MIXED, topic=parts[0])
+    return {"key": routes.statement_key(epoch),
+            "key.letters": routes.statement_key(routes.epoch_of(1700000000000, 63, is_of_letters=True)),
+            "interest.key": routes.INTEREST_KEY,
+            "interest": routes.interest(True, [(1700000000, "telemetry/*"), (1700000060, "door 1")], ["*"]),
+            "statement": routes.statement(3, 60000, [reader, holder], ["telemetry/cpu", "logs/*"]),
+            "follows": follows,
+            "batch": routes.routed_batch(250, made),
+            "letter.one": routes.letter_to(holder),
+            "letter.all": routes.letter_to(None),
+            "request": routes.request(publisher.id, epoch, 9, (30000, routes.NO_AGE), [(3, 4), (7, 300)]),
+            "reply": routes.reply(publisher.id, epoch, 9, [(300, 20), (2, 31000), (0, 0)], 262, 261, True)}
+
+
+class Routes(unittest.TestCase):
+    def test_each_is_made_again(self):
+        vectors = vector_file.read("routes.txt")
+        for name, made in route_vectors().items():
             self.assertEqual(made, vectors[name], name)
 
 
