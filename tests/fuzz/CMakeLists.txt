@@ -20,6 +20,7 @@ set(RUNS_names 5000)
 set(RUNS_offers 5000)
 set(RUNS_queues 500)
 set(RUNS_repair 500)
+set(RUNS_routes 3000)
 set(RUNS_sealed 10000)
 set(RUNS_services 1000)
 set(RUNS_transfer 100)
@@ -50,7 +51,8 @@ else()
 endif()
 
 # Whole nodes to play with, as the unit tests have them.
-foreach(NAME chunks_fuzz delivery_fuzz direct_fuzz engine_fuzz groups_fuzz insider_fuzz repair_fuzz)
+foreach(NAME chunks_fuzz delivery_fuzz direct_fuzz engine_fuzz groups_fuzz insider_fuzz repair_fuzz
+    routes_fuzz)
   target_link_libraries(${NAME} PRIVATE fuzz_ground)
 endforeach()
 
