@@ -47,7 +47,7 @@ const Output* Values::maintainer_of(const std::string& key) const {
 // Another run of the same program takes over by holding the key, as does any contender for a duty.
 std::optional<ApiError> Values::refuse_key(const std::string& key, bool is_held,
                                            const Output& client) const {
-    if (key == api::kRespondersKey)
+    if (key == api::kRespondersKey || config::is_routing_key(key))
         return ApiError{"reserved", key + " is maintained by the daemon; choose another key"};
     const Output* const other = maintainer_of(key);
     if (other == nullptr || other == &client) return std::nullopt;

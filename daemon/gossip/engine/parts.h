@@ -135,7 +135,7 @@ struct Engine::Parts {
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     DirectLetters direct{core, direct_links, membership, keeping, gate, deliverer};
     Wants wants;
-    RouteTable route_table{core, membership, keeping, board, streams.progress(), wants};
+    RouteTable route_table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier route_carrier{core, message_parts(), intake, direct_links, direct, route_table};
     RouteServer route_server{core, message_parts(), route_carrier};
     RouteFetcher route_fetcher{core,        message_parts(), intake,       deliverer.history(),

@@ -95,6 +95,8 @@ std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
         core_.count(Counter::refused_bad_body);
         return std::nullopt;
     }
+    if (content_.letter->is_about_routes() && is_for_us(*content_.letter))
+        take_route_letter(batch.header.publisher, content_.payloads.front());
     if (content_.letter->asker != core_.self_id) return content_.letter->question;
     Delivery delivery = delivery_of(batch);
     delivery.letter = &core_.outbox.hold(*content_.letter);

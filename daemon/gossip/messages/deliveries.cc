@@ -101,7 +101,8 @@ std::optional<Instant> Deliveries::arrival_of(const crypto::Uid& uid) const {
     return batch == nullptr ? entry->at : std::min(entry->at, batch->spared_at);
 }
 
-void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
+void Deliveries::add_loss(const MissedBatches& missed, Instant now,
+                          std::optional<Instant> asked_at) {
     Bytes name(8);
     ByteWriter(name).u64((id_ << 24) + arrived_.end());
     DeliveryLog::Entry entry;
@@ -110,6 +111,11 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     entry.message_count =
         1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(missed.messages, 1 << 30));
     entry.deadline = now + kLifetimeMax;
+    // The cursor is made a moment before the asking.
+    constexpr Duration kSlack = std::chrono::milliseconds(100);
+    if (asked_at)
+        entry.asked_ms_before =
+            static_cast<std::uint32_t>((now - *asked_at + kSlack) / std::chrono::milliseconds(1));
     TopicSummary topics;
     for (const std::string& pattern : missed.topics)
         topics.add(pattern, DeliveryLog::kBatchPatternsMax, 1);
@@ -261,6 +267,9 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     const bool may_come = cursor.takes_late_ && may_come_back(entry);
     if (cursor.has_revisited_ || !(is_news || may_come)) return;
     if (entry.is_loss()) {
+        if (entry.asked_ms_before != 0 &&
+            cursor.looked_back_at_ < entry.at - std::chrono::milliseconds(entry.asked_ms_before))
+            return;
         // An older release has saved no topics with it.
         if (entry.topics.items().empty() || may_be_wanted(entry, 0, filter))
             cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});

@@ -48,8 +48,9 @@ public:
     void add_kept(const KeptMessage& message, Now now);
     // Nobody misses a kept message that has been withdrawn.
     void note_withdrawn(const crypto::Uid& kept);
-    // Readers get ReplayGap::never_came at this place.
-    void add_loss(const MissedBatches& missed, Instant now);
+    // Readers get ReplayGap::never_came at this place. With `asked_at`, only those do that have
+    // asked for earlier messages since then.
+    void add_loss(const MissedBatches& missed, Instant now, std::optional<Instant> asked_at = {});
     void note_skipped() { order_.note_skipped(); }
     PublisherOrder& order() { return order_; }
     // When the flood has brought that message here, or would have. nullopt: it is not remembered.

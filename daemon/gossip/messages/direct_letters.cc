@@ -86,7 +86,7 @@ bool DirectLetters::send(Waiting& waiting) {
     accepted.id.uid = wire::direct_uid(core_.self_id, waiting.letter.nonce);
     accepted.is_direct = true;
     core_.outbox.tell(std::move(accepted));
-    core_.count(Counter::messages_published);
+    if (!waiting.letter.letter.is_about_routes()) core_.count(Counter::messages_published);
     const auto send_to = [&](const crypto::NodeId& host, DirectLetter letter) {
         if (host == core_.self_id)
             own_.push_back(std::move(letter));

@@ -705,22 +705,22 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     return MessageId{batch.uid, 0};
 }
 
-// Without a number: nobody misses it who is not on its way.
+// Without a number: nobody misses it who is not on its way. A letter about routes has no way back,
+// and goes to all neighbours.
 std::optional<MessageId> Intake::send_back(wire::BatchHeader header, const BuiltBatch& built,
                                            const Letter& letter, Now now) {
-    const bool is_short =
-        letter.kind == Letter::Kind::answer && !letter.is_again && built.chunks.size() == 1;
-    if (!is_short) return std::nullopt;
-    Link* const to = spread_.way_back(letter.question);
-    if (to == nullptr) return std::nullopt;
+    const bool has_way_back = letter.kind == Letter::Kind::answer && !letter.is_again &&
+                              spread_.way_back(letter.question) != nullptr;
+    if (built.chunks.size() != 1 || !(has_way_back || letter.is_about_routes()))
+        return std::nullopt;
     header.kind = wire::Kind::answer;
     header.epoch = core_.epoch;
     header.seq = ++sent_back_;
     StoredBatch& batch = sign_and_store(header, built, now.monotonic + kAnswerRelayTime);
     remember_later(batch, now);
-    to->queue_chunk(batch, 0);
+    spread_.relay_answer(batch, letter.question, now.monotonic);
     core_.count(Counter::batches_published);
-    core_.count(Counter::messages_published);
+    if (has_way_back) core_.count(Counter::messages_published);
     return MessageId{batch.uid, 0};
 }
 

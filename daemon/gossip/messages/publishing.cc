@@ -14,7 +14,7 @@ double faded(double bytes, Duration since) { return bytes * std::exp2(-seconds(s
 // Sealed messages and answers can share no batch, so waiting gains them nothing. A lone question
 // could, but its asker usually sends the next one only when it has the answer.
 bool leaves_alone(const Letter& letter, const PublishQueue& queue) {
-    return letter.is_sealed || letter.kind == Letter::Kind::answer ||
+    return letter.is_sealed || letter.kind == Letter::Kind::answer || letter.is_about_routes() ||
            (letter.kind == Letter::Kind::question && queue.is_empty());
 }
 

@@ -3,26 +3,25 @@
 #include "daemon/gossip/statements/clock.h"
 
 namespace hearsay::gossip {
-namespace {
 
-constexpr std::string_view kLevelSeparators = "/.";
-
-}  // namespace
+std::string_view first_level_of(std::string_view topic) {
+    const std::size_t separator = topic.find_first_of("/.");
+    return separator == std::string_view::npos ? topic : topic.substr(0, separator + 1);
+}
 
 // A mixed batch counts for its first topic, which makes it a sample.
 void RouteAdvisor::note_flooded(const Draft& draft, Instant now) {
     if (membership_.alive_count() < kHostsMin) return;
     if (now - window_since_ >= kWindow) end_window(now);
     const std::string_view topic = draft.topic;
-    const std::size_t level = topic.find_first_of(kLevelSeparators);
-    const std::string_view name =
-        level == std::string_view::npos ? topic : topic.substr(0, level + 1);
+    const std::string_view name = first_level_of(topic);
     auto found = families_.find(name);
     if (found == families_.end()) {
         if (families_.size() == kFamiliesMax) return;
         found = families_.emplace(name, Family{}).first;
     }
     Family& family = found->second;
+    family.has_levels |= name.size() < topic.size();
     ++family.batches;
     family.messages += draft.sizes.size();
     family.bytes += draft.size();
@@ -45,9 +44,8 @@ void RouteAdvisor::end_window(Instant now) {
         if (family.samples == 0 || family.readers > RouteStatement::kMembersMax ||
             2 * (family.readers + 1) > membership_.alive_count())
             continue;
-        const bool has_levels = kLevelSeparators.find(name.back()) != std::string_view::npos;
-        advice_.push_back({has_levels ? name + "*" : name, family.messages * 1000 / whole_ms(span),
-                           family.readers});
+        advice_.push_back({family.has_levels ? name + "*" : name,
+                           family.messages * 1000 / whole_ms(span), family.readers});
     }
 }
 

@@ -6,6 +6,9 @@
 
 namespace hearsay::gossip {
 
+// With its separator, a slash or a dot.
+std::string_view first_level_of(std::string_view topic);
+
 // Finds the topics that this host floods at a high rate though few hosts read them. It only
 // advises: a route keeps fewer copies, and that is for a person to decide.
 class RouteAdvisor {
@@ -33,6 +36,7 @@ private:
         std::size_t bytes = 0;
         std::size_t samples = 0;
         std::size_t readers = 0;
+        bool has_levels = false;
     };
 
     void end_window(Instant now);

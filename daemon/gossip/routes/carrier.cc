@@ -25,9 +25,10 @@ constexpr std::size_t kDialBacklogMax = 16;
 bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
                         Instant now) {
     holds_routed_ |= batch.is_routed;
+    if (purpose <= Purpose::holder) busy_.note(batch.topic, batch.header.body_size, now);
     using enum DirectLetters::Way;
     const auto way = waiting_.contains(host) ? not_yet : letters_.way_to(host, kDialPatience, now);
-    if (way == direct) return push(batch, host, purpose);
+    if (way == direct) return push(batch, host, purpose, now);
     if (way == flood) {
         fall_back(batch, purpose, now);
         return true;
@@ -38,17 +39,26 @@ bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose 
     return true;
 }
 
-bool RouteCarrier::push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose) {
+bool RouteCarrier::push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
+                        Instant now) {
     if (!links_.has_room(host, sizeof(DirectLetter) + batch.byte_count)) return false;
     const bool is_live = purpose == Purpose::reader || purpose == Purpose::holder;
+    const DirectLink& link = *links_.find(host);
+    bool is_urgent = is_live && batch.is_urgent;
+    if (is_live && is_full(link)) {
+        is_urgent |=
+            batch.header.body_size <= BatchSender::kShortMax && !busy_.is_busy(batch.topic);
+        if (!is_urgent && link.sender().backlog() > kLeftOutFrom * room_of(link) &&
+            !is_waited_for(host, members_[host], now))
+            return false;
+    }
     DirectLetter letter;
     letter.payload = to_portable(batch);
     letter.created.monotonic = batch.published_by();
     letter.until = batch.deadline;
-    letter.routed = {batch.uid, is_live, is_live && batch.is_urgent};
+    letter.routed = {batch.uid, is_live, is_urgent};
     links_.send(host, std::move(letter));
-    if (is_live && is_full(*links_.find(host)))
-        members_[host].is_reader |= purpose == Purpose::reader;
+    if (is_live && is_full(link)) members_[host].is_reader |= purpose == Purpose::reader;
     return true;
 }
 
@@ -66,7 +76,8 @@ void RouteCarrier::send_waiting(Instant now) {
         if (way == not_yet) return false;
         for (const auto& [uid, purpose] : batches)
             if (StoredBatch* const batch = parts_.store.find(uid))
-                way == direct ? void(push(*batch, host, purpose)) : fall_back(*batch, purpose, now);
+                way == direct ? void(push(*batch, host, purpose, now))
+                              : fall_back(*batch, purpose, now);
         return true;
     });
 }
@@ -124,6 +135,13 @@ bool RouteCarrier::is_shunned(const crypto::NodeId& holder, Instant now) const {
     return found != shunned_.end() && now < found->second;
 }
 
+bool RouteCarrier::is_waited_for(const crypto::NodeId& host, const Member& member,
+                                 Instant now) const {
+    const RouteTable::Host* const known = table_.find(host);
+    return known != nullptr && known->is_waited_for && !member.is_outrun &&
+           (member.is_reader || !is_shunned(host, now));
+}
+
 void RouteCarrier::judge_rate(const crypto::NodeId& host, Member& member, const DirectLink& link,
                               Instant now) {
     const std::uint64_t acked = link.sender().acked_segments();
@@ -150,9 +168,7 @@ std::optional<crypto::NodeId> RouteCarrier::slow_member(Instant now) {
     for (auto next = members_.begin(); next != members_.end();) {
         auto& [host, member] = *next++;
         const DirectLink* const link = links_.find(host);
-        const RouteTable::Host* const known = table_.find(host);
-        if (link == nullptr || known == nullptr ||
-            (!is_full(*link) && now - member.looked_at > kReaderRateTime)) {
+        if (link == nullptr || (!is_full(*link) && now - member.looked_at > kReaderRateTime)) {
             members_.erase(std::prev(next));
             continue;
         }
@@ -161,11 +177,8 @@ std::optional<crypto::NodeId> RouteCarrier::slow_member(Instant now) {
             member.looked_at = now;
         }
         member.was_full = is_full(*link);
-        const bool is_passed_over =
-            member.is_outrun || !known->is_waited_for ||
-            (!member.is_reader && is_shunned(host, now)) ||
-            (link->is_stalled(now) && link->sender().backlog() < kBacklogMax);
-        if (member.was_full && !is_passed_over) slow = host;
+        const bool has_stalled = link->is_stalled(now) && link->sender().backlog() < kBacklogMax;
+        if (member.was_full && !has_stalled && is_waited_for(host, member, now)) slow = host;
     }
     return slow;
 }

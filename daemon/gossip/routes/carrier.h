@@ -12,7 +12,7 @@ namespace hearsay::gossip {
 //
 // A publisher waits for the links to its members as it waits for its neighbours, but not for one
 // that has stalled, is a configured leaf or is too slow. What then finds no room on a link is left
-// out, and that host asks for it.
+// out, and that host asks for it. Short batches of quiet topics pass a full queue.
 class RouteCarrier {
 public:
     // On a LAN a dial takes a few milliseconds.
@@ -20,6 +20,8 @@ public:
     static constexpr std::size_t kWaitingMax = 16'384;  // batches, for the dial of one host
     // A publisher waits once a link has one window queued, and at least this.
     static constexpr std::size_t kBacklogMin = std::size_t{64} << 10;
+    // With so many times that, busy topics are left out for a host that is not waited for.
+    static constexpr std::size_t kLeftOutFrom = 4;
     // With so much it also waits for a link that has stalled, until that counts as broken.
     static constexpr std::size_t kBacklogMax = std::size_t{8} << 20;
     // A reader is waited for down to DeliverySnapshot::kRateMin. A holder that is slower than this
@@ -90,11 +92,13 @@ private:
         Instant published_at;
     };
 
-    bool push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose);
+    bool push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose, Instant now);
+    bool is_waited_for(const crypto::NodeId& host, const Member& member, Instant now) const;
     void fall_back(StoredBatch& batch, Purpose purpose, Instant now);
-    static bool is_full(const DirectLink& link) {
-        return link.sender().backlog() > std::max(kBacklogMin, link.window());
+    static std::size_t room_of(const DirectLink& link) {
+        return std::max(kBacklogMin, link.window());
     }
+    static bool is_full(const DirectLink& link) { return link.sender().backlog() > room_of(link); }
     void judge_rate(const crypto::NodeId& host, Member& member, const DirectLink& link,
                     Instant now);
     void send_waiting(Instant now);
@@ -109,6 +113,7 @@ private:
     std::map<crypto::NodeId, std::vector<Waiting>> waiting_;
     Instant look_at_{};
     std::map<crypto::NodeId, Member> members_;
+    BusyTopics busy_;
     std::map<crypto::NodeId, Instant> shunned_;  // until when
     std::map<std::uint64_t, Unchecked> unchecked_;
     std::size_t unchecked_bytes_ = 0;

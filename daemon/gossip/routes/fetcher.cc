@@ -53,7 +53,8 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
             });
         };
         if (std::ranges::none_of(table_.routes().at(key).says.topics, is_read)) continue;
-        if (!std::exchange(search.is_looking_back, true)) ++looking_back_;
+        if (!search.looks_back_since) ++looking_back_;
+        search.looks_back_since = search.looks_back_since.value_or(now);
         if (start.in_order && !std::exchange(search.holds_order, true))
             deliveries_.order().pause(key.publisher);
     }
@@ -132,13 +133,8 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
     }
     const Demand before = std::exchange(search.demand, demand_for(key, route->second, now));
     const bool is_resumed = search.demand.resumed_since < before.resumed_since;
-    if (!before.covers(search.demand) || is_resumed) {
-        // A head may have come before the word that the route has a further topic.
-        const Progress::Entry* const entry = progress_.find(key);
-        const bool was_passed_over = entry != nullptr && entry->unwanted_from != UINT64_MAX &&
-                                     search.demand.owed_since < now - Gaps::kInquireAfter;
-        widen(key, search, is_resumed || was_passed_over, now);
-    }
+    search.lifetime = std::chrono::milliseconds(route->second.says.lifetime_ms);
+    if (!before.covers(search.demand) || is_resumed) widen(key, search, is_resumed, now);
     pass_over_old(key, search, now);
 }
 
@@ -185,7 +181,7 @@ void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant n
     if (entry == nullptr) return;
     deliveries_.note_skipped();
     if (!search.demand) return progress_.set_unwanted_from(key, search.first, now);
-    search.old_to = std::max(search.old_to, entry->last_before(search.demand.since).number);
+    search.old_to = std::max(search.old_to, entry->last_before(search.oldest(now)).number);
     progress_.account(key, {search.first, search.old_to});
     const std::uint64_t excused =
         std::max(search.excused_to, entry->last_before(search.demand.owed_since).number);
@@ -276,7 +272,7 @@ bool RouteFetcher::ask_source(const StreamKey& key, Search& search, Now now) {
         if (request.wanted.empty()) return false;
         round.page_first = request.wanted.front().first;
     } else {
-        request.ages_ms = {age_to_ask(search.demand.since, now.monotonic),
+        request.ages_ms = {age_to_ask(search.oldest(now.monotonic), now.monotonic),
                            age_to_ask(search.demand.owed_since, now.monotonic)};
     }
     round.request = request.id = last_request_ = last_request_ % UINT32_MAX + 1;
@@ -316,14 +312,34 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     search.hole_since = now;
     if (search.is_due) return;  // there is news, such as an offer
     active_.erase(key);
+    if (!round.is_incomplete) {
+        search.searched_to = std::max(search.searched_to, round.last);
+        if (round.is_final && round.knows_source) search.expired_to = round.last;
+    }
+    if (search.looks_back_since) report_lost_past(key, search, now);
     stop_looking_back(key, search);
-    if (round.is_incomplete) return;
-    search.searched_to = std::max(search.searched_to, round.last);
-    if (round.is_final && round.knows_source) search.expired_to = round.last;
+}
+
+// The host was not owed what is older than its readers, so Gaps says nothing of that. But the
+// reader that has asked for it would have had it from the flood, unless it has expired.
+void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, Instant now) {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr) return;
+    const Instant expiring = now - search.lifetime + 2 * kExpiryMargin;
+    std::uint64_t expired_to = entry->last_before(expiring).number;
+    if (const Stream* const stream = parts_.streams.find(key);
+        stream != nullptr && !stream->slots.empty()) {
+        const auto& [seq, slot] = *stream->slots.begin();
+        if (parts_.store.at(slot).published_by() < expiring) expired_to = std::max(expired_to, seq);
+    }
+    if (missing(key, search, {expired_to + 1, entry->excused_to}).empty()) return;
+    MissedBatches missed;
+    missed.topics = table_.routes().at(key).says.topics;
+    deliveries_.add_loss(missed, now, search.looks_back_since);
 }
 
 void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {
-    if (std::exchange(search.is_looking_back, false)) --looking_back_;
+    if (std::exchange(search.looks_back_since, std::nullopt)) --looking_back_;
     if (std::exchange(search.holds_order, false)) deliveries_.order().resume(key.publisher);
 }
 
@@ -349,7 +365,7 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
         if (time_of(dated) < before)
             last = std::max(last, std::min(dated.number, reply.head.number));
     };
-    believe(search.old_to, reply.dated[0], search.demand.since);
+    believe(search.old_to, reply.dated[0], search.oldest(now.monotonic));
     believe(search.excused_to, reply.dated[1], search.demand.owed_since);
     pass_over_old(key, search, now.monotonic);
 
@@ -360,6 +376,8 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
     } else if (reply.looked_to < round.page_first) {
         return;  // it has no room, which counts as no reply
     } else {
+        // A slow link may take minutes for a round, while the lowest numbers expire.
+        if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
         round.next = reply.looked_to + 1;
         round.awaited = reply.last_sent;
         round.until = now.monotonic + kReplyWait;

@@ -26,6 +26,8 @@ public:
     // A page that has not come is asked for again, which repeats nothing that is still queued.
     static constexpr unsigned kTriesMax = 8;
     static constexpr std::size_t kOfferersMax = 8;
+    // The age of a batch is known to about this.
+    static constexpr Duration kExpiryMargin = std::chrono::seconds(1);
 
     RouteFetcher(Core& core, MessageParts parts, const Intake& intake, Deliveries& deliveries,
                  RouteTable& table, Wants& wants, RouteCarrier& carrier)
@@ -69,8 +71,9 @@ private:
     struct Search {
         Demand demand{};
         std::uint64_t first = 0;  // RouteStatement::first
+        Duration lifetime{};      // likewise
         std::uint64_t members_digest = 0;
-        // The numbers up to each of these are: older than Demand::since; than owed_since; not to be
+        // The numbers up to each of these are: older than oldest(); than owed_since; not to be
         // had from a member; expired; not to be had from any host.
         std::uint64_t old_to = 0;
         std::uint64_t excused_to = 0;
@@ -81,9 +84,15 @@ private:
         std::uint64_t hole = 0;  // the first above searched_to
         Instant hole_since{};
         bool is_due = false;
-        bool is_looking_back = false;
+        std::optional<Instant> looks_back_since{};
         bool holds_order = false;
         std::optional<Round> round{};
+
+        // What is older is not wanted, or has expired and is no loss.
+        Instant oldest(Instant now) const {
+            return std::max(demand.since,
+                            std::min(demand.owed_since, now - lifetime - kExpiryMargin));
+        }
     };
     using Route = RouteTable::Route;
 
@@ -107,6 +116,7 @@ private:
     bool advance(const StreamKey& key, Search& search, Now now);
     bool ask_source(const StreamKey& key, Search& search, Now now);
     void end_round(const StreamKey& key, Search& search, Instant now);
+    void report_lost_past(const StreamKey& key, const Search& search, Instant now);
     void stop_looking_back(const StreamKey& key, Search& search);
 
     Core& core_;

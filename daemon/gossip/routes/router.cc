@@ -67,20 +67,20 @@ bool Router::is_read_by_others(const Route& route, std::string_view pattern) con
 
 // ---- choosing a route ---------------------------------------------------------------------------
 
-// False: its statement has no room for that topic.
+// The first topic stands alone. Each further one brings its whole first level, as far as no other
+// host reads that, since every change of the topics takes a new route.
 bool Router::cover(Route& route, const std::string& topic) const {
     std::vector<std::string>& topics = route.says.topics;
     if (matches_one_of(topics, topic)) return true;
-    std::string added = topic;
-    if (topics.size() >= kExactTopicsMax) {
-        std::size_t size = 0;
+    std::size_t size = topics.empty() ? topic.size() : first_level_of(topic).size();
+    if (!topics.empty() && size == topic.size()) {
+        size = 0;
         for (const std::string& known : topics)
             size = std::max(size, static_cast<std::size_t>(std::ranges::mismatch(topic, known).in1 -
                                                            topic.begin()));
-        while (size < topic.size() && is_read_by_others(route, config::starred(topic, size)))
-            ++size;
-        if (size < topic.size()) added = config::starred(topic, size);
     }
+    while (size < topic.size() && is_read_by_others(route, config::starred(topic, size))) ++size;
+    std::string added = size < topic.size() ? config::starred(topic, size) : topic;
     std::erase_if(topics,
                   [&](const std::string& known) { return config::glob_covers(added, known); });
     topics.push_back(std::move(added));
@@ -120,13 +120,12 @@ bool Router::is_narrow(const Route& route) const {
     });
 }
 
-// A stream is used again once every host takes its last statement to have ended.
+// A stream is used again once its last statement has ended.
 std::optional<Router::Route> Router::new_route(const Draft& draft, Hosts readers,
                                                WallTime now) const {
-    const std::uint64_t margin_ms = 2 * whole_ms(core_.config.flood.clock_skew_max);
     for (std::uint64_t number = 1; number <= wire::kRoutesMax; ++number) {
         const auto used = routes_.find(number);
-        if (used != routes_.end() && now.ms < used->second.until_ms + margin_ms) continue;
+        if (used != routes_.end() && now.ms < used->second.until_ms) continue;
         Route route{
             epoch_ | number << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch),
             std::move(readers), RouteStatement::copies_for(draft.lifetime_ms)};
@@ -137,22 +136,22 @@ std::optional<Router::Route> Router::new_route(const Draft& draft, Hosts readers
     return std::nullopt;
 }
 
-// Makes that route fit the draft, and states what has changed. False: it cannot carry the draft.
+// Finds holders for that route, and states what has changed. False: it cannot carry the draft.
 bool Router::take(Route route, const Draft& draft, Now now) {
     const RouteStatement said = route.says;
-    if (!all_topics(draft, [&](const std::string& topic) { return cover(route, topic); }) ||
-        !is_narrow(route) || !choose_holders(route, now.monotonic))
-        return false;
+    if (!is_narrow(route) || !choose_holders(route, now.monotonic)) return false;
     route.says.lifetime_ms = std::max(route.says.lifetime_ms, draft.lifetime_ms);
     route.says.members.clear();
     for (const Hosts* const hosts : {&route.readers, &route.holders})
         for (const crypto::NodeId& id : *hosts) route.says.members.push_back(first_bytes_of(id));
     const std::uint64_t ends_ms = now.wall.ms + draft.lifetime_ms;
     route.used_until_ms = std::max(route.used_until_ms, ends_ms);
+    // See RouteTable::is_over().
+    const Duration margin = 2 * RouteTable::kClockError;
     // After a step of the clock, the statement may have ended early.
-    if (route.says != said || route.until_ms < ends_ms + whole_ms(kStatedAheadMin) ||
+    if (route.says != said || route.until_ms < ends_ms + whole_ms(kStatedAheadMin + margin) ||
         !table_.routes().contains({core_.self_id, route.epoch})) {
-        route.until_ms = route.used_until_ms + whole_ms(kStatedAhead);
+        route.until_ms = route.used_until_ms + whole_ms(kStatedAhead + margin);
         if (!statements_.take(1, now.monotonic) ||
             board_.set(
                 {route_key(route.epoch), encode_route(route.says), route.until_ms, false, true},
@@ -175,15 +174,26 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     for (const crypto::NodeId& reader : *readers)
         reaches_all &= carrier_.reaches(reader, now.monotonic);
     if (!reaches_all) return 0;
+    const Route* latest = nullptr;
     for (const auto& [number, route] : routes_) {
         if (route.is_resting || route.readers != *readers || route.copies != copies ||
             route.is_addressed() == draft.letter.empty() || route.until_ms <= now.wall.ms)
             continue;
-        if (take(route, draft, now)) return number;
+        if (all_topics(draft, std::bind_front(matches_one_of, std::cref(route.says.topics))))
+            return take(route, draft, now) ? number : 0;
+        if (latest == nullptr || route.opened_at >= latest->opened_at) latest = &route;
     }
     auto route = new_route(draft, std::move(*readers), now.wall);
-    const std::uint64_t number = route ? wire::route_of(route->epoch) : 0;
-    return route && take(std::move(*route), draft, now) ? number : 0;
+    if (!route) return 0;
+    route->opened_at = now.monotonic;
+    // With the topics of the one before, so that they can be mixed again.
+    const auto covers = [&](std::vector<std::string> topics) {
+        route->says.topics = std::move(topics);
+        return all_topics(draft, [&](const std::string& topic) { return cover(*route, topic); });
+    };
+    if (!(latest != nullptr && covers(latest->says.topics)) && !covers({})) return 0;
+    const std::uint64_t number = wire::route_of(route->epoch);
+    return take(std::move(*route), draft, now) ? number : 0;
 }
 
 // Readers wait for a batch for no longer than PublisherOrder::kPatience.

@@ -8,19 +8,17 @@ namespace hearsay::gossip {
 
 // The publisher's side of routes: decides for each batch whether it takes one, and which.
 //
-// A route is a further stream of this host. Its readers never change, so topics share one while the
-// same hosts read them. Its patterns only grow, and never beyond what other hosts do not read. When
-// one of those begins to, the route rests and its topics go to another.
+// A route is a further stream of this host. Its readers and its topics never change, so a host that
+// has an old statement of it still judges its numbers rightly. Topics share one while the same
+// hosts read them. When another host begins to read some, the route rests and they go to others.
 //
 // Whatever finds no route is flooded, which is always right.
 class Router {
 public:
-    // Further topics of a route are covered by wider patterns, as each change is flooded.
-    static constexpr std::size_t kExactTopicsMax = 4;
     static constexpr double kStatementRate = 10;
     static constexpr double kStatementBurst = 128;
-    // A statement lasts for up to so long after the last message of its route, and at least for the
-    // second, in which that message's loss is reported.
+    // On every host a statement lasts for up to so long after the last message of its route, and at
+    // least for the second, in which that message's loss is reported.
     static constexpr Duration kStatedAhead = std::chrono::minutes(10);
     static constexpr Duration kStatedAheadMin = std::chrono::minutes(1);
     // More copies would cross the link to another site than on the flood.
@@ -58,6 +56,7 @@ private:
         RouteStatement says{};
         std::uint64_t until_ms = 0;       // of the statement
         std::uint64_t used_until_ms = 0;  // the end of its last batch
+        Instant opened_at{};
         bool is_resting = false;
 
         bool is_addressed() const { return (epoch & wire::kLetterEpoch) != 0; }
@@ -71,6 +70,7 @@ private:
     bool is_routed(const Draft& draft) const;
     std::optional<Hosts> readers_of(const Draft& draft) const;
     bool is_read_by_others(const Route& route, std::string_view pattern) const;
+    // False: its statement has no room for that topic.
     bool cover(Route& route, const std::string& topic) const;
     bool choose_holders(Route& route, Instant now);
     bool is_narrow(const Route& route) const;

@@ -124,14 +124,21 @@ bool RouteTable::is_kept_here(const StreamKey& key, const Route& route, Instant 
     return false;
 }
 
-void RouteTable::read_route(const StreamKey& key, const Value* value, Instant now) {
-    auto says = value == nullptr ? std::nullopt : decode_route(value->text);
+// Before its publisher can have ended it or used its stream again, whatever the clocks say. Or a
+// host that has been away would pass over numbers of another route.
+bool RouteTable::is_over(std::uint64_t until_ms, WallTime now) const {
+    return until_ms < neighbours_time(links_, now).ms + whole_ms(kClockError);
+}
+
+void RouteTable::read_route(const StreamKey& key, const Value* value, Now now) {
+    auto says = value == nullptr || is_over(value->until_ms, now.wall) ? std::nullopt
+                                                                       : decode_route(value->text);
     const auto known = routes_.find(key);
     if (known == routes_.end() && (!says || routes_.size() >= core_.config.limits.streams)) return;
     changed_.insert(key);
     if (!says) return void(routes_.erase(known));
     const bool is_same = known != routes_.end() && known->second.says.first == says->first;
-    const Instant since = is_same ? known->second.known_since : now;
+    const Instant since = is_same ? known->second.known_since : now.monotonic;
     routes_[key] = {std::move(*says), value->until_ms, since};
 }
 
@@ -140,8 +147,7 @@ bool RouteTable::read_news(Now now) {
     bool has_new_interest = false;
     for (const auto& [host, key] : board_.take_routing_news()) {
         const Value* const value = board_.find(host, key);
-        if (const auto epoch = epoch_in_route_key(key))
-            read_route({host, *epoch}, value, now.monotonic);
+        if (const auto epoch = epoch_in_route_key(key)) read_route({host, *epoch}, value, now);
         if (key != interest_key()) continue;
         has_new_interest = true;
         if (auto interest = value == nullptr ? std::nullopt : decode_interest(value->text))
@@ -150,15 +156,16 @@ bool RouteTable::read_news(Now now) {
             interests_.erase(host);
         if (host == core_.self_id) announced_version_.reset();  // a neighbour may have restored it
     }
-    if (now.monotonic < sweep_at_) return has_new_interest;
+    if (now.monotonic < sweep_at_ && now.wall.ms < swept_at_.ms + 2 * whole_ms(kRouteSweepPause))
+        return has_new_interest;
+    swept_at_ = now.wall;
     sweep_at_ = now.monotonic + kRouteSweepPause;
     wants_.expire(now.monotonic);
     announced_version_.reset();  // the configuration may have changed
     std::erase_if(routes_, [&](const auto& entry) {
         const auto& [key, route] = entry;
-        const bool has_ended =
-            route.until_ms + whole_ms(core_.config.flood.clock_skew_max) < now.wall.ms ||
-            board_.find(key.publisher, route_key(key.epoch)) == nullptr;
+        const bool has_ended = is_over(route.until_ms, now.wall) ||
+                               board_.find(key.publisher, route_key(key.epoch)) == nullptr;
         if (has_ended) changed_.insert(key);
         return has_ended;
     });
@@ -201,7 +208,7 @@ void RouteTable::announce(Now now) {
     if ((is_asked_ || asks(now.monotonic)) && old_hosts_.empty() && !hosts_.empty())
         answers_until_ = now.monotonic + kAnswerFor;
     const Value* const said = board_.find(core_.self_id, interest_key());
-    if (now.monotonic >= answers_until_) {
+    if (now.monotonic >= answers_until_ || !old_hosts_.empty()) {
         if (said != nullptr) board_.unset(interest_key(), now);
         return;
     }

@@ -21,6 +21,8 @@ public:
     // answer.
     static constexpr Duration kAskFor = std::chrono::hours(1);
     static constexpr Duration kAnswerFor = std::chrono::minutes(10);
+    // A statement ends so long before its value. It is the default of flood.clock_skew_max.
+    static constexpr Duration kClockError = std::chrono::minutes(5);
     static constexpr double kAnnounceRate = 10;
 
     // A living host other than this one.
@@ -37,9 +39,10 @@ public:
         Instant known_since;  // with this `first`
     };
 
-    RouteTable(Core& core, const Membership& membership, const Keeping& keeping, Board& board,
-               const Progress& progress, Wants& wants)
+    RouteTable(Core& core, const Links& links, const Membership& membership, const Keeping& keeping,
+               Board& board, const Progress& progress, Wants& wants)
         : core_(core),
+          links_(links),
           membership_(membership),
           keeping_(keeping),
           board_(board),
@@ -79,12 +82,14 @@ public:
 private:
     bool asks(Instant now) const { return now < asks_until_ || !core_.config.flood.routed.empty(); }
     bool read_news(Now now);
-    void read_route(const StreamKey& key, const Value* value, Instant now);
+    bool is_over(std::uint64_t until_ms, WallTime now) const;
+    void read_route(const StreamKey& key, const Value* value, Now now);
     void look_at_hosts(bool has_new_interest, Instant now);
     Interest own_interest(Now now) const;
     void announce(Now now);
 
     Core& core_;
+    const Links& links_;
     const Membership& membership_;
     const Keeping& keeping_;
     Board& board_;
@@ -100,6 +105,7 @@ private:
     std::uint64_t version_ = 0;
     Instant look_at_{};
     Instant sweep_at_{};
+    WallTime swept_at_;  // which goes on while the machine is suspended
 
     std::map<StreamKey, Route> routes_;
     std::set<StreamKey> changed_;

@@ -1,14 +1,33 @@
 #include "daemon/gossip/routes/wants.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "config/settings/config.h"
 #include "config/text/glob.h"
 
 namespace hearsay::gossip {
 
+// Summing up thousands of patterns takes too long for every subscription. Neighbours in the set
+// mostly fall under the same wider one.
+bool Wants::are_all_read(const std::set<std::string>& patterns) const {
+    auto last = wants_.end();
+    return std::ranges::all_of(patterns, [&](const std::string& pattern) {
+        const auto covers = [&](const auto& want) {
+            return want.second.is_read && config::glob_covers(want.first, pattern);
+        };
+        if ((last != wants_.end() && covers(*last)) ||
+            config::glob_covers(config::kInternalTopics, pattern))
+            return true;
+        last = std::ranges::find_if(wants_, covers);
+        // A lone star may be left from the start, when nothing was known of the readers.
+        return last != wants_.end() && (last->first != "*" || patterns.contains("*"));
+    });
+}
+
 void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bool lingers,
                         Instant now) {
+    if (patterns.size() > kCountMax && are_all_read(patterns)) return;
     std::set<std::string> read;
     for (const std::string& pattern : patterns)
         if (!config::glob_covers(config::kInternalTopics, pattern)) read.insert(pattern);

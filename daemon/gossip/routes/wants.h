@@ -58,6 +58,7 @@ private:
         Instant until = Instant::min();  // if it is not
     };
 
+    bool are_all_read(const std::set<std::string>& patterns) const;
     bool is_needed(const std::string& pattern, const Want& want) const;
     void limit();
 

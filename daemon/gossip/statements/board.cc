@@ -71,7 +71,8 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
         });
         if (static_cast<std::size_t>(set) >= kOwnMax && !order.is_of_daemon)
             return refusals::kTooManyValues;
-        if (known == nullptr && own.size() >= kRecordsMax) return refusals::kTooManyValues;
+        if (known == nullptr && own.size() >= (is_routing ? kRecordsMax / 2 : kRecordsMax))
+            return refusals::kTooManyValues;
     }
     ordered_.insert(order.key);
     say({core_.self_id, order.key, order.text, 0, now.wall.ms, order.until_ms, true, order.is_held},

@@ -10,6 +10,7 @@ Cursor::Cursor(const ReplayStart& start, Instant now)
       end_(start.ends_now ? 0 : UINT64_MAX),
       began_(start.is_resuming || start.after ? Instant::min() : now) {
     if (start.after) gap_.reason = ReplayGap::unknown_id;
+    if (start.after || start.since) looked_back_at_ = now;
 }
 
 void Cursor::put_back(const Position& first_unread) {
@@ -29,6 +30,7 @@ void Cursor::go_back(const Position& unfinished) {
 }
 
 void Cursor::rewind(const Cursor& start) {
+    looked_back_at_ = std::max(looked_back_at_, start.looked_back_at_);
     // After a change of network it reads everything anyway.
     if (start.position_.log_ == position_.log_) move_back(start.position_);
 }

@@ -103,6 +103,7 @@ private:
     std::uint64_t end_ = UINT64_MAX;
     Instant began_ = Instant::min();      // what had expired by then is missed by nobody
     Instant kept_from_ = Instant::min();  // kept messages that were delivered before are passed
+    Instant looked_back_at_ = Instant::min();  // when it has last asked for earlier messages
     std::uint64_t told_to_ = 0;  // it has had a gap for the forgotten batches up to this number
     // Its id was not known, so it may have had the batches below this number.
     std::uint64_t doubts_to_ = 0;

@@ -261,7 +261,8 @@ void Story::restart_before_network() {
         return;
     ReadingProgram& late_reader = hosts_.add<ReadingProgram>(
         ReaderHistory{ReaderKind::resuming, host, {"orders/*"}, false, 10min});
-    network_.run_for(100ms);
+    // It waits for offers if no member of a route has all.
+    network_.run_for(history_.routed_deliveries == 0 ? 100ms : 2s);
     if (late_reader.connection()->subscriber().follower().is_replaying())
         hosts_.judge().object("stalled", "a reader on host " + std::to_string(host) + " waits");
 }
