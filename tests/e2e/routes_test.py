@@ -1,0 +1,206 @@
+"""Routed topics reach only the hosts that read them or hold a spare copy, and programs see no difference."""
+import contextlib
+import os
+import signal
+import time
+import unittest
+
+from support.api import Refused
+from support.harness import key_of
+from support.jobs import JobsCase, publish
+from support.routes import await_route, repeat_until_routed, routed_count
+from support.waiting import eventually
+
+NAMES = ("source", "reader", "c", "d", "e")
+SIZE = 20_000  # far more than all that the hosts tell each other during a test
+
+
+def routing(*patterns):
+    return f"[flood]\nrouted = {list(patterns)}\n"
+
+
+def counter(host, name):
+    return host.call("status")["counters"][name]
+
+
+def stored(host):
+    return host.call("status")["tables"]["bytes_stored"]
+
+
+def next_message(api):
+    """Passes over the empty messages of await_route(). A gap is a failure."""
+    while True:
+        head, payload = api.read_event()
+        assert head["event"] == "message", head
+        if payload:
+            return head, payload
+
+
+def read(api, count):
+    return [next_message(api)[1] for _ in range(count)]
+
+
+class Routes(JobsCase):
+    def start(self, *read_topics, routed="t/*", **options):
+        """The reader subscribes before any host says what it reads, so the first route already names it."""
+        self.source, self.reader, *self.others = self.hosts = self.network_of(*NAMES)
+        self.api = self.enterContext(self.source.api())
+        subscriber = self.subscribe(self.reader, *read_topics, **options) if read_topics else None
+        self.route(routed)
+        return subscriber
+
+    def route(self, *patterns):
+        self.source.write_config(routing(*patterns))
+        self.assertEqual(self.source.call("reload")["changed"], ["flood.routed"])
+
+    def subscribe(self, host, *topics, **options):
+        api = self.enterContext(host.api())
+        api.call("subscribe", topics=topics, **options)
+        return api
+
+    @contextlib.contextmanager
+    def on_a_route(self, batches):
+        before = routed_count(self.api)
+        yield
+        self.assertEqual(routed_count(self.api) - before, batches)
+
+    def publish(self, topic, count=5, **options):
+        payloads = [os.urandom(SIZE) for _ in range(count)]
+        for payload in payloads:
+            self.api.call("publish", payload, topic=topic, **options)
+        return payloads
+
+    def publish_routed(self, topic, copies, **options):
+        """Returns the payloads, and the hosts that have none of them. So many others have all."""
+        await_route(self.api, topic, **options)
+        before = {host: stored(host) for host in self.hosts}
+        with self.on_a_route(5):
+            payloads = self.publish(topic, **options)
+
+        def having(size):
+            return [host for host in self.hosts if stored(host) - before[host] >= size]
+
+        eventually(lambda: len(having(5 * SIZE)) >= copies, f"{copies} copies")
+        time.sleep(0.2)  # for further copies
+        members = having(SIZE)
+        self.assertEqual(len(members), copies, [host.name for host in members])
+        return payloads, [host for host in self.hosts if host not in members]
+
+    def test_uninvolved_hosts_store_nothing_while_the_topic_is_routed(self):
+        subscriber = self.start("t/read")
+        payloads, spared = self.publish_routed("t/read", copies=2)
+        self.assertEqual((read(subscriber, 5), spared), (payloads, self.others))
+        self.route("other/*")
+        with self.on_a_route(0):
+            payloads = self.publish("t/read")
+        self.assertEqual(read(subscriber, 5), payloads)
+        eventually(lambda: all(stored(host) >= 5 * SIZE for host in spared), "the flood to reach all")
+
+    def assert_replayed(self, host, topic, payloads):
+        """All has come when `ping` no longer says `replaying`."""
+        late = self.subscribe(host, topic, since=600)
+        eventually(lambda: not late.call("ping").get("replaying"), "the replay to end")
+        self.assertEqual({head["event"] for head, _ in late.events}, {"message"})
+        self.assertCountEqual([payload for _, payload in late.events if payload], payloads)
+
+    def test_since_fetches_from_a_member_and_other_subscribers_see_no_history(self):
+        self.start()
+        payloads, (first, second) = self.publish_routed("t/a", copies=3, lifetime=600)
+        time.sleep(1.5)  # a subscriber may get what was published just before it came
+        plain = [self.subscribe(host, "t/a") for host in (first, second)]
+        self.assert_replayed(first, "t/a", payloads)
+        self.assertGreaterEqual(sum(counter(host, "routed_fetched") for host in self.hosts), len(payloads))
+        self.source.stop(signal.SIGKILL)
+        self.assert_replayed(second, "t/a", payloads)
+        first.call("publish", b"end", topic="t/a")
+        self.assertEqual([read(subscriber, 1) for subscriber in plain], [[b"end"]] * 2)
+
+    def test_a_message_without_a_reader_has_a_spare_copy_that_outlasts_the_publisher(self):
+        self.start()
+        payloads, spared = self.publish_routed("t/a", copies=2)
+        self.source.stop(signal.SIGKILL)
+        self.assert_replayed(spared[0], "t/a", payloads)
+
+    def test_a_message_right_after_subscribe_has_returned_arrives(self):
+        # The publisher is stopped meanwhile, so it may well have the message before it knows of the reader.
+        self.start()
+        await_route(self.api, "t/probe")
+        before = routed_count(self.api)
+        for number, host in enumerate(self.hosts[1:] * 3):
+            self.source.process.send_signal(signal.SIGSTOP)
+            subscriber = self.subscribe(host, f"t/{number}")
+            self.api.sock.sendall(b'{"op":"publish","topic":"t/%d","size":3}\nnew' % number)
+            self.source.process.send_signal(signal.SIGCONT)
+            self.assertTrue(self.api.read()[0]["ok"])
+            self.assertEqual(read(subscriber, 1), [b"new"])
+        self.assertGreater(routed_count(self.api), before)
+
+    def test_large_addressed_and_sealed_messages_and_headers(self):
+        subscriber = self.start("t/a")
+        to, headers = [key_of(self.reader)], {"traceparent": "00-1-2-01"}
+        await_route(self.api, "t/a")
+        before = [stored(host) for host in self.others]
+        for size, options in ((1 << 20, {}), (SIZE, {"headers": headers}), (1 << 20, {"to": to}),
+                              (SIZE, {"to": to, "sealed": True, "headers": headers})):
+            with self.subTest(size=size, **options), self.on_a_route(1):
+                payload = os.urandom(size)
+                self.api.call("publish", payload, topic="t/a", **options)
+                head, got = next_message(subscriber)
+                self.assertTrue(got == payload, head)
+                self.assertEqual((head["name"], head.get("headers"), head.get("sealed")),
+                                 ("source", options.get("headers"), options.get("sealed")))
+        self.assertLess(max(stored(host) - size for host, size in zip(self.others, before)), SIZE)
+
+    def test_ordered_holds_across_a_routed_and_a_flooded_topic(self):
+        # A short message would overtake the long one before it, which takes the other way.
+        subscriber = self.start("t/a", "flooded", ordered=True)
+        await_route(self.api, "t/a")
+        sent = [(topic, os.urandom(size)) for _ in range(10)
+                for topic, size in (("t/a", 100_000), ("flooded", 8), ("flooded", 100_000), ("t/a", 8))]
+        with self.on_a_route(20):
+            for topic, payload in sent:
+                self.api.call("publish", payload, topic=topic)
+        got = [next_message(subscriber) for _ in sent]
+        self.assertEqual([sent.index((head["topic"], payload)) for head, payload in got], list(range(len(sent))))
+
+    def test_routing_values_are_beyond_acls_and_programs(self):
+        keeper, source, reader, *_ = self.hosts = self.network_of("keeper", *NAMES[:-1])
+        keeper.call("network.role", member="source", name="ops")
+        keeper.call("network.allow", topic="*", roles=["ops"])
+        eventually(lambda: all(host.call("network.rules")["topics"] for host in self.hosts), "the ACL")
+        with self.assertRaisesRegex(Refused, "^no_role"):
+            reader.call("set", key="any", value="1")
+        self.source, self.api = source, self.enterContext(source.api())
+        subscriber, watcher = self.subscribe(reader, "t/a"), self.enterContext(reader.api())
+        watcher.call("get", keys=["*", "hearsay/route/*"], watch=True)
+        eventually(lambda: source.call("network.rules", member=key_of(source))["hosts"][0]["roles"], "the role")
+        self.route("*")
+        payloads, _ = self.publish_routed("t/a", copies=2)
+        self.assertEqual(read(subscriber, 5), payloads)
+        self.assertTrue(watcher.is_silent(0))
+        for host in (source, reader):
+            self.assertEqual(host.call("get", keys=["*", "hearsay/route/*", "hearsay/route/reads"])["values"], [])
+        with self.assertRaises(Refused):
+            source.call("set", key="hearsay/route/reads", value="")
+
+    def test_jobs_of_a_durable_queue_spare_uninvolved_hosts(self):
+        source, holder, working, *others = self.queue_network(*NAMES, holders=["source", "reader"])
+        worker = self.worker(working)
+        api = self.enterContext(source.api())
+        numbers = []
+
+        def do_job():
+            numbers.append(len(numbers))
+            publish(source, numbers[-1:])
+            self.assert_done([worker], numbers)
+
+        repeat_until_routed(api, do_job)
+        before = [stored(host) for host in others]
+        publish(source, range(len(numbers), len(numbers) + 20), size=SIZE)
+        self.assert_done([worker], range(len(numbers) + 20))
+        eventually(lambda: stored(holder) >= 20 * SIZE, "the holder to have them")
+        self.assertLess(max(stored(host) - size for host, size in zip(others, before)), SIZE)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
