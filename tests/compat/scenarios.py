@@ -26,6 +26,7 @@ from needed_files import needed_files
 from planned_network import planned_network
 from queue_groups import one_reply, queue_groups
 from release import GOLDEN, Build
+from routed_topics import routed_topics
 from run_command import run_command
 from sealed import sealed
 from selection import selection
@@ -144,4 +145,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
-             lasting_network, upgraded_two_lans]
+             lasting_network, upgraded_two_lans, routed_topics]

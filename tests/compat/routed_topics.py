@@ -1,0 +1,90 @@
+"""Routed topics beside a host of a release, which knows no routes and was promised a copy of every message."""
+import collections
+import tempfile
+import time
+
+from full_host import FullHost, network
+from release import Build
+from support.api import Listener, pump
+from support.routes import await_route, routed_count
+from support.waiting import PATIENCE, eventually
+
+COUNT = 100
+LARGE = 300_000
+LIFETIME = 600
+# For so long a routed batch names the flooded one before it: twice PublisherOrder::kPatience. A host before 0.3.0
+# cannot read such a batch, and only a running publisher can sign a copy for it (away.py).
+FOLLOWS_SECONDS = 10
+
+
+def publish(host: FullHost, prefix: bytes) -> tuple[list[bytes], int]:
+    """The payloads, and how many of them took a route."""
+    texts = [b"%s %d" % (prefix, number) for number in range(COUNT - 1)] + [prefix.ljust(LARGE)]
+    with host.daemon.api() as api:
+        before = routed_count(api)
+        for text in texts:
+            api.call("publish", text, topic="t", lifetime=LIFETIME)
+        return texts, routed_count(api) - before
+
+
+def require_once(listener: Listener, sent: list[bytes]) -> None:
+    def got() -> collections.Counter[bytes]:
+        return collections.Counter(payload for _, payload in listener.messages if payload)
+
+    pump([listener], lambda: got().total() >= len(sent), PATIENCE)
+    pump([listener], lambda: False, 1)  # for second copies
+    wanted = collections.Counter(sent)
+    assert got() == wanted, f"{listener.name}: {(wanted - got()).total()} lost, {(got() - wanted).total()} too many"
+    assert not listener.events, f"{listener.name}: {listener.events}"
+
+
+def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
+    with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, FullHost(old, folder, "late") as late, \
+            network(folder, seed=new, source=new, reader=new, c=new, d=new) as (seed, source, reader, *_):
+        at_reader = Listener(reader.name, reader.socket, ["t"])
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n')
+        source.call("reload")
+        with source.daemon.api() as api:
+            await_route(api, "t", lifetime=LIFETIME)
+        if is_publisher_stopped and not old.has_headers:
+            time.sleep(FOLLOWS_SECONDS)
+        sent, routed = publish(source, b"before")
+        assert routed == COUNT, f"only {routed} messages were routed among new hosts"
+        if is_publisher_stopped:
+            source.stop()
+        late.start()
+        at_late = Listener(late.name, late.socket, ["t"])
+        late.call("network.join", token=seed.run("network", "token").strip(), seeds=[seed.daemon.address()])
+        require_once(at_late, sent)
+        if not is_publisher_stopped:
+            source.wait_for(late, "alive")
+            before = source.call("status")["counters"]["batches_routed"]
+            sent += publish(source, b"beside")[0]
+            assert source.call("status")["counters"]["batches_routed"] == before, "a route beside the release"
+            require_once(at_late, sent)
+        require_once(at_reader, sent)
+        for listener in (at_reader, at_late):
+            listener.close()
+
+
+def is_there_first(old: Build, new: Build) -> None:
+    """It gets every message although it has no subscriber."""
+    with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, \
+            network(folder, old=old, source=new, b=new, c=new, d=new) as (old_host, source, *_):
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n')
+        source.call("reload")
+        time.sleep(2)  # twice as long as new hosts take to begin
+        sent, _ = publish(source, b"beside")
+        assert source.call("status")["counters"]["batches_routed"] == 0, "a route beside the release"
+        eventually(lambda: old_host.call("status")["counters"]["messages_delivered"] >= len(sent), "all to come")
+        if old.knows_keepers:
+            values = old_host.call("get", keys=["*"])["values"]
+            assert not [one for one in values if one["key"].startswith("hearsay/route/")], values
+
+
+def routed_topics(old: Build, new: Build) -> str:
+    is_there_first(old, new)
+    for is_publisher_stopped in (False, True):
+        joins_later(old, new, is_publisher_stopped)
+    return (f"nothing was routed beside a host of the release; one that joined later got {COUNT} routed messages "
+            "once, also after their publisher had stopped")
