@@ -42,7 +42,10 @@ The payload of a request tells the handler of `answer` what to do:
     deadline                    answers the seconds that are left
     wait                        waits until the request is cancelled or past its deadline
     ask TOPIC                   asks one responder in turn, and passes its answer on
+
+With --routed after the language, every topic is routed, and each network has idle hosts for the routes to spare.
 """
+import collections
 import contextlib
 import json
 import os
@@ -60,12 +63,16 @@ from support.api import Api
 from support.drivers import Program, build_driver
 from support.harness import HEARSAYD
 from support.python_client import hearsay
+from support.routes import await_route, routed_count
 from support.waiting import PATIENCE, SLACK, eventually
 
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
 
 LANGUAGE = sys.argv.pop(1)
+IS_ROUTED = sys.argv[1:2] == ["--routed"] and bool(sys.argv.pop(1))
+IDLE_HOSTS = 3 if IS_ROUTED else 0  # a queue has three holders, so this leaves one host without a part
+WAYS = collections.Counter()  # of the calls of Hosts.publish()
 LARGE = 500_000  # 24 of these overflow the daemon's queue for one subscriber
 HOUR_MS = 3_600_000
 
@@ -123,6 +130,19 @@ def setUpModule():
     build_driver(LANGUAGE)
 
 
+def tearDownModule():
+    """A host floods for a second after its start, and when a link is slow to come."""
+    if IS_ROUTED:
+        print(f"published: {dict(WAYS)}", file=sys.stderr)
+        assert WAYS["routed"] >= 3 * WAYS["flooded"], WAYS
+
+
+def start_network(case, hosts, config="", idle=IDLE_HOSTS):
+    """Returns the hosts that are not idle."""
+    config += '\n[flood]\nrouted = ["*"]\n' * IS_ROUTED
+    return case.enterContext(testing.Network(hosts + idle, config=config)).hosts[:hosts]
+
+
 class Hosts(unittest.TestCase):
     def obeying(self, host, *lines):
         program = Program(self, host)
@@ -134,10 +154,13 @@ class Hosts(unittest.TestCase):
         self.addCleanup(old.shutdown)
         return old
 
-    def start_hosts(self, hosts, config=""):
+    def start_hosts(self, hosts, config="", idle=IDLE_HOSTS):
         """Programs run on `self.host`. Messages are published on `self.last`."""
-        network = self.enterContext(testing.Network(hosts, config=config))
-        self.host, self.last = network.hosts[0], network.hosts[-1]
+        started = start_network(self, hosts, config, idle)
+        self.host, self.last = started[0], started[-1]
+        for host in started if idle else ():
+            with Api(host.path, timeout=PATIENCE) as api:
+                await_route(api, "probe")
         self.publisher = self.enterContext(hearsay.Client(self.last.path))
 
     def worker(self, host):
@@ -153,9 +176,16 @@ class Hosts(unittest.TestCase):
     def subscribed(self, subscription):
         return self.obeying(self.host, f"subscribe {subscription}")
 
+    def routed_count(self):
+        with Api(self.last.path, timeout=PATIENCE) as api:
+            return routed_count(api)
+
     def publish(self, *topics, size=1):
+        before = IS_ROUTED and self.routed_count()
         for topic in topics:
             self.publisher.publish(topic, bytes(size))
+        if IS_ROUTED:
+            WAYS["routed" if self.routed_count() > before else "flooded"] += 1
         return list(topics)
 
     def restart_unnoticed(self, program, end, *topics):
@@ -518,7 +548,7 @@ class Queues(Hosts):
         eventually(lambda: not self.stored(), "no job to be left")
 
     def test_job_that_cannot_be_stored_as_asked_is_refused(self):
-        self.start_hosts(1)
+        self.start_hosts(1, idle=0)  # they would take the second copy
         program = self.obeying(self.host, "create q t/*", "enqueue t/1 0 - 1")
         self.assertEqual(program("enqueue t/2 0 - 2"), "refused too_few_copies")
         for options in ("1000 - 0", "0 id 0", "0 - 1"):
@@ -543,7 +573,7 @@ class Requests(unittest.TestCase):
     """The program runs on one host, and its peers on the other."""
 
     def setUp(self):
-        self.here, self.there = self.enterContext(testing.Network(2)).hosts
+        self.here, self.there = start_network(self, 2)
         self.program = Program(self, self.here)
 
     def peer(self):
