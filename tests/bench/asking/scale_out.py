@@ -1,6 +1,6 @@
-"""scale_out: what a request for one reply costs a network of 4, 16 and 32 hosts, beside NATS.
+"""scale_out: what a request or a message costs a network of 4, 16 and 32 hosts, and how much it carries, beside NATS.
 
-Both have default settings, and Python clients on plain sockets. Their rounds alternate.
+Both have default settings, and Python clients on plain sockets. Their rounds alternate. The part `requests`:
 
   cost     Hosts ask in pairs, each pair on its own topic, and two hosts do nothing. One request is open at a time,
            with 5 ms between them. CPU time and bytes on the wire are those of all daemons, less what as long an idle
@@ -8,10 +8,11 @@ Both have default settings, and Python clients on plain sockets. Their rounds al
   latency  Three hosts: one asks the other two, back to back.
   rate     The same with 256 requests in flight.
 
-HEARSAY_BENCH_SCALE=0.05 makes it a short test of function, and HEARSAY_BENCH_HOSTS=4,16 chooses the sizes."""
+The part `messages` is described in scale_messages.py. HEARSAY_BENCH_PARTS=messages chooses parts,
+HEARSAY_BENCH_NETWORKS=4,16 the sizes and HEARSAY_BENCH_ROUNDS=1 the rounds.
+HEARSAY_BENCH_SCALE=0.05 makes it a short test of function."""
 import contextlib
 import json
-import os
 import socket
 import statistics
 import time
@@ -19,14 +20,17 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
+import scale_messages
 from groups import SCALE, Connect, HearsayClient, NatsClient, Processes, Row
+from load import times
 from meters import processor_seconds
 from nats_mesh import NatsMesh
 from support.api import connect
 from systems import Hearsay
 
-HOSTS = [int(count) for count in os.environ.get("HEARSAY_BENCH_HOSTS", "4,16,32").split(",")]
-ROUNDS = 3
+HOSTS = [int(count) for count in times("NETWORKS", "4,16,32").split(",")]
+PARTS = times("PARTS", "requests,messages").split(",")
+ROUNDS = times("ROUNDS", 3)
 PAUSE = 0.005
 IN_FLIGHT = 256
 # The size of a request and of its reply, and the most bytes that both may take on the wire.
@@ -148,19 +152,30 @@ def speeds(_: Any, connect_to: Connect) -> Iterator[tuple[str, str, float]]:
         yield f"{IN_FLIGHT} in flight", "requests/s", done / (time.perf_counter() - begun)
 
 
-def run(lab: Any, namespace: str) -> list[Row]:
-    figures: dict[tuple[str, str, str], list[float]] = {}
+def request_figures(lab: Any, namespace: str) -> Iterator[scale_messages.Figure]:
     for hosts, measure in [(3, speeds)] + [(hosts, costs) for hosts in HOSTS]:
         for name in ["hearsay", "nats"][:1 + NatsMesh.is_installed()] * ROUNDS:
             with network(lab, namespace, name, hosts) as (system, connect_to):
                 for case, unit, value in measure(system, connect_to):
-                    figures.setdefault((case, unit, name), []).append(value)
+                    yield case, unit, name, value
+
+
+def run(lab: Any, namespace: str) -> list[Row]:
+    parts = {"requests": request_figures(lab, namespace),
+             "messages": scale_messages.figures(lab, namespace, HOSTS, ROUNDS)}
+    if unknown := set(PARTS) - set(parts):
+        raise RuntimeError(f"there is no part '{unknown.pop()}', only {' and '.join(parts)}")
+    figures: dict[tuple[str, str, str], list[float]] = {}
+    for part in PARTS:
+        for case, unit, name, value in parts[part]:
+            figures.setdefault((case, unit, name), []).append(value)
     return [{"name": "scale_out", "case": case, "unit": unit, "system": name, "median": statistics.median(values),
              "min": min(values), "max": max(values)} for (case, unit, name), values in sorted(figures.items())]
 
 
 def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     medians = {(row["case"], row["unit"], row["system"]): row["median"] for row in rows}
+    yield from scale_messages.targets(medians)
     for (case, unit, name), ours in medians.items():
         theirs = medians.get((case, unit, "nats"))
         if name == "hearsay" and unit == "bytes":
