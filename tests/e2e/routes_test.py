@@ -180,8 +180,9 @@ class Routes(JobsCase):
         self.assertTrue(watcher.is_silent(0))
         for host in (source, reader):
             self.assertEqual(host.call("get", keys=["*", "hearsay/route/*", "hearsay/route/reads"])["values"], [])
-        with self.assertRaises(Refused):
-            source.call("set", key="hearsay/route/reads", value="")
+        for op, keys in (("set", {"value": ""}), ("unset", {})):
+            with self.subTest(op), self.assertRaises(Refused):
+                source.call(op, key="hearsay/route/reads", **keys)
 
     def test_jobs_of_a_durable_queue_spare_uninvolved_hosts(self):
         source, holder, working, *others = self.queue_network(*NAMES, holders=["source", "reader"])
