@@ -5,6 +5,7 @@
 
 #include "api/names.h"
 #include "api/service_record.h"
+#include "config/text/acl.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
