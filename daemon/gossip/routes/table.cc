@@ -37,8 +37,10 @@ const RouteTable::Host* RouteTable::find(const crypto::NodeId& id) const {
 }
 
 void RouteTable::look_at_hosts(bool has_new_interest, Instant now) {
+    // Nobody answers a host that is not in.
     const auto lives = [&](const Member& member) {
-        return !member.is_gone() && keeping_.is_heard(member.id);
+        return !member.is_gone() && keeping_.is_heard(member.id) &&
+               keeping_.is_heard(core_.self_id);
     };
     std::uint64_t digest = progress_.was_joining(now) ? 1 : 0;
     for (const auto& [id, member] : membership_.all())

@@ -207,7 +207,13 @@ void Board::handle_clock_change(std::int64_t step_ms, Now now) {
     handle_decided(now);
 }
 
+// A host that has restarted refuses the routes of one that is out, and would be offered them for
+// hours.
 void Board::handle_decided(Now now) {
+    table_.erase_if([&](const Value& value) {
+        return config::is_routing_key(value.key) && value.host != core_.self_id &&
+               keeping_.is_out(value.host);
+    });
     comparison_.note_change(now.monotonic);
     begin_listening(now);
 }
