@@ -190,17 +190,23 @@ PublisherOrder::Runs::iterator PublisherOrder::first_run_of(const crypto::NodeId
 }
 
 // Where the batches say nothing, or contradict each other as the streams are far apart, time
-// decides.
+// decides. What they say is no total order, so it is followed back from the oldest.
 template <typename Heads>
 auto PublisherOrder::first_among(Heads& heads, const auto& held_of) {
-    return std::ranges::min_element(heads, [&](const auto& one, const auto& other) {
-        const Held& a = held_of(one);
-        const Held& b = held_of(other);
-        const bool is_before = says_it_follows({other.first, &b.place}, {one.first, &a.place});
-        if (is_before != says_it_follows({one.first, &a.place}, {other.first, &b.place}))
-            return is_before;
-        return std::pair(a.place.created_ms, a.until) < std::pair(b.place.created_ms, b.until);
+    auto first = std::ranges::min_element(heads, {}, [&](const auto& head) {
+        return std::pair(held_of(head).place.created_ms, held_of(head).until);
     });
+    const auto precedes_first = [&](const auto& head) {
+        const Placed one{head.first, &held_of(head).place};
+        const Placed other{first->first, &held_of(*first).place};
+        return says_it_follows(other, one) && !says_it_follows(one, other);
+    };
+    for (std::size_t step = 1; step < heads.size(); ++step) {
+        const auto earlier = std::ranges::find_if(heads, precedes_first);
+        if (earlier == heads.end()) break;
+        first = earlier;
+    }
+    return first;
 }
 
 StreamKey PublisherOrder::next_stream_of(Runs::const_iterator run) {

@@ -43,7 +43,7 @@ struct MessageHistory {
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
     std::set<std::size_t> spared{};  // automatic leaves that have fetched it only later
-    std::set<std::size_t> fetched{};  // hosts that have had it late from a route
+    bool is_routed = false;
 
     bool is_kept() const { return lifetime > std::chrono::hours(1); }
     // It outlives every story.

@@ -99,9 +99,9 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             continue;
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
-        history_.routed_deliveries += wire::route_of(one.epoch) == 0 ? 0 : 1;
-        if (one.spared_at != Instant::max())
-            (wire::route_of(one.epoch) == 0 ? message.spared : message.fetched).insert(node);
+        message.is_routed = wire::route_of(one.epoch) != 0;
+        history_.routed_deliveries += message.is_routed ? 1 : 0;
+        if (one.spared_at != Instant::max() && !message.is_routed) message.spared.insert(node);
     }
     auto& crashed = history_.hosts[node].crashed;
     for (const gossip::Event& event : outputs.events) {

@@ -132,7 +132,8 @@ void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
     if (message.is_kept() || message.published < reader.began || is_exempt(message) ||
         message.spared.contains(reader.host) ||
-        (message.fetched.contains(reader.host) && message.published < reader.resumed))
+        (message.is_routed && message.published < reader.resumed &&
+         message.delivered.at(reader.host).from > message.published + 100ms))
         return;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];

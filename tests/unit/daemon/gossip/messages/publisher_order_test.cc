@@ -219,4 +219,32 @@ TEST_CASE("a publisher's streams and runs come out in the order of signing", "[i
     CHECK(scene.given_up() == 0);
 }
 
+// Method: all are signed in one millisecond, and arrive in each possible order. The daemon's own
+// flooded batch names no route, and no route names it.
+TEST_CASE("routes keep their order beside a batch that names none of them", "[in_order]") {
+    constexpr std::uint64_t kRun = 1;
+    std::array<std::uint64_t, 5> arrivals{0, 1, 2, 3, 4};
+    const Seqs route_of_label =
+        GENERATE(Seqs{0, 1, 2, 3, 4}, Seqs{0, 4, 3, 2, 1}, Seqs{2, 1, 4, 3, 5});
+    const auto epoch_of = [&](std::uint64_t label) {
+        return kRun | route_of_label.at(label) << wire::kRouteShift;
+    };
+    do {
+        Scene scene;
+        scene.order.pause(ground::node_of(5));
+        Duration at{};
+        for (const std::uint64_t label : arrivals) {
+            PublisherOrder::Place place{.seq = 1, .created_ms = 1'000'000};
+            for (std::uint64_t before = 1; before < label; ++before)
+                place.follows.push_back({epoch_of(before), 1});
+            scene.deliver({ground::node_of(5), epoch_of(label)}, place, 5, label, at += 1ms);
+        }
+        scene.order.resume(ground::node_of(5));
+        scene.order.handle_timeout(kStart + 1s);
+        Seqs labels = scene.passed(5);
+        std::erase(labels, 0);
+        REQUIRE(labels == Seqs{1, 2, 3, 4});
+    } while (std::ranges::next_permutation(arrivals).found);
+}
+
 }  // namespace hearsay::gossip
