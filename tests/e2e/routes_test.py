@@ -6,7 +6,7 @@ import time
 import unittest
 
 from support.api import Refused
-from support.harness import key_of
+from support.harness import alive, key_of
 from support.jobs import JobsCase, publish
 from support.routes import await_route, repeat_until_routed, routed_count
 from support.waiting import eventually
@@ -120,6 +120,30 @@ class Routes(JobsCase):
         payloads, spared = self.publish_routed("t/a", copies=2)
         self.source.stop(signal.SIGKILL)
         self.assert_replayed(spared[0], "t/a", payloads)
+
+    def test_since_gives_a_gap_when_all_copies_are_lost(self):
+        self.start()
+        _, spared = self.publish_routed("t/a", copies=2)
+        time.sleep(2)  # until the others know how far the route goes
+        for host in set(self.hosts) - set(spared):
+            host.process.kill()
+        eventually(lambda: len(alive(spared[0])) == len(spared), "both to have failed")
+        self.assertEqual(self.subscribe(spared[0], "t/a", since=600).read_event()[0]["event"], "gap")
+
+    def test_a_reader_that_was_away_gets_no_gap_for_a_topic_that_went_to_the_same_hosts(self):
+        self.start("t/a", "t/b")
+        away = self.others[0]
+        subscriber = self.subscribe(away, "t/b")
+        await_route(self.api, "t/a", lifetime=1)
+        self.publish("t/a", lifetime=1)
+        time.sleep(2)
+        away.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: len(alive(self.source)) == len(self.hosts) - 1, "it to have failed")
+        with self.on_a_route(1):
+            payloads = self.publish("t/b", count=1)
+        away.process.send_signal(signal.SIGCONT)
+        self.assertEqual(read(subscriber, 1), payloads)
+        self.assertTrue(subscriber.is_silent(8))
 
     def test_a_message_right_after_subscribe_has_returned_arrives(self):
         # The publisher is stopped meanwhile, so it may well have the message before it knows of the reader.

@@ -115,6 +115,7 @@ void RouteCarrier::hand_over(Instant now) {
                    std::ranges::count(members, id, &RouteTable::Host::id) == 0;
         });
         // The newest first, as they live longest.
+        // NOLINTNEXTLINE(modernize-loop-convert): Clang 14 cannot compile views::reverse.
         for (auto slot = stream->slots.rbegin(); slot != stream->slots.rend(); ++slot)
             if (StoredBatch& batch = parts_.store.at(slot->second);
                 next == holders.end() ||

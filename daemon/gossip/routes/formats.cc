@@ -68,9 +68,12 @@ std::optional<Interest> decode_interest(std::string_view text) {
         std::string_view line = cut_at(text, '\n');
         const std::string_view head = cut_at(line, ' ');
         if (!wire::is_valid_topic(line)) return std::nullopt;
+        std::uint32_t since_s = 0;
         if (head == "f")
             interest.filter.emplace_back(line);
-        else if (!read_decimal(head, interest.patterns.emplace_back(std::string(line)).since_s))
+        else if (read_decimal(head, since_s))
+            interest.patterns.push_back({std::string(line), since_s});
+        else
             return std::nullopt;
     }
     const bool fits = interest.patterns.size() <= Interest::kPatternsMax &&

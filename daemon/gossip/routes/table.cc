@@ -189,8 +189,9 @@ Interest RouteTable::own_interest(Now now) const {
                                          membership_.own().started(), now.monotonic);
         const std::uint64_t since_ms =
             now.wall.ms - std::min(now.wall.ms, whole_ms(now.monotonic - since));
-        Interest::Pattern& added = interest.patterns.emplace_back(
-            std::move(pattern), static_cast<std::uint32_t>(since_ms / 1000));
+        interest.patterns.push_back(
+            {std::move(pattern), static_cast<std::uint32_t>(since_ms / 1000)});
+        Interest::Pattern& added = interest.patterns.back();
         if (before == interests_.end()) continue;
         const auto& known = before->second.patterns;
         const auto same = std::ranges::find(known, added.text, &Interest::Pattern::text);
