@@ -31,7 +31,7 @@ struct RouteStage : Stage {
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     DirectLetters letters{core, direct_links, membership, keeping, gate, deliverer};
     Wants wants;
-    RouteTable table{core, membership, keeping, board, streams.progress(), wants};
+    RouteTable table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier carrier{core, parts(), intake, direct_links, letters, table};
     RouteServer server{core, parts(), carrier};
     RouteFetcher fetcher{core, parts(), intake, deliverer.history(), table, wants, carrier};
