@@ -124,11 +124,13 @@ class Routes(JobsCase):
     def test_since_gives_a_gap_when_all_copies_are_lost(self):
         self.start()
         _, spared = self.publish_routed("t/a", copies=2)
-        time.sleep(2)  # until the others know how far the route goes
+        time.sleep(7)  # neighbours tell each other every 5 s how far a route goes
         for host in set(self.hosts) - set(spared):
             host.process.kill()
         eventually(lambda: len(alive(spared[0])) == len(spared), "both to have failed")
-        self.assertEqual(self.subscribe(spared[0], "t/a", since=600).read_event()[0]["event"], "gap")
+        late = self.subscribe(spared[0], "t/a", since=600)
+        while (event := late.read_event())[0]["event"] != "gap":
+            self.assertEqual(event[1], b"")  # of await_route(), which was flooded
 
     def test_a_reader_that_was_away_gets_no_gap_for_a_topic_that_went_to_the_same_hosts(self):
         self.start("t/a", "t/b")
