@@ -150,6 +150,8 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
                                    ? position_at(entry->number, index + 1)
                                    : position_at(entry->number + 1);
             cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
+            // The reader may have had this one as a repeat, and later ones before it.
+            if (entry->is_displaced && !start.takes_late) cursor.doubts_to_ = log.end();
         } else {
             cursor.position_ = position_at(0);
             cursor.began_ = now;  // the gap has said it all
