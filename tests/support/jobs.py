@@ -27,6 +27,7 @@ class Worker(threading.Thread):
         self.options = {"topics": ["jobs/*"], **({} if "group" in options else {"queue": "work"}), **options}
         self.starts, self.done, self.events = [], [], []
         self.is_stopped = False
+        self.confirming = threading.Lock()  # stop() must not cut off the confirmation of what counts as done
         self.api = self.connect()
         self.start()
 
@@ -57,8 +58,9 @@ class Worker(threading.Thread):
                 cause = {"error": str(error)} if "queue" in self.options else {"delay": 0.05}
                 self.send(op="release", message=head["id"], failed=True, **cause)
             else:
-                self.done.append(number)
-                self.send(op="confirm", message=head["id"])
+                with self.confirming:
+                    self.done.append(number)
+                    self.send(op="confirm", message=head["id"])
 
     def run(self):
         while not self.is_stopped:
@@ -73,8 +75,11 @@ class Worker(threading.Thread):
 
     def stop(self):
         self.is_stopped = True
+        is_locked = self.confirming.acquire(timeout=1)  # a stopped daemon may block it
         with contextlib.suppress(AttributeError, OSError):  # it has no connection just now
             self.api.sock.shutdown(socket.SHUT_RDWR)
+        if is_locked:
+            self.confirming.release()
         self.join(PATIENCE)
 
 
