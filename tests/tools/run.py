@@ -88,6 +88,8 @@ def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
     names = {test.name for test in tests}
     programs = set()
     for file in build.rglob("CTestTestfile.cmake"):
+        if file.is_relative_to(build / "compat"):  # a release's tests, which `./dev compat` has configured
+            continue
         for name, command in re.findall(r"^add_test\((\S+) (.*)", file.read_text(), re.MULTILINE):
             if name.strip("[=]") in names:
                 programs.update(re.findall(rf'"{re.escape(str(build))}/([^"]+)"', command))
