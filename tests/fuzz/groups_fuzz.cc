@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 
 #include "base/insist.h"
 #include "daemon/messaging/groups/group.h"
@@ -11,16 +12,23 @@ namespace {
 
 constexpr MemberId kSelf = 2;
 constexpr std::size_t kMembers = 3;
+constexpr Duration kTimeout = std::chrono::seconds(1);
 
 struct Port final : WorkerPort {
     bool has_room() const override { return true; }
     Handed hand(const Job& job, bool) override {
         if (is_store_empty) return Handed::gone;
-        INSIST(unanswered.insert(job.id).second);
+        // A durable queue tries a worker again once it has had twice its time.
+        const auto earlier = unanswered.find(job.id);
+        INSIST(earlier == unanswered.end() ||
+               (is_durable && now >= earlier->second + 2 * kTimeout));
+        unanswered[job.id] = now;
         return Handed::yes;
     }
 
-    std::set<JobId> unanswered;
+    std::map<JobId, Instant> unanswered;  // and since when
+    Instant now;
+    bool is_durable = false;
     bool is_store_empty = false;
 };
 
@@ -97,9 +105,10 @@ void run(ByteView bytes) {
     Port port;
     JobBudget budget;
     Group group([](const auto&, ByteView) { return true; }, budget, program.coin());
+    port.is_durable = group.jobs().is_durable();
+    port.now = now.monotonic;
     set_any_members(program, group, now);
-    group.workers().set(port, {"all", [](const JobMessage&) { return true; }},
-                        {2, std::chrono::seconds(1), 3});
+    group.workers().set(port, {"all", [](const JobMessage&) { return true; }}, {2, kTimeout, 3});
     while (!program.is_over()) {
         switch (program.below(6)) {
             case 0:
@@ -122,13 +131,14 @@ void run(ByteView bytes) {
                 const std::size_t step_ms = program.below(1400);
                 now.monotonic += std::chrono::milliseconds(step_ms);
                 now.wall.ms += step_ms;
+                port.now = now.monotonic;
             }
         }
         group.serve(now);
         check_table(group.jobs());
         // An id that was dropped and is used again names another job.
         std::erase_if(port.unanswered,
-                      [&](const JobId& id) { return group.jobs().find(id) == nullptr; });
+                      [&](const auto& job) { return group.jobs().find(job.first) == nullptr; });
     }
     Bytes saved;
     ByteWriter writer(saved);
