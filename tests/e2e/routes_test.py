@@ -124,7 +124,6 @@ class Routes(JobsCase):
     def test_since_gives_a_gap_when_all_copies_are_lost(self):
         self.start()
         _, spared = self.publish_routed("t/a", copies=2)
-        time.sleep(7)  # neighbours tell each other every 5 s how far a route goes
         for host in set(self.hosts) - set(spared):
             host.process.kill()
         eventually(lambda: len(alive(spared[0])) == len(spared), "both to have failed")

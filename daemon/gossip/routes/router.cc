@@ -222,8 +222,12 @@ void Router::plan(Draft& draft, Now now) {
 }
 
 void Router::send(StoredBatch& batch, Instant now) {
-    if (is_read_) last_[batch.header.epoch] = {batch.header.seq, now};
+    if (!is_read_) return;
+    const LastBatch before = std::exchange(last_[batch.header.epoch], {batch.header.seq, now});
     if (!batch.is_routed) return;
+    // If its few hosts crash together, only its head tells the others of the loss. After a pause
+    // that head would have taken a frame of its own anyway, so it costs nothing to send it now.
+    if (before.seq == 0 || now - before.at >= Inventory::kInterval) inventory_.hurry();
     core_.count(Counter::batches_routed);
     const Route& route = routes_.at(wire::route_of(batch.header.epoch));
     for (const crypto::NodeId& reader : route.readers)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/mixing.h"
 #include "daemon/gossip/routes/advisor.h"
 #include "daemon/gossip/routes/server.h"
@@ -27,10 +28,11 @@ public:
     static constexpr std::size_t kSpareCandidates = 3;
 
     Router(Core& core, const Membership& membership, Board& board, Mixing& mixing,
-           RouteTable& table, RouteCarrier& carrier, RouteServer& server)
+           Inventory& inventory, RouteTable& table, RouteCarrier& carrier, RouteServer& server)
         : core_(core),
           board_(board),
           mixing_(mixing),
+          inventory_(inventory),
           table_(table),
           carrier_(carrier),
           server_(server),
@@ -82,6 +84,7 @@ private:
     Core& core_;
     Board& board_;
     Mixing& mixing_;
+    Inventory& inventory_;
     RouteTable& table_;
     RouteCarrier& carrier_;
     RouteServer& server_;
