@@ -33,8 +33,8 @@ bool is_base32_length(std::size_t characters) { return characters * 5 % 8 < 5; }
 }  // namespace
 
 std::string base32(ByteView bytes) {
-    std::string text;
-    text.reserve((bytes.size() * 8 + 4) / 5);
+    std::string text((bytes.size() * 8 + 4) / 5, '\0');
+    char* next = text.data();
     std::uint32_t bits = 0;
     unsigned count = 0;
     for (const std::uint8_t byte : bytes) {
@@ -42,10 +42,10 @@ std::string base32(ByteView bytes) {
         count += 8;
         while (count >= 5) {
             count -= 5;
-            text.push_back(kBase32[(bits >> count) & 31]);
+            *next++ = kBase32[(bits >> count) & 31];
         }
     }
-    if (count > 0) text.push_back(kBase32[(bits << (5 - count)) & 31]);
+    if (count > 0) *next = kBase32[(bits << (5 - count)) & 31];
     return text;
 }
 

@@ -121,10 +121,9 @@ void run(const config::Config& config, const std::string& config_file,
         node.log().warning("", "to make programs use this daemon: export HEARSAY_SOCKET='" +
                                    config.api.socket + "'");
     HeapCare heap(loop);
-    node.on_delivery = [&heap, to_programs =
-                                   std::move(node.on_delivery)](const gossip::Delivery& delivery) {
-        heap.note_message(delivery.payload.size());
-        to_programs(delivery);
+    node.on_delivery = [&heap, to_programs = std::move(node.on_delivery)](gossip::DeliveryRun run) {
+        heap.note_message(run.front().payload.size());  // a large one is a batch of its own
+        to_programs(run);
     };
     if (dev) {
         dev->enter_network(node);

@@ -387,8 +387,8 @@ Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, W
                  Warn audit, const std::string& config_file)
     : parts_(std::make_unique<Parts>(loop, node, config, std::move(warn), std::move(audit),
                                      config_file)) {
-    node.on_delivery = [this](const gossip::Delivery& delivery) {
-        if (parts_) parts_->hub.handle_delivery(delivery);
+    node.on_delivery = [this](gossip::DeliveryRun run) {
+        if (parts_) parts_->hub.handle_delivery(run);
     };
     node.on_event = [this](const gossip::Event& event) {
         if (parts_) parts_->hub.handle_event(event);

@@ -119,16 +119,24 @@ ApiContext ApiHub::context() {
     return {target_, rates_, topics_, use, now().monotonic, components_, environment_.places};
 }
 
-void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
-    lines_.begin_delivery();
-    if (!messaging_.handle_delivery(delivery)) return;
+void ApiHub::handle_delivery(gossip::DeliveryRun run) {
+    const gossip::Delivery& first = run.front();
+    bool is_message = false;
+    for (std::size_t next = 0; next < run.size();) {
+        lines_.begin_delivery();
+        is_message = messaging_.handle_delivery(run[next++]);
+        if (is_message && next < run.size()) next += messaging_.continue_run(run.subspan(next));
+    }
+    if (!is_message) return;
     // Messages signed together come together: one look at the clock does for all of them.
-    if (delivery.id.index == 0 || delivery.id.uid != last_batch_) {
-        last_batch_ = delivery.id.uid;
+    if (first.id.index == 0 || first.id.uid != last_batch_) {
+        last_batch_ = first.id.uid;
         delivered_at_ = now().monotonic;
     }
-    if (delivery.kept_number != 0) runs_.note_delivery(delivery.topic);
-    topics_.note(delivery.topic, delivery.payload.size(), delivered_at_);
+    if (first.kept_number != 0) runs_.note_delivery(first.topic);
+    std::size_t bytes = 0;
+    for (const gossip::Delivery& one : run) bytes += one.payload.size();
+    topics_.note(first.topic, bytes, delivered_at_, run.size());
 }
 
 void ApiHub::handle_event(const gossip::Event& event) {

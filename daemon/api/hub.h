@@ -47,7 +47,7 @@ public:
     ApiHub& operator=(const ApiHub&) = delete;
 
     // What the engine says. Only queue.
-    void handle_delivery(const gossip::Delivery& delivery);
+    void handle_delivery(gossip::DeliveryRun run);
     void handle_event(const gossip::Event& event);
     void handle_reload();
     // To be called every 10 seconds.

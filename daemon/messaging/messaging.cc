@@ -17,6 +17,16 @@ bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
     return true;
 }
 
+std::size_t Messaging::continue_run(gossip::DeliveryRun rest) {
+    const std::vector<Subscriber*>& subscribers = feed_.live().find(rest.front().topic);
+    for (const Subscriber* const subscriber : subscribers) {
+        rest = rest.first(subscriber->room_in_run(rest));
+        if (rest.empty()) return 0;
+    }
+    for (Subscriber* const subscriber : subscribers) subscriber->add_to_run(rest);
+    return rest.size();
+}
+
 void Messaging::handle_event(const gossip::Event& event) {
     dispatch_.links.handle_event(event, now_().monotonic);
     groups_.handle_event(event);

@@ -119,7 +119,7 @@ class NodeCommands : public NodeMessages, public NodeAdministration {
 public:
     // Called while the node acts on the engine's outputs: they may queue, and may call publish()
     // only from a later loop turn.
-    std::function<void(const gossip::Delivery&)> on_delivery;
+    std::function<void(gossip::DeliveryRun)> on_delivery;
     std::function<void(const gossip::Event&)> on_event;
     // Room may have come after refusals::kBusy.
     std::function<void()> on_room;

@@ -139,8 +139,11 @@ void Node::Parts::act(const gossip::Outputs& outputs) {
     if (!outputs.deliveries.empty()) write_kept();  // that they were delivered, before they are
     for (const auto& transmit : outputs.transmits) sockets.send(transmit);
     for (auto& job : outputs.verifications) jobs.push_back(std::move(job));
-    if (node.on_delivery)
-        for (const auto& delivery : outputs.deliveries) node.on_delivery(delivery);
+    for (auto rest = outputs.deliveries; node.on_delivery && !rest.empty();) {
+        const auto run = gossip::DeliveryRun::first_of(rest);
+        node.on_delivery(run);
+        rest = rest.subspan(run.size());
+    }
     for (const auto& event : outputs.events) {
         handle_event(event);
         if (node.on_event) node.on_event(event);

@@ -61,11 +61,11 @@ public:
 
     std::uint64_t missed_total() const { return missed_total_; }
     // Something was missed and the notice of it does not stand there yet.
+    bool has_room(std::size_t planned, std::size_t added) const;
     bool is_lagging() const { return missed_messages_ + missed_events_ > 0; }
     std::uint64_t limit() const { return limit_; }
 
 private:
-    bool has_room(std::size_t planned, std::size_t added) const;
     bool fits(std::size_t planned, std::size_t added) const;
     bool is_half_free() const;
     void add_notices();

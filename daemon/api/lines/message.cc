@@ -1,7 +1,9 @@
 #include "daemon/api/lines/message.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <utility>
 
 #include "api/json/writer.h"
 #include "daemon/gossip/told/headers.h"
@@ -30,6 +32,25 @@ void append_id(std::string& out, const gossip::MessageId& id) {
 void append_field(std::string& out, std::string_view name, std::uint64_t value) {
     out += name;
     append_number(out, value);
+}
+
+void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
+    const ApiMessage::Shared shared{delivery.publisher, delivery.created, delivery.lifetime_ms,
+                                    delivery.epoch,     delivery.seq,     delivery.hops,
+                                    delivery.may_repeat};
+    const auto before = std::exchange(out.shared, shared);
+    if (before == shared) return;
+    if (!before || before->publisher != shared.publisher)
+        out.publisher_text = crypto::to_text(delivery.publisher);
+    std::string& keys = out.last_keys;
+    keys = R"(,"created":)";
+    append_time(keys, delivery.created);
+    keys += R"(,"lifetime":)";
+    append_seconds(keys, std::chrono::milliseconds(delivery.lifetime_ms));
+    append_field(keys, R"(,"epoch":)", delivery.epoch & ~wire::kLetterEpoch);
+    append_field(keys, R"(,"seq":)", delivery.seq);
+    append_field(keys, R"(,"hops":)", delivery.hops);
+    keys += delivery.may_repeat ? R"(,"repeat":true)" : R"(,"repeat":false)";
 }
 
 }  // namespace
@@ -81,6 +102,7 @@ std::string headers_json(ByteView headers) {
 // The keys in docs/API.md's order: clients may rely on a line being quick to scan.
 void write_message(const gossip::Delivery& delivery, std::string_view name, std::string_view label,
                    ApiMessage& out) {
+    write_shared(delivery, out);
     std::string& line = out.line;
     line.assign(kHead);
     line += R"("id":")";
@@ -88,7 +110,7 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
     line += R"(","topic":)";
     append_json_string(line, delivery.topic);
     line += R"(,"publisher":")";
-    line += crypto::to_text(delivery.publisher);
+    line += out.publisher_text;
     line += R"(","name":)";
     append_json_string(line, name);
     line += R"(,"label":)";
@@ -108,14 +130,7 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
     if (const ByteView headers = delivery.headers(); !headers.empty())
         if (const std::string json = headers_json(headers); !json.empty())
             line.append(R"(,"headers":)").append(json);
-    line += R"(,"created":)";
-    append_time(line, delivery.created);
-    line += R"(,"lifetime":)";
-    append_seconds(line, std::chrono::milliseconds(delivery.lifetime_ms));
-    append_field(line, R"(,"epoch":)", delivery.epoch & ~wire::kLetterEpoch);
-    append_field(line, R"(,"seq":)", delivery.seq);
-    append_field(line, R"(,"hops":)", delivery.hops);
-    line += delivery.may_repeat ? R"(,"repeat":true)" : R"(,"repeat":false)";
+    line += out.last_keys;
     out.entry_end = line.size();
     append_field(line, R"(,"size":)", delivery.payload.size());
     line += "}\n";
@@ -132,18 +147,27 @@ bool ApiBatch::continues(const gossip::Delivery& delivery) const {
            delivery.may_repeat == last_.may_repeat;
 }
 
-void ApiBatch::add_payload(const gossip::Delivery& delivery) {
-    sizes_.push_back(delivery.payload.size());
-    payloads_ += text_of(delivery.payload);
-    ++run_size_;
-    last_ = {delivery.id, delivery.hops, delivery.may_repeat};
+void ApiBatch::add_to_run(gossip::DeliveryRun run) {
+    for (const gossip::Delivery& one : run) {
+        sizes_.push_back(one.payload.size());
+        payloads_ += text_of(one.payload);
+    }
+    run_size_ += run.size();
+    last_ = {run.back().id, run.back().hops, run.back().may_repeat};
 }
 
-void ApiBatch::add_to_run(const gossip::Delivery& delivery) { add_payload(delivery); }
+std::pair<std::size_t, std::size_t> ApiBatch::part_until_full(gossip::DeliveryRun run) const {
+    const std::size_t count_max = std::min(run.size(), kCountMax - sizes_.size());
+    std::size_t count = 0;
+    std::size_t added = 0;
+    while (count < count_max && bytes() + added < kBytesMax)
+        added += run[count++].payload.size() + kSizeBytes;
+    return {count, added};
+}
 
 void ApiBatch::add(const gossip::Delivery& delivery, const ApiMessage& message) {
     begin_entry(message);
-    add_payload(delivery);
+    add_to_run(delivery);
 }
 
 void ApiBatch::write_alone(const ApiMessage& message, std::string& out) {
@@ -172,10 +196,13 @@ void ApiBatch::flush(std::string& out) {
     out += R"({"event":"messages","messages":[)";
     out += entries_;
     out += R"(],"sizes":[)";
-    for (std::size_t i = 0; i < sizes_.size(); ++i) {
-        if (i > 0) out += ',';
-        append_number(out, std::uint64_t{sizes_[i]});
+    std::array<char, kCountMax * kSizeBytes> list;
+    char* end = list.data();
+    for (const std::size_t size : sizes_) {
+        if (end != list.data()) *end++ = ',';
+        end = std::to_chars(end, end + kSizeBytes - 1, size).ptr;
     }
+    out.append(list.data(), end);
     out += "]}\n";
     out += payloads_;
     entries_.clear();

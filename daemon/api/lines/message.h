@@ -34,6 +34,21 @@ struct ApiMessage {
     ByteView payload;
 
     std::size_t entry_end = 0;  // in `line`, exclusive, without the closing brace
+
+    // What the messages of a batch share is most of a line's cost, so it is kept for the next.
+    struct Shared {
+        crypto::NodeId publisher;
+        WallTime created;
+        std::uint32_t lifetime_ms = 0;
+        std::uint64_t epoch = 0;
+        std::uint64_t seq = 0;
+        std::uint8_t hops = 0;
+        bool may_repeat = false;
+        bool operator==(const Shared&) const = default;
+    };
+    std::optional<Shared> shared;
+    std::string publisher_text;
+    std::string last_keys;  // from "created" to "repeat"
 };
 
 // Replaces `out`, reusing its memory. `name` and `label` (labels.h) are the publisher's.
@@ -49,13 +64,17 @@ public:
     // Whether it is the one after the last that was added since the last flush: so that its entry
     // would differ from that one's in the index of the id alone.
     bool continues(const gossip::Delivery& delivery) const;
-    // Precondition: continues().
-    void add_to_run(const gossip::Delivery& delivery);
+    // Precondition: the first continues().
+    void add_to_run(gossip::DeliveryRun run);
+    // How many of these it takes until it is full, and by how much bytes() grows with them.
+    std::pair<std::size_t, std::size_t> part_until_full(gossip::DeliveryRun run) const;
     void add(const gossip::Delivery& delivery, const ApiMessage& message);
     bool empty() const { return sizes_.empty(); }
     bool is_full() const { return sizes_.size() >= kCountMax || bytes() >= kBytesMax; }
     // About what it will take in the queue.
-    std::size_t bytes() const { return entries_.size() + payloads_.size() + 16 * sizes_.size(); }
+    std::size_t bytes() const {
+        return entries_.size() + payloads_.size() + kSizeBytes * sizes_.size();
+    }
     // Appends the line and the payloads, and starts anew.
     void flush(std::string& out);
     // A batch of its own, appended at once: a payload of this size is not copied twice.
@@ -65,6 +84,7 @@ public:
 
 private:
     static constexpr std::size_t kBytesMax = std::size_t{256} << 10;
+    static constexpr std::size_t kSizeBytes = 16;  // room for one size in the line
 
     struct Last {
         gossip::MessageId id;
@@ -73,7 +93,6 @@ private:
     };
     void begin_entry(const ApiMessage& message);
     void end_entry();
-    void add_payload(const gossip::Delivery& delivery);
 
     std::string entries_;  // separated by commas; the last one without its end
     std::size_t run_size_ = 0;  // messages of the last one

@@ -4,7 +4,7 @@
 
 namespace hearsay::host {
 
-void RecentTopics::note(std::string_view topic, std::size_t bytes, Instant now) {
+void RecentTopics::note(std::string_view topic, std::size_t bytes, Instant now, std::size_t count) {
     // Most have the topic of the one before.
     if (topics_.empty() || topics_.front().name != topic) {
         if (const auto found = by_name_.find(topic); found != by_name_.end()) {
@@ -19,7 +19,7 @@ void RecentTopics::note(std::string_view topic, std::size_t bytes, Instant now) 
         }
     }
     Topic& seen = topics_.front();
-    ++seen.messages;
+    seen.messages += count;
     seen.bytes += bytes;
     seen.last_seen = now;
 }

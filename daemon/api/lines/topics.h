@@ -24,7 +24,7 @@ public:
         Instant last_seen;
     };
 
-    void note(std::string_view topic, std::size_t bytes, Instant now);
+    void note(std::string_view topic, std::size_t bytes, Instant now, std::size_t count = 1);
     // By name.
     std::vector<Topic> sorted() const;
     std::size_t size() const { return topics_.size(); }

@@ -129,6 +129,18 @@ void Output::add_message(const gossip::Delivery& delivery, const ApiMessage* mes
     if (batch_.is_full()) flush_batch();
 }
 
+// Channels share the room of their connection, so each has to be asked after the other has added.
+std::size_t Output::room_in_run(gossip::DeliveryRun rest) const {
+    if (is_channel() || backlog_.is_lagging() || !continues_run(rest.front())) return 0;
+    const auto [count, bytes] = batch_.part_until_full(rest);
+    return backlog_.has_room(batch_.bytes(), bytes) ? count : 0;
+}
+
+void Output::add_to_run(gossip::DeliveryRun rest) {
+    batch_.add_to_run(rest);
+    if (batch_.is_full()) flush_batch();
+}
+
 void Output::add_sealed_gap() {
     flush_batch();
     add_event(R"({"event":"gap","reason":"sealed","messages":1})"

@@ -79,6 +79,9 @@ public:
     // the caller of the second has seen to that.
     void offer_message(const gossip::Delivery& delivery, const ApiMessage* message);
     void add_message(const gossip::Delivery& delivery, const ApiMessage* message);
+    // See Program.
+    std::size_t room_in_run(gossip::DeliveryRun rest) const;
+    void add_to_run(gossip::DeliveryRun rest);
     // Each stands behind the messages so far.
     void add_sealed_gap();
     void add_loss(std::uint64_t messages);

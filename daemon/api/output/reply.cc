@@ -6,9 +6,11 @@
 namespace hearsay::host {
 
 ApiReply::ApiReply(std::string& out, std::string_view id, bool is_ok) : out_(out), json_(out) {
-    json_.begin_object();
-    if (!id.empty()) json_.key("id").raw(id);
-    json_.key("ok").flag(is_ok);
+    if (id.empty())
+        out_ += '{';
+    else
+        out_.append(R"({"id":)").append(id) += ',';
+    json_.raw(is_ok ? R"("ok":true)" : R"("ok":false)");
 }
 
 void ApiReply::error(std::string_view code, std::string_view message) {

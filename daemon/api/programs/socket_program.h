@@ -44,6 +44,10 @@ public:
     void wake() override { output_.wake(); }
 
     void offer_message(const gossip::Delivery& delivery) override;
+    std::size_t room_in_run(gossip::DeliveryRun rest) const override {
+        return output_.room_in_run(rest);
+    }
+    void add_to_run(gossip::DeliveryRun rest) override { output_.add_to_run(rest); }
     void add_message(const gossip::Delivery& delivery) override;
     void add_job(const gossip::Delivery& delivery, const GroupName& group,
                  std::uint32_t attempt) override;

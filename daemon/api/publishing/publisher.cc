@@ -14,6 +14,9 @@ using namespace std::chrono_literals;
 // A publish that is accepted sooner has waited for nothing but its batch and the processor.
 constexpr Duration kHeldAfter = 50ms;
 
+// Enough for the reply to one message, which would otherwise grow in three steps.
+constexpr std::size_t kReplySize = 128;
+
 constexpr Duration kTimeoutDefault = 10s;
 constexpr Duration kTimeoutMin = 100ms;
 constexpr Duration kTimeoutMax = 1h;
@@ -25,12 +28,11 @@ bool names_each_host(const gossip::Letter& letter) {
     });
 }
 
-void write_many(ApiReply& reply, const ApiPublish& publish) {
+void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids) {
     JsonWriter& json = reply.json();
     json.key("accepted").number(publish.ids.size() - publish.refused);
     json.key("refused").number(publish.refused);
     json.key("messages").begin_array();
-    MessageIdWriter ids;
     for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
     json.end_array();
 }
@@ -368,12 +370,13 @@ void Publisher::reply_when_saved(const ApiPublish& publish) {
 // With a `disk_problem` the messages have been sent all the same, so their ids are given.
 std::string Publisher::reply_to(const ApiPublish& publish, const std::string& disk_problem) {
     std::string line;
+    line.reserve(kReplySize);
     ApiReply reply(line, publish.id, publish.refused == 0 && disk_problem.empty());
     if (publish.is_many) {
-        write_many(reply, publish);
+        write_many(reply, publish, ids_);
     } else if (publish.refused == 0) {
         const std::string_view key = publish.kind == Kind::question ? "question" : "message";
-        if (publish.ids[0]) reply.json().key(key).text(message_id_text(*publish.ids[0]));
+        if (publish.ids[0]) reply.json().key(key).raw(ids_.quoted(*publish.ids[0]));
     }
     if (publish.kept && publish.refused == 0)
         publish.kept->write(reply.json());

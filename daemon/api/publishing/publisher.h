@@ -137,6 +137,7 @@ private:
     Output& output_;
     std::uint8_t program_;
     std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read
+    MessageIdWriter ids_;
     std::optional<Instant> room_deadline_;
     bool is_sealing_ = false;
     bool has_payload_due_ = false;  // sealing is over, and the payload in hand is yet to be taken

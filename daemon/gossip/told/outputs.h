@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <string>
@@ -68,6 +69,23 @@ struct Delivery {
     }
 };
 
+// Consecutive messages of one batch that differ only in their index and payload. A busy host has
+// hundreds in a row, and decides once what to do with them.
+struct DeliveryRun : std::span<const Delivery> {
+    DeliveryRun(const Delivery& one) : span(&one, 1) {}
+    DeliveryRun(span all) : span(all) {}
+
+    // The longest at the start of these, which are not empty.
+    static DeliveryRun first_of(span deliveries) {
+        const auto breaks = [](const Delivery& before, const Delivery& next) {
+            return next.changes_topic || next.id.index != before.id.index + 1 ||
+                   next.letter != before.letter || next.id.uid != before.id.uid;
+        };
+        const auto last = std::adjacent_find(deliveries.begin(), deliveries.end(), breaks);
+        return last == deliveries.end() ? deliveries : span(deliveries.begin(), last + 1);
+    }
+};
+
 enum class EventKind : std::uint8_t {
     accepted,          // ticket, id: a publish is on its way
     member_joined,     // first seen, or back after it had left or failed
@@ -120,7 +138,7 @@ struct Event {
     std::string name;              // of the member, as it calls itself: member_*, equivocation
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer
-    MissedBatches missed;                // messages_missed
+    MissedBatches missed{.within = {}, .topics = {}};  // messages_missed; others allocate nothing
     // decided, banned, admitted: the account on the keeper's host that has ordered it, as that host
     // claims. Empty if it names none.
     std::string user;

@@ -62,15 +62,26 @@ void Subscriber::stop() {
     if (!topics_.empty()) unsubscribe(std::nullopt);
 }
 
+bool Subscriber::continues(const gossip::Delivery& delivery) const {
+    return offered_ && !delivery.changes_topic && delivery.id.index == offered_->index + 1 &&
+           delivery.id.uid == offered_->uid;
+}
+
 void Subscriber::deliver(const gossip::Delivery& delivery) {
-    const bool continues = offered_ && !delivery.changes_topic &&
-                           delivery.id.index == offered_->index + 1 &&
-                           delivery.id.uid == offered_->uid;
-    if (!continues &&
+    if (!continues(delivery) &&
         !(topics_.match(delivery.topic, delivery.spared_at) && program_.admits(delivery)))
         return;
     offered_ = delivery.id;
     program_.offer_message(delivery);
+}
+
+std::size_t Subscriber::room_in_run(gossip::DeliveryRun rest) const {
+    return continues(rest.front()) ? program_.room_in_run(rest) : 0;
+}
+
+void Subscriber::add_to_run(gossip::DeliveryRun rest) {
+    offered_ = rest.back().id;
+    program_.add_to_run(rest);
 }
 
 void Subscriber::tell_loss(const gossip::MissedBatches& missed) {

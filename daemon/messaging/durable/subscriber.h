@@ -23,6 +23,9 @@ public:
 
     // Precondition: it is among Feed::live().
     void deliver(const gossip::Delivery& delivery);
+    // See Program.
+    std::size_t room_in_run(gossip::DeliveryRun rest) const;
+    void add_to_run(gossip::DeliveryRun rest);
     // Messages never reached this host. Their topics are unknown, so every subscriber is told.
     void tell_loss(const gossip::MissedBatches& missed);
 
@@ -38,6 +41,7 @@ public:
     Program& program() { return program_; }
 
 private:
+    bool continues(const gossip::Delivery& delivery) const;
     void note_patterns_changed();
     void update_polling();
 

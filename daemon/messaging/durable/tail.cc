@@ -6,6 +6,7 @@ namespace hearsay::host {
 
 // It needs no limit on its looks: there is only what the engine has delivered in one turn.
 void Tail::read() {
+    if (readers_.empty()) return;
     const gossip::ReplayFilter filter{
         .wants_topic = [this](std::string_view topic) { return !readers_.find(topic).empty(); }};
     while (!readers_.empty() && node_.state_of(cursor_) == gossip::ReplayState::readable) {

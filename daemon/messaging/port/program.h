@@ -105,6 +105,10 @@ public:
 
     // A message that is just being delivered. It is dropped and counted if there is no room.
     virtual void offer_message(const gossip::Delivery& delivery) = 0;
+    // How many of those that follow it in its run can be added in one step, with the same result as
+    // offering each. No more may be given to add_to_run().
+    virtual std::size_t room_in_run(gossip::DeliveryRun /*rest*/) const { return 0; }
+    virtual void add_to_run(gossip::DeliveryRun /*rest*/) {}
     // A message or a job from the store. The caller has seen to the room.
     virtual void add_message(const gossip::Delivery& delivery) = 0;
     virtual void add_job(const gossip::Delivery& delivery, const GroupName& group,

@@ -39,6 +39,28 @@ TEST_CASE("topics and names are escaped in a message line") {
     CHECK(read["name"] == "new\nline");
 }
 
+TEST_CASE("nothing of the message before stays in a line") {
+    using gossip::Delivery;
+    const std::array<void (*)(Delivery&), 7> changes{
+        [](Delivery& one) { ++one.publisher.bytes[31]; },
+        [](Delivery& one) { ++one.created.ms; },
+        [](Delivery& one) { ++one.lifetime_ms; },
+        [](Delivery& one) { ++one.epoch; },
+        [](Delivery& one) { ++one.seq; },
+        [](Delivery& one) { ++one.hops; },
+        [](Delivery& one) { one.may_repeat = true; }};
+    Delivery from = delivery("t", "");
+    ApiMessage reused;
+    write_message(from, "", "", reused);
+    for (const auto change : changes) {
+        change(from);
+        ApiMessage fresh;
+        write_message(from, "", "", fresh);
+        write_message(from, "", "", reused);
+        CHECK(reused.line == fresh.line);
+    }
+}
+
 TEST_CASE("a possible repeat is flagged") {
     gossip::Delivery from = delivery("t", "");
     from.may_repeat = true;
