@@ -622,6 +622,7 @@ void Engine::Parts::open_link(Established established, Now now) {
     if (link == nullptr) return;
     if (is_out) return is_new ? try_outcast(*link, now) : void();
     overlay.handle_link_up(id, at);
+    deliverer.history().note_neighbour(now.monotonic);
     if (is_new) return introduce(*link, now);
     // After a long suspend every link may get new keys in place, so that none is new.
     sweep.handle_link_up(now.monotonic);

@@ -140,7 +140,8 @@ struct Engine::Parts {
     RouteServer route_server{core, message_parts(), route_carrier};
     RouteFetcher route_fetcher{core,        message_parts(), intake,       deliverer.history(),
                                route_table, wants,           route_carrier};
-    Router router{core, membership, board, mixing, inventory, route_table, route_carrier, route_server};
+    Router router{core,      membership,  board,         mixing,
+                  inventory, route_table, route_carrier, route_server};
     std::vector<std::pair<crypto::NodeId, RouteLetter>> route_letters;  // for the next timeout
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;

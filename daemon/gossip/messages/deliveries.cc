@@ -486,10 +486,20 @@ bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
     arrived_.find_again(awaited->second.arrived, batch);
     ordered_.find_again(awaited->second.ordered, batch);
     awaited_.erase(awaited);
+    wait_again(now);
+    return true;
+}
+
+// Otherwise a batch that is new here could be read before older ones that are about to come back,
+// such as a job before the news that it is done.
+void Deliveries::note_neighbour(Instant now) {
+    if (!std::exchange(has_had_neighbour_, true) && !awaited_.empty()) wait_again(now);
+}
+
+void Deliveries::wait_again(Instant now) {
     if (!patient_until_) ++late_batches_;
     patient_until_ = now + kPatience;
     if (awaited_.empty()) patient_until_.reset();
-    return true;
 }
 
 }  // namespace hearsay::gossip

@@ -19,8 +19,8 @@ namespace hearsay::gossip {
 // After a clean stop the names are restored, and what has not expired is awaited: the neighbours
 // bring it as they bring whatever is missing here. It takes its old places and is handed to no
 // subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
-// none has come; then it is told what is missing. If one comes later, readers wait again,
-// and those that take late batches go back for it.
+// none has come; then it is told what is missing. If one comes later, or the first neighbour does,
+// readers wait again, and those that take late batches go back for it.
 //
 // Kept messages stand among the others for as long as they live, also after a crash.
 class Deliveries {
@@ -73,6 +73,7 @@ public:
     void remove_awaited(const StreamKey& stream, RangeSet& numbers) const;
     // False: it was not delivered before.
     bool find_again(const StoredBatch& batch, Instant now);
+    void note_neighbour(Instant now);
 
     // Is given each batch that is there, with the index of its first unread message. It returns
     // whether that has yielded messages.
@@ -105,6 +106,7 @@ private:
     };
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
+    void wait_again(Instant now);
     bool is_there(const DeliveryLog::Entry& entry) const;
     Position position_at(std::uint64_t number, std::uint32_t index = 0) const;
     void follow_changes(Cursor& cursor) const;
@@ -131,6 +133,7 @@ private:
     std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<Instant> patient_until_;
+    bool has_had_neighbour_ = false;
     Instant waited_until_ = Instant::min();  // what had expired by then does not come back
     // Rises when a batch comes back after readers have stopped waiting, and when fewer can.
     std::uint64_t late_batches_ = 0;
