@@ -56,7 +56,8 @@ enum class Extra : std::uint8_t {
     // The receiver holds publishers back (gossip::QueueWatch): zero u8. The bit also says that a
     // filter may change a neighbour between leaf and full host.
     too_slow = 46,
-    mixing_notice = 47,  // see gossip::Mixing
+    mixing_notice = 47,    // see gossip::Mixing
+    request_numbers = 48,  // gossip::RequestNumbers
     // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
     // also says that its sender passes a presence on as a chunk only while it lists it as living.
     past_record = 52,
@@ -74,7 +75,7 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
     bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints) |
-    bit_of(Extra::past_record);
+    bit_of(Extra::request_numbers) | bit_of(Extra::past_record);
 // In Extra::hints: the ack may wait 50 ms instead of 5.
 inline constexpr std::uint8_t kHintAckMayWait = 1;
 // Likewise: the packet before was a size probe, whose absence is no loss.

@@ -150,7 +150,8 @@ void ApiHub::handle_event(const gossip::Event& event) {
         event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
     if (changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed ||
-        event.kind == gossip::EventKind::member_recalled)
+        event.kind == gossip::EventKind::member_recalled ||
+        event.kind == gossip::EventKind::requests_missed)
         return;
     const std::string line = event_line(event, messaging_.names(), now().wall);
     for (SubscriberConnection* const client : with_events_) client->output().add_event(line);

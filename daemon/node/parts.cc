@@ -638,6 +638,7 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         case EventKind::pinged:
         case EventKind::value_changed:
         case EventKind::member_recalled:
+        case EventKind::requests_missed:
             return;
         case EventKind::member_joined:
             are_members_dirty = true;

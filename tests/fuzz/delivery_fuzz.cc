@@ -51,7 +51,7 @@ private:
     }
 
     void act(Link& from, Instant now) {
-        switch (program_.below(11)) {
+        switch (program_.below(12)) {
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
@@ -100,6 +100,15 @@ private:
                     mixing_.handle_notice(*read, now);
                 INSIST(mixing_.group_of({"news", 0, {}}).has_value());
                 return mixing_.handle_timeout(now);
+            }
+            case 9: {
+                const RequestNumbers numbers{
+                    {stream_.publisher, stream_.epoch | wire::kLetterEpoch},
+                    {{any_number(), any_number()}}};
+                if (const auto read =
+                        decode_request_numbers(damaged(encode_request_numbers(numbers))))
+                    stage_.inventory.handle_request_numbers({stream_, read->ranges});
+                return;
             }
             default: return pass_time();
         }

@@ -460,6 +460,9 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
                     [&](auto& it) { inventory.handle_inquiry(link, it, now); });
     if (extra == Extra::listing)
         return pass(decode_listing(bytes), [&](auto& it) { handle_listing(link, it, now); });
+    if (extra == Extra::request_numbers)
+        return pass(decode_request_numbers(bytes),
+                    [&](auto& it) { inventory.handle_request_numbers(it); });
     if (extra == Extra::congestion)
         return pass(decode_notice(bytes),
                     [&](auto& it) { congestion.handle_notice(link, it, now); });
@@ -711,7 +714,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return forgetting.handle_extra(link, bytes, now.monotonic);
     if ((extra >= wire::Extra::heads && extra <= wire::Extra::congestion) ||
-        extra == wire::Extra::too_slow || extra == wire::Extra::mixing_notice) {
+        (extra >= wire::Extra::too_slow && extra <= wire::Extra::request_numbers)) {
         if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
             core.count(Counter::refused_malformed_frames);
         return;

@@ -115,6 +115,31 @@ std::optional<Listing> decode_listing(ByteView bytes) {
     return listing;
 }
 
+Bytes encode_request_numbers(const RequestNumbers& numbers) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_stream_key(writer, numbers.stream);
+    for (const auto& [first, last] : numbers.ranges) {
+        writer.u64(first);
+        writer.u64(last);
+    }
+    return bytes;
+}
+
+std::optional<RequestNumbers> decode_request_numbers(ByteView bytes) {
+    ByteReader reader(bytes);
+    RequestNumbers numbers{read_stream_key(reader), {}};
+    if ((numbers.stream.epoch & wire::kLetterEpoch) == 0) return std::nullopt;
+    do {
+        const wire::NumberRange range{reader.u64(), reader.u64()};
+        if (!reader.ok() || !is_tracked(range) ||
+            numbers.ranges.size() == Progress::kRequestRangesMax)
+            return std::nullopt;
+        numbers.ranges.push_back(range);
+    } while (!reader.at_end());
+    return numbers;
+}
+
 Bytes encode_filter(const Filter& filter) {
     Bytes bytes;
     ByteWriter writer(bytes);

@@ -55,6 +55,14 @@ struct Listing {
 Bytes encode_listing(const Listing& listing);
 std::optional<Listing> decode_listing(ByteView bytes);
 
+// See Progress::Entry::requests.
+struct RequestNumbers {
+    StreamKey stream;                       // of letters
+    std::vector<wire::NumberRange> ranges;  // 1 to Progress::kRequestRangesMax
+};
+Bytes encode_request_numbers(const RequestNumbers& numbers);
+std::optional<RequestNumbers> decode_request_numbers(ByteView bytes);
+
 // What a leaf wants of a neighbour. Extras come in any order, so the highest version counts.
 struct Filter {
     std::uint32_t version = 0;

@@ -250,6 +250,7 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     holes.remove({1, excused_to(key)});
     // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
     deliveries_.remove_awaited(key, holes);
+    pass_over_requests(key, holes);
     if (holes.is_empty()) return;
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
     missed.batches = holes.remove(missed.within);
@@ -259,6 +260,17 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     missed.messages = is_for_all ? missed.batches : 0;
     missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
     report(key, missed, now);
+}
+
+void Gaps::pass_over_requests(const StreamKey& key, RangeSet& holes) {
+    std::uint64_t count = 0;
+    for (const auto& [first, last] : progress_.find(key)->requests)
+        count += holes.remove({first, last});
+    if (count == 0) return;
+    Event event;
+    event.kind = EventKind::requests_missed;
+    event.member = key.publisher;
+    core_.outbox.tell(std::move(event));
 }
 
 void Gaps::report(const StreamKey& key, const MissedBatches& missed, Instant now) {

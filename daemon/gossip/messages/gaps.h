@@ -14,7 +14,8 @@ namespace hearsay::gossip {
 // report until the lowest hole has not moved for kGiveUpAfter. Without neighbours nothing is known,
 // and nothing reported.
 //
-// A report settles nothing: a copy that comes later is delivered. What is Forbidden is no loss.
+// A report settles nothing: a copy that comes later is delivered. What is Forbidden is no loss,
+// nor is what a neighbour knows to have been a request.
 //
 // Bounds: kInquiriesMax streams are asked about at a time. Beyond kRangesMax ranges of all streams,
 // the lowest holes of the most fragmented are reported at once. kLossesMax publishers are shown.
@@ -101,6 +102,7 @@ private:
     RangeSet still_coming(const StreamKey& key, const Round& round);
     void limit_ranges(Instant now);
     void give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now);
+    void pass_over_requests(const StreamKey& key, RangeSet& holes);
     std::uint64_t excused_to(const StreamKey& key) const;
 
     Core& core_;

@@ -95,6 +95,21 @@ void Inventory::tell_milestones(Link& link, const Inquiry& inquiry, Instant now)
     if (!heads.empty()) link.queue_extra(wire::Extra::heads, encode_heads(heads));
 }
 
+void Inventory::tell_requests(Link& link, const Inquiry& inquiry) {
+    const Progress::Entry* const entry = parts_.streams.progress().find(inquiry.stream);
+    if (entry == nullptr || !link.reads(wire::Extra::request_numbers)) return;
+    RequestNumbers numbers{inquiry.stream, {}};
+    for (const auto& [first, last] : entry->requests)
+        if (last >= inquiry.range.first) numbers.ranges.push_back({first, last});
+    if (!numbers.ranges.empty())
+        link.queue_extra(wire::Extra::request_numbers, encode_request_numbers(numbers));
+}
+
+void Inventory::handle_request_numbers(const RequestNumbers& numbers) {
+    for (const wire::NumberRange& range : numbers.ranges)
+        parts_.streams.progress().note_requests(numbers.stream, range);
+}
+
 // ---- listings -----------------------------------------------------------------------------------
 
 void Inventory::handle_inquiry(Link& from, const Inquiry& inquiry, Instant now) {
@@ -109,8 +124,10 @@ void Inventory::handle_inquiry(Link& from, const Inquiry& inquiry, Instant now) 
             if (!listing.append(run.state, run.range) || !budget_.take(from, now)) break;
             rest.first = run.range.last + 1;
         }
-        if (std::ranges::count(listing.runs, Listing::State::absent, &Listing::Run::state) > 0)
+        if (std::ranges::count(listing.runs, Listing::State::absent, &Listing::Run::state) > 0) {
             tell_milestones(from, inquiry, now);
+            tell_requests(from, inquiry);
+        }
     } else {
         listing.append(Listing::State::expected, inquiry.range);  // unknown is not absent
     }

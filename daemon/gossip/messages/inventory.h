@@ -8,7 +8,7 @@ namespace hearsay::gossip {
 // stream, and on request a listing of what it holds. Unlike a Have both are acknowledged, and
 // neither needs a message to be still stored. So the last messages of a stream cannot vanish
 // unnoticed, and old ones are found however many ranges lie above them. With a listing of numbers
-// that are gone it tells when they were published (Progress::Milestone).
+// that are gone it tells when they were published (Progress::Milestone), and which were requests.
 //
 // A new neighbour gets all heads, kFramesAtOnce frames each kPause; after that those that have
 // grown, each kInterval. A listing takes the time of at most kLookedMax batches, which are charged
@@ -28,6 +28,7 @@ public:
     void handle_link_up(const Link& link, Instant now);
     void handle_heads(std::span<const Head> heads, Instant now);
     void handle_inquiry(Link& from, const Inquiry& inquiry, Instant now);
+    void handle_request_numbers(const RequestNumbers& numbers);
     // Tells what has grown without waiting for the interval.
     void hurry();
 
@@ -46,6 +47,7 @@ private:
     bool is_worth_telling(const Peer& peer, const StreamKey& key, Duration age) const;
     bool tell_heads(Link& link, Peer& peer, Instant now);
     void tell_milestones(Link& link, const Inquiry& inquiry, Instant now);
+    void tell_requests(Link& link, const Inquiry& inquiry);
     Listing::Run first_run(const Link& to, const Stream* stream, const RangeSet& expected,
                            wire::NumberRange within);
 

@@ -76,6 +76,7 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
     if (refutes_head) {
         entry.refuted_at = entry.grown_at + kHeadTimeError;
         entry.accounted.remove({seq, kNumberMax});
+        entry.requests.remove({seq, kNumberMax});
         entry.excused_to = std::min(entry.excused_to, seq - 1);
         entry.offline_to = std::min(entry.offline_to, seq - 1);
         std::erase_if(entry.milestones, [&](const Milestone& old) { return old.number >= seq; });
@@ -145,6 +146,15 @@ void Progress::note_milestone(const StreamKey& key, Milestone milestone) {
     milestones.insert(
         std::ranges::upper_bound(milestones, milestone.number, {}, &Milestone::number), milestone);
     if (milestones.size() > kMilestonesMax) thin_out(milestones);
+}
+
+void Progress::note_requests(const StreamKey& key, wire::NumberRange range) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end()) return;
+    RangeSet& requests = found->second.requests;
+    requests.add({range.first, std::min(range.last, found->second.head)});
+    if (requests.range_count() > kRequestRangesMax)
+        requests.remove({requests.lowest(), requests.begin()->second});
 }
 
 void Progress::account(const StreamKey& key, wire::NumberRange range) {

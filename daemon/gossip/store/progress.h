@@ -37,6 +37,7 @@ public:
         Instant at;
     };
     static constexpr std::size_t kMilestonesMax = 12;  // of a stream
+    static constexpr std::size_t kRequestRangesMax = 64;  // of a stream; they fit one frame
 
     struct Entry {
         std::uint64_t head = 0;
@@ -59,6 +60,9 @@ public:
         // When hubs first told this automatic leaf of numbers that they had filtered out,
         // ascending.
         std::vector<Milestone> spared{};
+        // Numbers that are known to hold a request, a reply or a reminder; the highest ranges.
+        // Their senders learn of a loss in their own way, and for subscribers it is none.
+        RangeSet requests{};
 
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
             return accounted.first_absent({from, head});
@@ -82,6 +86,7 @@ public:
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
     // That number has left the store, or a neighbour has dated it.
     void note_milestone(const StreamKey& key, Milestone milestone);
+    void note_requests(const StreamKey& key, wire::NumberRange range);
     void account(const StreamKey& key, wire::NumberRange range);
     void account_filtered(const StreamKey& key, wire::NumberRange range);
     // These two set the fields of an entry, if there is one.

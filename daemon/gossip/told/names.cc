@@ -22,6 +22,8 @@ std::string_view name_of(EventKind kind) {
             return "member_left";
         case EventKind::member_recalled:
             return "member_recalled";
+        case EventKind::requests_missed:
+            return "requests_missed";
         case EventKind::link_up:
             return "link_up";
         case EventKind::link_lost:

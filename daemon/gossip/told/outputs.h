@@ -112,6 +112,7 @@ enum class EventKind : std::uint8_t {
     decided,
     messages_missed,  // `missed`, published by `member`, have not arrived and nobody offers them
     member_recalled,  // a record of the past has added or changed `member`; for the host alone
+    requests_missed,  // requests or replies of `member` have not arrived; for the host alone
 };
 
 std::string_view name_of(EventKind kind);

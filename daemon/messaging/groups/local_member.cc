@@ -66,7 +66,10 @@ void LocalMember::handle_update(const gossip::Delivery& update, Now now) {
 void LocalMember::handle_event(const gossip::Event& event, Now now) {
     if (event.kind == gossip::EventKind::value_changed && event.name == key_)
         handle_value_of(event.member, now);
-    if (event.kind == gossip::EventKind::messages_missed) group_.note_loss(event.member);
+    // Updates are requests, and a farewell is a message.
+    if (event.kind == gossip::EventKind::requests_missed ||
+        event.kind == gossip::EventKind::messages_missed)
+        group_.note_loss(event.member);
 }
 
 // That host has set or unset its value for this group, so its early updates count.

@@ -1,5 +1,6 @@
 // Single situations, with the right values. Those that need no slow link also run with real
 // daemons, in tests/e2e/readers_test.py.
+#include "daemon/gossip/messages/deliveries.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"
@@ -64,6 +65,58 @@ TEST_CASE("an ordered reader gets the backlog of an outage in order", "[sim][pro
     const auto& seen = program.reader().seen;
     REQUIRE(network.run_until([&] { return seen.size() == kCount; }, 60s));
     CHECK(std::ranges::is_sorted(seen, {}, [](const auto& entry) { return entry.second.place; }));
+}
+
+TEST_CASE("requests that expire during a partition are no gap, but a message among them is",
+          "[sim][programs]") {
+    constexpr std::size_t kAway = 3;
+    const bool has_message = GENERATE(false, true);
+    const bool is_leaf = GENERATE(false, true);
+    const bool asker_crashes = GENERATE(false, true);
+    CAPTURE(has_message, is_leaf, asker_crashes);
+    Options options = ethernet(4, base_seed());
+    options.host(kAway).config.flood.leaf = is_leaf;
+    options.host(kAway).config.flood.topics = {"*"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, kAway, {"orders"}}).reader();
+    hosts.add<Responder>(1U, Responder::Habits{});
+    network.run_for(8s);
+    network.fabric().set_group(kAway, 1);
+    for (int i = 0; i < 200; ++i) {
+        hosts.add<Asker>(RequestHistory{0});
+        if (has_message && i == 100) hosts.publish({0, "orders", 5s, 1, kAway});
+        network.run_for(20ms);
+    }
+    if (asker_crashes) network.kill(0);
+    network.run_for(40s);
+    network.heal();
+    network.connect(kAway, network.node(1).at);
+    network.run_for(20s);
+    CHECK(reader.gaps.size() == (has_message ? 1 : 0));
+    CHECK(network.engine(kAway).counters()[gossip::Counter::batches_missed] == reader.gaps.size());
+}
+
+TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
+    Hosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    network.run_for(1min);
+    hosts.publish({0, "orders", 1h, 1, {}, 200'000});
+    network.run_for(1s);
+    network.stop_and_wait(1);
+    network.fabric().set_group(1, 1);
+    network.restart(1);
+    network.run_for(2 * gossip::Deliveries::kPatience);
+    gossip::Engine& engine = network.engine(1);
+    const gossip::Cursor cursor =
+        engine.begin_replay({.since = 30s}, network.now_of(network.node(1)));
+    REQUIRE(engine.state_of(cursor) == gossip::ReplayState::readable);
+    network.bottlenecks().set_access(0, {kMbit});
+    network.heal();
+    network.connect(1, network.node(0).at);
+    CHECK(network.run_until([&] { return engine.state_of(cursor) == gossip::ReplayState::waiting; },
+                            5s));
 }
 
 TEST_CASE("a slow worker gets fewer jobs, wherever it is", "[sim][programs]") {

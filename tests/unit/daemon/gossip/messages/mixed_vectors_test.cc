@@ -67,6 +67,15 @@ TEST_CASE("golden: the mixing notice and the feature", "[mixing]") {
     CHECK(decode_presence(mixed_vector("presence")).value().features == kFeatureReadsMixed);
 }
 
+TEST_CASE("golden: the numbers of requests") {
+    const Bytes bytes = mixed_vector("numbers", "request_numbers.txt");
+    const RequestNumbers numbers{
+        {crypto::NodeId::from(counting_from(0)), wire::kLetterEpoch | 1000}, {{1, 1}, {7, 300}}};
+    CHECK(encode_request_numbers(numbers) == bytes);
+    CHECK(encode_request_numbers(decode_request_numbers(bytes).value()) == bytes);
+    CHECK(!decode_request_numbers(encode_request_numbers({{{}, 1000}, numbers.ranges})));
+}
+
 TEST_CASE("golden: headers in a body and in a letter", "[headers]") {
     const Bytes headers = *encode_headers({{"Content-Type", "text/plain"}, {"n", ""}});
     CHECK(headers == mixed_vector("headers", "headers.txt"));
