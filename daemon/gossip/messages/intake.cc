@@ -526,6 +526,11 @@ void Intake::settle(StoredBatch& batch, Now now) {
 }
 
 std::vector<std::pair<StreamKey, MissedBatches>> Intake::judge_again(Now now) {
+    // One of this host may have been on its way when the host was banned, and is no message.
+    const auto is_request = [&](const StoredBatch& batch) {
+        return content_.read(batch, body_) && content_.letter &&
+               content_.letter->kind != Letter::Kind::message;
+    };
     std::vector<std::pair<StreamKey, MissedBatches>> lost;
     for (const StreamKey& key : parts_.forbidden.take_affected(now.monotonic)) {
         const Stream* const stream = parts_.streams.find(key);
@@ -536,7 +541,8 @@ std::vector<std::pair<StreamKey, MissedBatches>> Intake::judge_again(Now now) {
             if (batch.forbidden.empty()) continue;
             if (!stream->settled.is_settled(seq)) {
                 settle(batch, now);
-            } else if (parts_.forbidden.allows_more(batch, sections_of(batch), now.monotonic)) {
+            } else if (parts_.forbidden.allows_more(batch, sections_of(batch), now.monotonic) &&
+                       !is_request(batch)) {
                 missed.within = {std::min(missed.within.first, seq), seq};
                 ++missed.batches;
             }

@@ -101,7 +101,6 @@ TEST_CASE("requests that expire during a partition are no gap, but a message amo
 TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
-    network.run_for(1min);
     hosts.publish({0, "orders", 1h, 1, {}, 200'000});
     network.run_for(1s);
     network.stop_and_wait(1);
@@ -109,14 +108,18 @@ TEST_CASE("a restarted host that finds its network late waits for what it had", 
     network.restart(1);
     network.run_for(2 * gossip::Deliveries::kPatience);
     gossip::Engine& engine = network.engine(1);
-    const gossip::Cursor cursor =
-        engine.begin_replay({.since = 30s}, network.now_of(network.node(1)));
-    REQUIRE(engine.state_of(cursor) == gossip::ReplayState::readable);
+    gossip::Cursor cursor =
+        engine.begin_replay({.since = 1h, .takes_late = true}, network.now_of(network.node(1)));
+    const auto read_on = [&] {
+        for (std::size_t looks = 9; engine.state_of(cursor) == gossip::ReplayState::readable;)
+            engine.replay(cursor, {}, looks);
+        return engine.state_of(cursor);
+    };
+    REQUIRE(read_on() == gossip::ReplayState::end);
     network.bottlenecks().set_access(0, {kMbit});
     network.heal();
     network.connect(1, network.node(0).at);
-    CHECK(network.run_until([&] { return engine.state_of(cursor) == gossip::ReplayState::waiting; },
-                            5s));
+    CHECK(network.run_until([&] { return read_on() == gossip::ReplayState::waiting; }, 1s));
 }
 
 TEST_CASE("a slow worker gets fewer jobs, wherever it is", "[sim][programs]") {
