@@ -18,23 +18,18 @@ os.environ.setdefault("HEARSAY_BUILD", str(ROOT / "build/release"))
 sys.path[:0] = [str(ROOT / "tests" / name) for name in ("web", "bench/asking", "bench/days", "bench/peers")]
 import ask  # noqa: E402
 import at_once  # noqa: E402
-import before_after  # noqa: E402
 import backlog  # noqa: E402
 import catch_up  # noqa: E402
 import celery_tasks  # noqa: E402
 import churn  # noqa: E402
 import cliffs  # noqa: E402
-import codecs_bench  # noqa: E402
 import day  # noqa: E402
-import decisions  # noqa: E402
 import detection  # noqa: E402
 import due_runs  # noqa: E402
 import durable  # noqa: E402
 import failover  # noqa: E402
 import flood_burst  # noqa: E402
-import flood_four  # noqa: E402
 import flood_loss  # noqa: E402
-import flood_max  # noqa: E402
 import flood_overload  # noqa: E402
 import flood_quiet  # noqa: E402
 import follow  # noqa: E402
@@ -43,11 +38,9 @@ import handler_start  # noqa: E402
 import headline  # noqa: E402
 import heal  # noqa: E402
 import idle  # noqa: E402
-import idle_lan  # noqa: E402
 import join  # noqa: E402
 import join_closed  # noqa: E402
 import kept  # noqa: E402
-import large_message  # noqa: E402
 import lookup  # noqa: E402
 import micro  # noqa: E402
 import page  # noqa: E402
@@ -64,29 +57,27 @@ import socket_io  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
 import values  # noqa: E402
-import variants  # noqa: E402
 from support.lab import Lab, Skip, end_on_signals, run as run_command
 from support.waiting import WaitTimeout
 from systems import Serf, version_of  # noqa: E402
 
-BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
-              "ask": ask, "values": values, "detection": detection, "decisions": decisions,
-              "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
-              "run_all": run_all, "headline": headline, "variants": variants, "cliffs": cliffs, "sealing": sealing,
-              "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
+BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro,
+              "ask": ask, "values": values, "detection": detection,
+              "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls,
+              "run_all": run_all, "headline": headline, "cliffs": cliffs, "sealing": sealing,
+              "flood_burst": flood_burst, "flood_overload": flood_overload,
               "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable, "groups": groups,
-              "backlog": backlog, "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
+              "backlog": backlog, "flood_loss": flood_loss, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
-              "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
+              "day": day, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
               "socket_io": socket_io, "celery": celery_tasks}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"backlog", "groups", "scale_out", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
+LONG = {"backlog", "groups", "scale_out", "churn", "headline", "cliffs", "slow_links", "day", "small_machine", "share", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
         "socket_io", "celery"}
-WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page", "socket_io"}
+WITHOUT_NETWORK = {"small_machine", "join_closed", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
-ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",
-               "large_message"}
+ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "idle", "detection", "flood_burst", "flood_overload"}
 MTU = 1500  # of loopback, so that datagrams are those of ordinary Ethernet
 RESULT = ROOT / "build/bench.json"
 

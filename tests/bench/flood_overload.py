@@ -1,15 +1,16 @@
 """flood_overload: one node publishes as much as is taken, while a second says 50 messages a second.
 
-In each of settings.py: the quiet one alone, the busy one alone, and both, on one topic and to the same readers.
+In each setting: the quiet one alone, the busy one alone, and both, on one topic and to the same readers.
 In one more trial the quiet program is on the busy host itself, with a topic and readers of its own ("at_home").
 HEARSAY_BENCH_TRIAL sets the seconds of a trial (3; twice that for both), HEARSAY_BENCH_ROUNDS how often all is
-repeated (1)."""
+repeated (1), HEARSAY_BENCH_SETTINGS the settings, as 4,16@100."""
 import concurrent.futures
 
-from flood_max import PAYLOAD
-from load import load, memory_mb, times
-from settings import rounds
+from load import load, medians, memory_mb, times
+from settings import Setting, daemons_in_turn
+from systems import Hearsay
 
+PAYLOAD = 100
 BUSY = "0:0"
 QUIET_RATE = 50
 MEMORY_MAX_MB = 192  # the store of 64 MiB, what the kernel and clients have not read, and the rest
@@ -36,7 +37,18 @@ def figures_of(system, namespace):
 
 
 def run(lab, namespace):
-    return rounds("flood_overload", figures_of, lab, namespace, "taken_share", "quiet_p99_ms")
+    """A row for each setting and daemon: medians of new networks that take turns, and the least that was delivered."""
+    settings = [Setting(name) for name in times("SETTINGS", "4,16,4@100,4@1000").split(",")]
+    found = {}
+    for turn in range(times("ROUNDS", 1)):
+        for setting in [each for each in settings if namespace or not each.mbit]:
+            for daemon in daemons_in_turn(turn):
+                with setting.network(Hearsay, lab, namespace) as system:
+                    found.setdefault((setting.name, daemon), []).append(
+                        {"name": "flood_overload", "system": daemon, "setting": setting.name,
+                         **figures_of(system, namespace)})
+    return [medians(rows, "taken_share", "quiet_p99_ms") | {"least_ratio": min(row["least_ratio"] for row in rows)}
+            for rows in found.values()]
 
 
 def targets(rows):

@@ -4,18 +4,16 @@ One process publishes and reads everything, so there is one clock: each payload 
 moment before it was sent. Latency is from there to the moment the subscriber's bytes were read,
 over the 15 other nodes; the publisher's own copy counts for the delivered ratio only.
 
-The first rows are read by Python, one subscriber after the other, which takes it up to some
-milliseconds; serf can only be read so. hearsay_load reads hearsay and NATS (peers/rivals.py)
-alike: its rows are what the goals are about.
+Python reads one subscriber after the other, which takes it up to some milliseconds; serf can only
+be read so. Row 3 of headline has the same load with a faster reader, beside NATS.
 
-HEARSAY_BENCH_TRIAL sets the seconds of a trial (20), HEARSAY_BENCH_ROUNDS how often hearsay_load
-measures all in turn (1); figures are medians of the rounds."""
+HEARSAY_BENCH_TRIAL sets the seconds of a trial (20)."""
+import contextlib
 import selectors
 import struct
 import time
 
-from load import load, medians, times
-from rivals import present
+from load import times
 from systems import Hearsay, Serf
 
 NODES = 16
@@ -82,53 +80,21 @@ def row_of(system, count, subscribers):
     }
 
 
-def loaded_row(system, namespace, seconds):
-    found = load(system, namespace, [f"0:{RATE}:{int(RATE * seconds)}"], size=PAYLOAD,
-                 seconds=seconds)
-    return {
-        "name": "flood_quiet", "system": f"{system.name}, hearsay_load", "nodes": NODES,
-        "rate": RATE, "payload_bytes": PAYLOAD, "p50_ms": found["p50_ms"],
-        "p99_ms": found["p99_ms"], "max_ms": found["max_ms"], "delivered_ratio": found["ratio"],
-        "repeated": found["repeated"], "messages": found["accepted"],
-    }
-
-
-def measured(make, lab, namespace, measure):
-    system = make(lab, namespace, NODES)
-    try:
-        system.start()
-        time.sleep(3)  # joining is not what is measured
-        return measure(system)
-    finally:
-        system.close()
-
-
 def run(lab, namespace):
-    seconds = times("TRIAL", SECONDS)
-    rows = [measured(make, lab, namespace,
-                     lambda system: row_of(system, *drive(system, seconds, RATE, PAYLOAD)))
-            for make in [Hearsay] + [Serf] * Serf.is_installed()]
-    loaded = {}
-    systems = [Hearsay] + present(namespace)
-    for _ in range(times("ROUNDS", 1)):
-        for make in systems:
-            loaded.setdefault(make, []).append(
-                measured(make, lab, namespace,
-                         lambda system: loaded_row(system, namespace, seconds)))
-    return rows + [medians(found) for found in loaded.values()]
+    rows = []
+    for make in [Hearsay] + [Serf] * Serf.is_installed():
+        with contextlib.closing(make(lab, namespace, NODES)) as system:
+            system.start()
+            time.sleep(3)  # joining is not what is measured
+            rows.append(row_of(system, *drive(system, times("TRIAL", SECONDS), RATE, PAYLOAD)))
+    return rows
 
 
 def targets(rows):
     """(what, is reached) for each goal."""
     by_system = {row["system"]: row for row in rows}
     hearsay, serf = by_system["hearsay"], by_system.get("serf")
-    loaded = {name.removesuffix(", hearsay_load"): row["p99_ms"]
-              for name, row in by_system.items() if name.endswith(", hearsay_load")}
-    p99 = loaded.pop("hearsay")
     yield f"all delivered: {hearsay['delivered_ratio']:.4%}", hearsay["delivered_ratio"] == 1
-    yield f"p99 at most 3 ms: {p99:.2f} ms", p99 <= 3
-    for system, other in loaded.items():
-        yield f"p99 at most that of {system}: {p99:.2f} and {other:.2f} ms", p99 <= other
     if serf and serf["p99_ms"]:
         factor = serf["p99_ms"] / (hearsay["p99_ms"] or float("inf"))
         yield f"p99 at most 1/50 of serf's: 1/{factor:.0f}", factor >= 50

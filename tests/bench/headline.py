@@ -1,11 +1,12 @@
 """headline: the loads that users have, with the shipped configuration, beside NATS and Zenoh.
 
   1 many topics   2 many publishers   3 latency   4 and 5 slow links   6 highest rate   7 memory
-  growth: what a host pays with 4 to 100 publishing hosts
+  growth: what a host pays with 4 to 100 publishing hosts   four: four publishers at half of their highest rate
 
 headline_rows.py measures them. HEARSAY_BENCH_ROWS chooses some, as 1,2,growth. Each system gets new networks in each of
 HEARSAY_BENCH_ROUNDS (5), and the order alternates; with HEARSAY_BENCH_BEFORE that hearsayd takes its turn too. Growth
-takes minutes, so it is measured in the first round only, unless it is chosen by name."""
+takes minutes, so it is measured in the first round only, unless it is chosen by name. Four is measured only by name."""
+import functools
 import time
 
 import headline_rows as measures
@@ -24,9 +25,12 @@ NETWORKS = [
     (Setting("16@100"), {"4": measures.large, "5": measures.slow_rate}),
     (Setting("4"), {"7": measures.lone_memory, "6": measures.loopback_rate}),
     *((Setting(str(hosts)), {"growth": measures.growth}) for hosts in (4, 16, 64, 100)),
+    *((Setting(where), {"four": functools.partial(measures.four_publishers, where)})
+      for where in ("4", "4@1000", "4@100", "16")),
 ]
 ROWS = sorted({row for _, rows in NETWORKS for row in rows})
-RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7"}, Zenoh: {"6"}}  # neither stores messages
+# Neither stores messages, and an unpaced run tells nothing of a broker, which queues it.
+RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7", "four"}, Zenoh: {"6"}}
 RIVAL_HOSTS_MAX = 16  # a full mesh of 64 NATS servers had not formed after 30 s on two cores
 
 AT_MOST, AT_LEAST = "at most", "at least"
@@ -49,7 +53,7 @@ def chosen_rows(turn):
     named = set(times("ROWS", "").replace(",", " ").split())
     if unknown := named.difference(ROWS):
         raise RuntimeError(f"no row {', '.join(sorted(unknown))}; there are: {', '.join(ROWS)}")
-    return named or {row for row in ROWS if row != "growth" or turn == 0}
+    return named or set(ROWS) - ({"four", "growth"} if turn else {"four"})
 
 
 def contenders(rivals, turn):

@@ -3,11 +3,11 @@
 All spans are multiples of HEARSAY_BENCH_TRIAL seconds (1). Payloads have 100 bytes, every host has one subscriber, and
 a delivery is a message at a subscriber, also at that of the publisher's host."""
 import dataclasses
+import time
 
-from flood_max import PAYLOAD, highest, highest_quickly
-from large_message import row_of as large_message_row
 from load import load, median, memory_mb, times
 from meters import cost_of
+from rate_search import PAYLOAD, highest, highest_quickly
 from systems import Hearsay
 
 TOPIC_COUNTS = (1, 16, 17, 1000)
@@ -15,6 +15,7 @@ TOPICS_RATE = 20_000
 TOPICS_WINDOW = 2048  # messages in flight: bounds the time that a system takes which cannot keep up
 CHATTER_RATE = 10
 QUIET_RATE = 50
+LARGE_SIZE = 1 << 20
 LARGE_COUNT = 3
 # Where the search on slow links begins, and its step. An unpaced run cannot tell: a broker would queue many seconds'
 # worth. A link carries 108,000 messages a second, and NATS sends 15 copies over one.
@@ -87,21 +88,43 @@ def quiet(system, namespace):
     publish(system, namespace, 1, QUIET_RATE, 0.5)  # makes the tree
     found = publish(system, namespace, 1, QUIET_RATE, 2 * trial_seconds())
     yield Figure(QUIET_P50, found["p50_ms"], found["ratio_min"])
+    yield Figure("the same: p99, ms", found["p99_ms"])
 
 
 def large(system, namespace):
-    found = large_message_row(system, namespace, LARGE_COUNT)
-    yield Figure(LARGE, found["median_ms"], found["least_ratio"])
+    """One message at a time, until its last byte is at the last host."""
+    runs = []
+    for _ in range(LARGE_COUNT):
+        runs.append(load(system, namespace, ["0:0:1"], size=LARGE_SIZE, seconds=1, drain=DRAIN_SECONDS))
+        time.sleep(0.3)
+    yield Figure(LARGE, median([1000 * found["seconds"] for found in runs if found["ratio_min"] == 1]),
+                 min(found["ratio_min"] for found in runs))
 
 
 def slow_rate(system, namespace):
     first, step = SLOW_SEARCH[system.name]
     publish(system, namespace, 1, first / 3, 0.5)  # makes the tree of a busy publisher
-    yield Figure(SLOW_RATE, highest(system, namespace, [0], trial_seconds(), first, step)[0])
+    yield Figure(SLOW_RATE, highest(system, namespace, trial_seconds(), first, step))
 
 
 def loopback_rate(system, namespace):
     yield Figure(rate_label(system.nodes), highest_quickly(system, namespace, trial_seconds()))
+
+
+def four_publishers(where, system, namespace):
+    """Four hosts publish as much as is accepted, and then half of that."""
+    def offer(rate, seconds):
+        plans = [f"{number}:{rate / 4:g}:{int(rate / 4 * seconds)}"
+                 for number in range(0, system.nodes, system.nodes // 4)]
+        return load(system, namespace, plans, size=PAYLOAD, seconds=seconds, drain=DRAIN_SECONDS)
+
+    offer(4000, 1)  # makes the trees
+    most = offer(0, 2 * trial_seconds())  # 0 is unpaced
+    time.sleep(0.5)
+    half = offer(most["delivered_per_s"] / 2, 2 * trial_seconds())
+    yield Figure(f"{where} hosts, four publish: accepted, 1/s", most["delivered_per_s"], most["ratio_min"])
+    yield Figure(f"{where} hosts, at half of that: p50, ms", half["p50_ms"], half["ratio_min"])
+    yield Figure(f"{where} hosts, at half of that: p99, ms", half["p99_ms"])
 
 
 def lone_memory(system, namespace):

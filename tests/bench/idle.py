@@ -1,14 +1,22 @@
-"""idle: what a linked daemon costs when nothing is published: memory, CPU, traffic."""
+"""idle: what a daemon costs when nothing is published: memory, CPU, traffic.
+
+The rows are one of 16 on loopback, and one of 60 on a LAN. Each has the mean of its hosts, and the memory of the
+largest. HEARSAY_BENCH_TRIAL sets the seconds of each (20)."""
+import contextlib
 import os
 import time
 
+from lan import Lan, form, row
+from load import times
+from meters import processor_seconds
 from systems import Hearsay
-from support.waiting import WaitTimeout, eventually
 
 NODES = 16
-SECONDS = 20
-RSS_MAX_MB = 12
-CPU_MAX_PERCENT = 0.5
+LAN_NODES = 60
+COUNTERS = ("datagrams_sent", "bytes_sent", "datagrams_received", "bytes_received")
+LIMITS = {"rss_mb": 12, "cpu_percent": 0.5}
+LAN_LIMITS = {"rss_mb": 12, "cpu_percent": 0.3, "bytes_sent": 3000, "bytes_received": 3000, "datagrams_sent": 25,
+              "datagrams_received": 25}
 
 
 def cpu_seconds(pid):
@@ -23,43 +31,41 @@ def rss_mb(pid):
     return int(line.split()[1]) / 1024
 
 
-def link_count(host):
-    return host.ask(op="status")["links"]
+def measure(hosts):
+    """Counters are given for a second. They are read outside the span of the processor time, as reading costs some."""
+    def counted():
+        counters = [host.ask(op="status")["counters"] for host in hosts]
+        return {name: sum(each[name] for each in counters) for name in COUNTERS}
+
+    pids = [host.process.pid for host in hosts]
+    before, cpu, started = counted(), processor_seconds(pids), time.monotonic()
+    time.sleep(times("TRIAL", 20.0))
+    cpu, host_seconds = processor_seconds(pids) - cpu, (time.monotonic() - started) * len(hosts)
+    rates = {name: (count - before[name]) / host_seconds for name, count in counted().items()}
+    links = sum(host.ask(op="status")["links"] for host in hosts)
+    return row("idle", len(hosts), links=links / len(hosts), rss_mb=max(map(rss_mb, pids)),
+               cpu_percent=100 * cpu / host_seconds, **rates)
 
 
-def run(lab, namespace, seconds=SECONDS):
-    system = Hearsay(lab, namespace, NODES)
-    try:
+def on_loopback(lab, namespace):
+    with contextlib.closing(Hearsay(lab, namespace, NODES)) as system:
         system.start()
-        first = system.hosts[0]
-        for number in range(1, NODES):  # a large network would not link it to all by itself
-            first.ask(op="connect", address=f"127.0.0.{number + 1}")
-        try:
-            eventually(lambda: link_count(first) == NODES - 1, "15 neighbours", 15)
-        except WaitTimeout:
-            pass  # the row says how many there were
         time.sleep(3)
-        pid = first.process.pid
-        before = first.ask(op="status")["counters"]
-        cpu, started = cpu_seconds(pid), time.monotonic()
-        time.sleep(seconds)
-        cpu, took = cpu_seconds(pid) - cpu, time.monotonic() - started
-        after = first.ask(op="status")["counters"]
-        return [{
-            "name": "idle", "system": "hearsay", "nodes": NODES, "rate": 0, "payload_bytes": 0,
-            "p50_ms": None, "p99_ms": None, "delivered_ratio": None,
-            "neighbours": link_count(first), "rss_mb": rss_mb(pid), "cpu_percent": 100 * cpu / took,
-            "datagrams_sent_per_second":
-                (after["datagrams_sent"] - before["datagrams_sent"]) / took,
-            "bytes_sent_per_second": (after["bytes_sent"] - before["bytes_sent"]) / took,
-        }]
-    finally:
-        system.close()
+        return measure(system.hosts)
+
+
+def on_lan(lab):
+    lan = Lan(lab, "i", LAN_NODES).start()
+    form(lan)
+    time.sleep(20)  # surplus links are closed
+    return measure(lan.hosts)
+
+
+def run(lab, namespace):
+    return [on_loopback(lab, namespace)] + ([on_lan(lab)] if namespace else [])
 
 
 def targets(rows):
-    row = rows[0]
-    yield f"15 neighbours: {row['neighbours']}", row["neighbours"] == NODES - 1
-    yield f"RSS at most {RSS_MAX_MB} MB: {row['rss_mb']:.1f} MB", row["rss_mb"] <= RSS_MAX_MB
-    yield (f"CPU at most {CPU_MAX_PERCENT}% of a core: {row['cpu_percent']:.2f}%",
-           row["cpu_percent"] <= CPU_MAX_PERCENT)
+    for found, limits in zip(rows, (LIMITS, LAN_LIMITS)):
+        for key, most in limits.items():
+            yield f"one of {found['nodes']}: {key} at most {most}: {found[key]:.2f}", found[key] <= most

@@ -5,8 +5,9 @@ import subprocess
 from support.host import BUILD
 
 MIN_SECONDS = 0.3
-GOALS_NS = {"codec: encode_chunk": 1000, "codec: decode_chunk": 1000, "session: seal": 2000,
+GOALS_NS = {"codec: encode_chunk": 1000, "codec: decode_chunk": 300, "session: seal": 2000,
             "session: open": 2000}
+JUDGED_NS = 1000  # 2% of the 50 us that a message's signature takes
 UNITS = {"ns": 1, "us": 1e3, "ms": 1e6, "s": 1e9}
 
 
@@ -40,7 +41,7 @@ def run(_lab, _namespace):
 
 def targets(rows):
     cpu_ns = {row["benchmark"]: row["cpu_ns"] for row in rows}
-    for name, most in GOALS_NS.items():
+    for name, most in (GOALS_NS | {name: JUDGED_NS for name in cpu_ns if "judge_message" in name}).items():
         if name in cpu_ns:
             yield f"{name} at most {most / 1000:g} us: {cpu_ns[name] / 1000:.2f}", \
                 cpu_ns[name] <= most

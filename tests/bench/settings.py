@@ -1,12 +1,11 @@
 """Where a network is measured. 16 daemons on two cores mostly wait for a core; 4 do so less, and with cables of a
-set rate they wait for those, as real hosts do. HEARSAY_BENCH_SETTINGS chooses some by their names, as 4,16@100."""
+set rate they wait for those, as real hosts do."""
 import contextlib
 import pathlib
 import time
 
-from load import medians, times
+from load import times
 from support import host
-from systems import Hearsay
 
 BRIDGE, CLIENTS_BRIDGE = "br-cables", "br-clients"
 
@@ -17,7 +16,6 @@ class Setting:
     def __init__(self, name):
         nodes, _, mbit = name.partition("@")
         self.name, self.nodes, self.mbit = name, int(nodes), int(mbit or 0)
-        self.namespaces = []  # of the nodes, while they have cables
 
     @contextlib.contextmanager
     def cables(self, lab, namespace):
@@ -32,7 +30,6 @@ class Setting:
             lab.set_cable(f"n{number}", self.mbit)
             lab.plug(place, "clients", CLIENTS_BRIDGE, f"c-n{number}", f"10.82.0.{number + 1}/24")
             places.append((place, f"10.81.0.{number + 1}", f"10.82.0.{number + 1}"))
-        self.namespaces = [place for place, _, _ in places]
         yield places
         lab.clear_switch()
         for place, _, _ in places:
@@ -47,11 +44,6 @@ class Setting:
             yield system
 
 
-def settings(usual, namespace):
-    chosen = [Setting(name) for name in times("SETTINGS", usual).split(",")]
-    return [setting for setting in chosen if namespace or not setting.mbit]
-
-
 def daemons_in_turn(turn):
     """Names the hearsayd that hosts are started with meanwhile: this one, and that of HEARSAY_BENCH_BEFORE if it is
     set. Who goes first alternates with `turn`."""
@@ -62,16 +54,3 @@ def daemons_in_turn(turn):
             yield name
     finally:
         host.DAEMON = own
-
-
-def rounds(name, figures_of, lab, namespace, *spread):
-    """A row for each setting and daemon: medians of new networks that take turns, and the least that was delivered."""
-    found = {}
-    for turn in range(times("ROUNDS", 1)):
-        for setting in settings("4,16,4@100,4@1000", namespace):
-            for daemon in daemons_in_turn(turn):
-                with setting.network(Hearsay, lab, namespace) as system:
-                    found.setdefault((setting.name, daemon), []).append(
-                        {"name": name, "system": daemon, "setting": setting.name, **figures_of(system, namespace)})
-    return [medians(rows, *spread) | {"least_ratio": min(row["least_ratio"] for row in rows)}
-            for rows in found.values()]

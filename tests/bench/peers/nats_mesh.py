@@ -15,7 +15,7 @@ SEGMENT_HEADERS = 52  # IPv4, and TCP with timestamps
 
 
 class NatsMesh:
-    name = label = "nats"
+    name = "nats"
     package = "nats-server"
 
     def __init__(self, lab, namespace, nodes, places=None):
@@ -43,7 +43,7 @@ class NatsMesh:
             config.write_text(
                 f'listen: "{for_clients}:4222"\nserver_name: "n{number}"\nmax_payload: {PAYLOAD_MAX}\n'
                 f'cluster {{ name: "bench", listen: "{ip}:6222", advertise: "{ip}:6222"\n'
-                f'    no_advertise: true, routes: [{routes}]\n{self.route_security()} }}\n')
+                f'    no_advertise: true, routes: [{routes}] }}\n')
             with open(self.lab.folder / f"nats{number}.log", "wb") as log:
                 self.processes.append(subprocess.Popen(
                     prefix + ["nats-server", "--config", str(config)], stdin=subprocess.DEVNULL,
@@ -51,9 +51,6 @@ class NatsMesh:
         deadline = time.monotonic() + FORM_SECONDS
         for number in range(self.nodes):
             self.wait_for(number, deadline)
-
-    def route_security(self):
-        return ""
 
     def wait_for(self, number, deadline):
         while True:
@@ -84,16 +81,3 @@ class NatsMesh:
             process.kill()
         for process in self.processes:
             process.wait(10)
-
-
-class NatsTlsMesh(NatsMesh):
-    """TLS between the servers. Clients are local, so theirs is plain, like hearsay's Unix socket."""
-
-    label = "nats, TLS"
-
-    def route_security(self):
-        key, certificate = self.lab.folder / "nats.key", self.lab.folder / "nats.crt"
-        if not key.exists():
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=bench", "-days", "1",
-                            "-keyout", key, "-out", certificate], capture_output=True, timeout=30, check=True)
-        return f'tls {{ cert_file: "{certificate}", key_file: "{key}", ca_file: "{certificate}", insecure: true }}'

@@ -1,4 +1,4 @@
-"""What hearsay is measured beside on the same work, in flood_max and flood_quiet.
+"""What hearsay is measured beside on the same work.
 
 HEARSAY_BENCH_SYSTEMS names those that are wanted, as "nats,zenoh"; without it all are."""
 import os
@@ -6,10 +6,8 @@ import subprocess
 
 from nats_mesh import NatsMesh
 
-RIVALS = [NatsMesh]
 
-
-def present(namespace, rivals=RIVALS):
+def present(namespace, rivals):
     """Those that can run here; says of each other one why not."""
     wanted = os.environ.get("HEARSAY_BENCH_SYSTEMS")
     found = []
@@ -25,10 +23,7 @@ def present(namespace, rivals=RIVALS):
 
 
 def versions():
-    """The Debian packages' own, for the record; None of what is not there."""
-    def version(package):
-        done = subprocess.run(["dpkg-query", "-W", "-f", "${Version}", package],
-                              capture_output=True, text=True, timeout=10)
-        return done.stdout or None
-
-    return {rival.name: version(rival.package) for rival in RIVALS}
+    """That of Debian's package, for the record; None if it is not installed."""
+    done = subprocess.run(["dpkg-query", "-W", "-f", "${Version}", NatsMesh.package],
+                          capture_output=True, text=True, timeout=10)
+    return {NatsMesh.name: done.stdout or None}

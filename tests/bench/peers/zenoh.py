@@ -3,8 +3,7 @@ from load import speaks
 
 
 class Zenoh:
-    name = label = "zenoh"
-    package = "libzenohc"
+    name = "zenoh"
 
     def __init__(self, lab, namespace, nodes, places=None):
         self.nodes = nodes
@@ -13,7 +12,7 @@ class Zenoh:
     def obstacle(namespace):
         if not namespace:
             return "it needs a network namespace for its ports"
-        return None if speaks("zenoh") else "hearsay_load was built without libzenohc (docs/PERFORMANCE.md, Method)"
+        return None if speaks("zenoh") else "hearsay_load was built without libzenohc (see docs/PERFORMANCE.md)"
 
     def start(self):
         pass
