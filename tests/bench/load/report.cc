@@ -35,8 +35,7 @@ double seconds_between(std::uint64_t from, std::uint64_t to) {
 }  // namespace
 
 std::string report_of(const Options& options, const std::vector<Receipts>& subscribers,
-                      const std::vector<std::unique_ptr<Publisher>>& publishers,
-                      double cpu_seconds) {
+                      const std::vector<std::unique_ptr<Publisher>>& publishers) {
     Latencies all;
     std::string each = "[";
     std::uint64_t sent = 0, accepted = 0, refused = 0, started = ~std::uint64_t{0}, taken = 0;
@@ -98,7 +97,6 @@ std::string report_of(const Options& options, const std::vector<Receipts>& subsc
     append(out, "published_per_s", text_of(publish_seconds > 0 ? expected / publish_seconds : 0));
     append(out, "delivered_per_s", text_of(seconds > 0 ? expected / seconds : 0));
     append(out, "drain_seconds", text_of(seconds_between(taken, last)));
-    append(out, "cpu_seconds", text_of(cpu_seconds));
     append(out, "is_identical", options.is_identical ? "true" : "false");
     append_latencies(out, all);
     append(out, "publishers", each);

@@ -34,10 +34,7 @@ public:
 
     void warm_up();
     void measure();
-    double cpu_seconds() const;  // so far, with that of the subscribers' processes
-    std::string report(double cpu_seconds) const {
-        return report_of(options_, receipts_, publishers_, cpu_seconds);
-    }
+    std::string report() const { return report_of(options_, receipts_, publishers_); }
 
 private:
     void add(Client& client);
@@ -176,12 +173,6 @@ void Run::measure() {
     for (const auto& process : processes_) receipts_.push_back(process->finish(accepted(), end));
 }
 
-double Run::cpu_seconds() const {
-    double total = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-    for (const auto& process : processes_) total += process->cpu_seconds();
-    return total;
-}
-
 void pause_for_caller() {
     std::puts("paused");
     std::fflush(stdout);
@@ -194,11 +185,9 @@ std::string run(const Options& options) {
     Run run(options);
     run.warm_up();
     if (options.is_pausing) pause_for_caller();
-    const double before = run.cpu_seconds();
     run.measure();
-    const double used = run.cpu_seconds() - before;
     if (options.is_pausing) pause_for_caller();
-    return run.report(used);
+    return run.report();
 }
 
 }  // namespace hearsay::load

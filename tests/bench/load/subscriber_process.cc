@@ -8,7 +8,6 @@
 
 #include <csignal>
 #include <cstdio>
-#include <ctime>
 #include <stdexcept>
 
 #include "tests/bench/load/clients.h"
@@ -118,14 +117,6 @@ Receipts SubscriberProcess::finish(std::uint64_t expected, std::uint64_t until_n
     Words words = receive_words(socket_);
     receipts_.take(words);
     return receipts_;
-}
-
-double SubscriberProcess::cpu_seconds() const {
-    clockid_t clock{};
-    timespec time{};
-    if (clock_getcpuclockid(pid_, &clock) != 0 || clock_gettime(clock, &time) != 0)
-        throw std::runtime_error("a process of the load has ended");
-    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
 
 }  // namespace hearsay::load

@@ -24,7 +24,6 @@ public:
     bool is_warm();
     // Waits until the child has received so many, at most until `until_ns`.
     Receipts finish(std::uint64_t expected, std::uint64_t until_ns);
-    double cpu_seconds() const;
 
 private:
     Receipts receipts_;
