@@ -115,7 +115,8 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     }
     announce(now);
     reader_.forget_found();
-    group_.serve(now, reader_.awaits_broadcasts());
+    farewell_due_ = member_.awaits_farewell(now.monotonic);
+    group_.serve(now, reader_.awaits_broadcasts() || farewell_due_);
     tell_state(now);
     return gap;
 }
@@ -127,7 +128,7 @@ bool LocalGroup::has_work(bool may_read) const {
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
     for (const auto& due : {group_.next_deadline(), value_.due(), member_.active_at(),
-                            tell_dropped_at_, tell_state_at_})
+                            tell_dropped_at_, tell_state_at_, farewell_due_})
         if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }

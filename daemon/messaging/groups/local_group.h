@@ -89,6 +89,7 @@ private:
     // Both together. So the jobs of a host that has gone are still reported.
     std::vector<std::string> tracked_;
     std::optional<Instant> tell_dropped_at_;
+    std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;

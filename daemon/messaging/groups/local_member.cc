@@ -57,7 +57,10 @@ void LocalMember::handle_update(const gossip::Delivery& update, Now now) {
         kValueOutlastsMin;
     if (is_old_farewell || node_.has_used_key(update.publisher, key_))
         return group_.handle_update(update.payload, now);
-    early_.push_back({update.publisher, Bytes(update.payload.begin(), update.payload.end())});
+    const bool is_farewell = update.letter == nullptr || update.letter->to.empty();
+    if (is_farewell) patient_until_ = patient_until_.value_or(now.monotonic + kFarewellPatience);
+    early_.push_back(
+        {update.publisher, Bytes(update.payload.begin(), update.payload.end()), is_farewell});
     early_bytes_ += update.payload.size();
     for (; early_.size() > kEarlyMax || early_bytes_ > kEarlyBytesMax; early_.pop_front())
         early_bytes_ -= early_.front().bytes.size();
@@ -70,6 +73,12 @@ void LocalMember::handle_event(const gossip::Event& event, Now now) {
     if (event.kind == gossip::EventKind::requests_missed ||
         event.kind == gossip::EventKind::messages_missed)
         group_.note_loss(event.member);
+}
+
+std::optional<Instant> LocalMember::awaits_farewell(Instant now) const {
+    const bool awaits =
+        patient_until_ > now && std::ranges::any_of(early_, &EarlyUpdate::is_farewell);
+    return awaits ? patient_until_ : std::nullopt;
 }
 
 // That host has set or unset its value for this group, so its early updates count.

@@ -23,6 +23,9 @@ public:
     // Of updates that have overtaken their host's value. Beyond either, the oldest is dropped.
     static constexpr std::size_t kEarlyMax = 1024;
     static constexpr std::size_t kEarlyBytesMax = std::size_t{1} << 20;
+    // So long jobs wait for the value that belongs to a farewell. That happens once, as a host that
+    // was never in the group could send any number of them.
+    static constexpr Duration kFarewellPatience = std::chrono::seconds(10);
 
     // `left`: see api::GroupRecord.
     LocalMember(NodePort& node, GroupName name, JobBudget& budget, std::uint64_t left);
@@ -45,6 +48,8 @@ public:
     // It counts only once its publisher is known to be in the group, or to have just left it.
     void handle_update(const gossip::Delivery& update, Now now);
     void handle_event(const gossip::Event& event, Now now);
+    // Until when a farewell that does not count yet is waited for. It says which jobs are done.
+    std::optional<Instant> awaits_farewell(Instant now) const;
 
     // `is_stopping`: the daemon ends. Otherwise it may join again, and read its own farewell.
     void leave(bool is_stopping, Now now);
@@ -57,6 +62,7 @@ private:
     struct EarlyUpdate {
         crypto::NodeId publisher;
         Bytes bytes;
+        bool is_farewell = false;
     };
 
     void handle_value_of(const crypto::NodeId& host, Now now);
@@ -73,6 +79,7 @@ private:
     std::vector<GroupMember> members_;
     std::deque<EarlyUpdate> early_;
     std::size_t early_bytes_ = 0;
+    std::optional<Instant> patient_until_;
     std::optional<Instant> listed_since_;  // its own value stands
     std::optional<Instant> active_at_;     // until it takes part
     bool is_active_ = false;
