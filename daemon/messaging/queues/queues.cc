@@ -130,8 +130,11 @@ void DurableQueues::learn_records(const Rosters& rosters) {
         set_record(name, entry, record);
     }
     if (entries_.size() <= living_.size() + kDeletedMax) return;
+    // By when it was deleted, or last contradicted. Otherwise the deletion of an old queue would be
+    // forgotten before any other host has heard of it.
     const auto age = [](const auto& one) {
-        return std::pair(one.second.record.exists(), one.second.record.created);
+        const Entry& entry = one.second;
+        return std::tuple(entry.record.exists(), entry.passes_on_until, entry.record.created);
     };
     const auto oldest = std::ranges::min_element(entries_, {}, age);
     oldest->second.value.unset();

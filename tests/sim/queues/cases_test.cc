@@ -101,6 +101,22 @@ TEST_CASE("a queue can be listed as soon as it is created", "[sim]") {
     CHECK(result->problem.empty());
 }
 
+TEST_CASE("an old queue can be deleted after more newer ones than are remembered", "[sim]") {
+    QueueHosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    hosts.create(0);
+    for (std::size_t i = 0; i <= host::DurableQueues::kDeletedMax; ++i) {
+        const std::string name = "brief" + std::to_string(i);
+        hosts.create(0, {name, {"other"}});
+        network.run_for(300ms);
+        REQUIRE_FALSE(hosts.queues(0).remove(name));
+    }
+    REQUIRE_FALSE(hosts.queues(0).remove(QueueHosts::kQueue));
+    network.run_for(10s);
+    for (const std::size_t host : network.running())
+        CHECK_FALSE(hosts.queues(host).exists(QueueHosts::kQueue));
+}
+
 TEST_CASE("a purge on a holder that has just returned removes all jobs", "[sim]") {
     QueueHosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
