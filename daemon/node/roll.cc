@@ -231,6 +231,7 @@ std::vector<RememberedHost> Roll::all() const {
         remembered.is_replaced = host.is_replaced;
         remembered.is_secondhand = host.is_secondhand;
         remembered.is_inherited = host.is_inherited;
+        remembered.last_day = host.day;
     }
     return all;
 }

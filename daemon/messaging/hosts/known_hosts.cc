@@ -116,6 +116,7 @@ KnownHosts::KnownHosts(const NodePort& target) : keeping_(target.keeping()) {
         if (remembered.is_secondhand) continue;
         Host& host = add(remembered.member, Host::Source::remembered);
         host.is_replaced = remembered.is_replaced && host.member.is_gone();
+        host.last_day = remembered.last_day;
         host.has_lost_name = host.is_replaced && remembered.is_inherited;
     }
     for (const gossip::KeepingSnapshot::Host& listed : keeping_.hosts) {
@@ -135,6 +136,7 @@ KnownHosts::KnownHosts(const NodePort& target) : keeping_(target.keeping()) {
         Host& host = add(remembered.member, Host::Source::listed);
         if (host.source != Host::Source::listed) continue;
         host.is_secondhand = true;
+        host.last_day = remembered.last_day;
         host.member = remembered.member;
         if (!host.listed_name.empty()) host.member.name = host.listed_name;
     }

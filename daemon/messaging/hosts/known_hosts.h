@@ -42,6 +42,7 @@ public:
         // Its tags, and its name unless the keeper lists one, are a neighbour's claim: see Roll.
         // It counts as an offline host of a group, and nothing is addressed to its key for that.
         bool is_secondhand = false;
+        std::uint64_t last_day = 0;  // see RememberedHost
 
         std::string confirmed_name = {};
         const Host* name_owner = nullptr;  // if a person has confirmed its name for another key

@@ -359,6 +359,26 @@ private:
                 unmatched_text(keys));
     }
 
+    // The years gather more offline hosts than a run or a letter holds, and those must not keep the
+    // living from being reached. Room stays for hosts that join during a run.
+    void drop_longest_offline() {
+        constexpr std::size_t kKept = SelectionWords::kCountMax - 1024;
+        if (chosen_.size() <= SelectionWords::kCountMax) return;
+        std::vector<const Host*> offline;
+        std::ranges::copy_if(chosen_, std::back_inserter(offline),
+                             [](const Host* host) { return host->member.is_gone(); });
+        std::ranges::stable_sort(offline, {}, &Host::last_day);
+        offline.resize(std::min(offline.size(), chosen_.size() - kKept));
+        for (const Host* host : offline) {
+            chosen_.erase(host);
+            selection_.named.erase(host);
+        }
+        if (!offline.empty())
+            selection_.warnings.push_back("more than 4096 hosts match, so the " +
+                                          std::to_string(offline.size()) +
+                                          " that have been offline longest are left out");
+    }
+
     // ---- the result
 
     void warn_of_unmatched(bool is_only_word) {
@@ -402,6 +422,8 @@ private:
 
     Selection finish(const SelectionWords& words) {
         const bool is_narrowed = !words.where.empty() || !words.except.empty();
+        using enum KnownHosts::Use;
+        if (use_ == live || use_ == brief || use_ == kept) drop_longest_offline();
         selection_.hosts.assign(chosen_.begin(), chosen_.end());
         selection_.replaced.assign(replaced_.begin(), replaced_.end());
         selection_.is_everybody = is_everybody_ && !is_narrowed;

@@ -32,6 +32,7 @@ struct RememberedHost {
     bool is_replaced = false;       // another host has taken its name while it was offline
     bool is_secondhand = false;     // only a neighbour has seen it
     bool is_inherited = false;      // from the roll of a release up to 0.3.0
+    std::uint64_t last_day = 0;     // since 1970, when it was last alive
 };
 
 struct NodeIdentity {

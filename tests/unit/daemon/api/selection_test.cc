@@ -54,6 +54,27 @@ TEST_CASE("ranges are written out as ClusterShell does", "[selection]") {
         CHECK_FALSE(config::expand_ranges(word, 9));
 }
 
+TEST_CASE("offline hosts that the years have gathered do not keep the living from being selected",
+          "[selection]") {
+    SelectionFixture f;
+    f.add("db1");
+    f.add("web1");
+    for (std::uint64_t day = 1; day <= 8000; ++day) {
+        RememberedHost& pod = f.target.remembered.emplace_back();
+        std::ranges::copy(crypto::uid_of(bytes_of(std::to_string(day))).bytes,
+                          pod.member.id.bytes.begin());
+        pod.member.name = "pod" + std::to_string(day);
+        pod.member.state = gossip::MemberState::left;
+        pod.last_day = day;
+    }
+    const std::string names = f.select(R"("except":["db1"])") + " ";
+    CHECK(f.reply["hosts"].size() == 3072);
+    CHECK(f.reply["warnings"].size() == 1);
+    CHECK_THAT(names, Catch::Contains("web1 ") && Catch::Contains("pod8000 ") &&
+                          !Catch::Contains("pod4000 "));
+    CHECK(f.select(R"("to":["pod1"])") == "pod1");
+}
+
 TEST_CASE("to is a union, where a condition and except an exception", "[selection]") {
     SelectionFixture f;
     f.add("db1", {{"role", "db"}, {"env", "test"}});
