@@ -91,6 +91,12 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       last_epoch(core.epoch),
       first_epoch(core.epoch),
       last_call(now.monotonic) {
+    streams.progress().is_running = [this](const StreamKey& key) {
+        const std::uint64_t run = wire::run_of(key.epoch);
+        if (key.publisher == core.self_id) return run == core.epoch;
+        const Member* const member = membership.find(key.publisher);
+        return member != nullptr && !member->is_gone() && member->epoch == run;
+    };
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
     deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);

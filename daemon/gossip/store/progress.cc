@@ -49,10 +49,21 @@ const Progress::Entry* Progress::find(const StreamKey& key) const {
     return found == entries_.end() ? nullptr : &found->second;
 }
 
+// A quiet publisher's earlier numbers would look lost when it goes on. So its entry moves to the
+// end, as if its head had grown. Precondition: there is one.
+Progress::Entries::iterator Progress::next_to_leave() {
+    for (std::size_t left = entries_.size();; --left) {
+        const auto oldest = entries_.find(by_change_.begin()->second);
+        auto& [key, entry] = *oldest;
+        if (left == 0 || !is_running(key)) return oldest;
+        set_head(key, entry, entry.head, entry.grown_at);
+    }
+}
+
 Progress::Entry& Progress::get(const StreamKey& key) {
     if (const auto found = entries_.find(key); found != entries_.end()) return found->second;
     if (entries_.size() >= count_max_) {
-        const auto oldest = entries_.find(by_change_.begin()->second);
+        const auto oldest = next_to_leave();
         forgotten_to_ = std::max(forgotten_to_, oldest->second.grown_at + kHeadTimeError);
         if (oldest->second.reported_to() < oldest->second.head)
             core_.count(Counter::streams_evicted);
@@ -90,7 +101,7 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     if (head == 0 || head > kNumberMax || is_own) return;
     if (!entries_.contains(key)) {
         if (grown_at <= forgotten_to_) return;
-        if (entries_.size() >= count_max_ && may_live(changed_after(0)->second, now))
+        if (entries_.size() >= count_max_ && may_live(next_to_leave()->second, now))
             return core_.count(Counter::streams_evicted);
     }
     Entry& entry = get(key);

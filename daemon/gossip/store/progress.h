@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <set>
 
 #include "daemon/gossip/core/core.h"
@@ -22,8 +23,8 @@ struct StreamKey {
 // is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.
 //
 // An entry outlives its Stream: a publisher that resumes after hours must not seem to have lost
-// its earlier messages. Bound: `count_max` entries, the one unchanged for longest leaves.
-// A mere claim evicts none whose messages may still live.
+// its earlier messages. Bound: `count_max` entries, the one unchanged for longest leaves,
+// but that of a running publisher last. A mere claim evicts none whose messages may still live.
 class Progress {
 public:
     // Higher numbers are not tracked, so that one more than a number never overflows.
@@ -77,6 +78,9 @@ public:
     };
     using Entries = std::map<StreamKey, Entry>;
 
+    // Whether that stream may still grow.
+    std::function<bool(const StreamKey&)> is_running = [](const StreamKey&) { return false; };
+
     Progress(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
 
     // A neighbour has begun to tell this host of messages.
@@ -117,6 +121,7 @@ public:
     void check_invariants() const;
 
 private:
+    Entries::iterator next_to_leave();
     Entry& get(const StreamKey& key);
     void note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now);
     void set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at);

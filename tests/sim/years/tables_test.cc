@@ -6,8 +6,9 @@
 namespace hearsay::sim {
 namespace {
 
-void check_that_all_work(Network& network, const std::string& text) {
+void check_that_all_work(Network& network, const std::string& text, std::size_t first = 0) {
     for (const std::size_t node : network.running()) {
+        if (node < first) continue;
         const Published message = network.publish(node, text);
         CHECK(network.run_until([&] { return network.is_complete(message); }, 15s));
     }
@@ -27,7 +28,8 @@ TEST_CASE("members and streams that the dead have filled make room for the livin
         const std::size_t first = network.size();
         for (int i = 0; i < 3; ++i) network.add_node({0});
         REQUIRE(witness.settle());
-        check_that_all_work(network, std::to_string(round));
+        // The servers are silent for longer than the table of streams lasts.
+        check_that_all_work(network, std::to_string(round), round % 7 == 0 ? 0 : first);
         for (std::size_t node = first; node < network.size(); ++node)
             node % 2 == 0 ? witness.crash(node) : witness.stop(node);
         REQUIRE(witness.settle());
@@ -36,6 +38,7 @@ TEST_CASE("members and streams that the dead have filled make room for the livin
     }
     CHECK_THAT(witness.take_false_events(), Catch::Equals(std::vector<std::string>()));
     CHECK(network.snapshot(0).members.size() == 16);
+    CHECK(network.counter_sum(gossip::Counter::batches_missed) == 0);
     const std::uint64_t evicted = network.counter_sum(gossip::Counter::members_evicted);
     CHECK(evicted > 0);
     network.run_for(1min);

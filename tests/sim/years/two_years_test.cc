@@ -151,8 +151,9 @@ private:
             weigh("streams", snapshot.streams);
             weigh("uids", snapshot.dedup_entries);
         }
-        // A round's jobs take 231 bytes. Those of the last may not have been forgotten yet.
-        CHECK(workers_.disk(2).groups.content.value().size() < 700);
+        // A round's jobs take 231 bytes. Those of the last may not have been forgotten yet, nor
+        // those that the traveller brings back.
+        CHECK(workers_.disk(2).groups.content.value().size() < 1000);
         weigh("bytes of values", network_.engine(2).save_values().size());
         // Bounded by the hosts that may come back, which take most of a year to gather.
         CHECK(network_.engine(0).save_decisions().size() < 1'000'000);
