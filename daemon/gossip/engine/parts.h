@@ -137,7 +137,7 @@ struct Engine::Parts {
     Wants wants;
     RouteTable route_table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier route_carrier{core, message_parts(), intake, direct_links, direct, route_table};
-    RouteServer route_server{core, message_parts(), route_carrier};
+    RouteServer route_server{core, message_parts(), deliverer.history(), route_carrier};
     RouteFetcher route_fetcher{core,        message_parts(), intake,       deliverer.history(),
                                route_table, wants,           route_carrier};
     Router router{core,      membership,  board,         mixing,

@@ -463,6 +463,16 @@ std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
     return numbers;
 }
 
+std::map<StreamKey, Instant> Deliveries::first_ends_of_awaited() const {
+    std::map<StreamKey, Instant> ends;
+    for (const auto& [uid, awaited] : awaited_) {
+        const Instant end = arrived_.at_or_after(awaited.arrived)->deadline;
+        Instant& first = ends.try_emplace(awaited.stream, end).first->second;
+        first = std::min(first, end);
+    }
+    return ends;
+}
+
 void Deliveries::remove_awaited(const StreamKey& stream, RangeSet& numbers) const {
     if (numbers.is_empty()) return;
     for (const auto& [uid, awaited] : awaited_)

@@ -63,6 +63,8 @@ public:
     PastDeliveries save(Now now) const;
     // Numbers that are to be asked for though they have been delivered, ascending.
     std::map<StreamKey, std::vector<std::uint64_t>> awaited() const;
+    // For each stream, when the first of those expires.
+    std::map<StreamKey, Instant> first_ends_of_awaited() const;
     bool awaits_any() const { return !awaited_.empty(); }
     bool is_awaited(const crypto::Uid& uid) const {
         return !awaited_.empty() && awaited_.contains(uid);

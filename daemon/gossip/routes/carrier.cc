@@ -108,7 +108,10 @@ void RouteCarrier::hand_over(Instant now) {
         const Stream* const stream = parts_.streams.find(key);
         if (stream == nullptr || stream->slots.empty()) continue;
         const auto members = table_.members_of(key, route);
-        if (members.size() > 1 || !table_.is_kept_here(key, route, now)) continue;
+        const bool are_enough =
+            key.publisher != core_.self_id &&
+            members.size() >= RouteStatement::copies_for(route.says.lifetime_ms);
+        if (are_enough || !table_.is_kept_here(key, route, now)) continue;
         const std::vector<crypto::NodeId> holders = table_.holders_for(key.publisher);
         const auto next = std::ranges::find_if(holders, [&](const crypto::NodeId& id) {
             return id != core_.self_id &&

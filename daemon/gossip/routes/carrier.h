@@ -60,7 +60,8 @@ public:
     void send_letter(const RouteLetter& letter, const crypto::NodeId* host, Now now);
     // The host for which the publisher has to wait.
     std::optional<crypto::NodeId> slow_member(Instant now);
-    // Before a clean stop: what would be left on one other host is given to a second.
+    // Before a clean stop, a host that is no member gets what would be left on too few. It always
+    // gets the publisher's, since all members may be stopping together.
     void hand_over(Instant now);
     bool is_empty() const { return waiting_.empty(); }
 

@@ -19,8 +19,8 @@ std::uint32_t age_to_ask(Instant time, Instant now) {
 }  // namespace
 
 void RouteFetcher::begin() {
-    for (const auto& [key, numbers] : deliveries_.awaited())
-        if (wire::route_of(key.epoch) != 0) awaited_.insert(key);
+    awaited_ = deliveries_.first_ends_of_awaited();
+    std::erase_if(awaited_, [](const auto& one) { return wire::route_of(one.first.epoch) == 0; });
 }
 
 Gaps::RouteSearch RouteFetcher::search_of(const StreamKey& key) const {
@@ -42,7 +42,12 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
     if (arrived || (start.is_resuming && !start.after))
         demand.owed_since = demand.resumed_since = began;
     bool is_more = false;
-    for (const std::string& pattern : patterns) is_more |= wants_.add(pattern, demand, now);
+    for (const std::string& pattern : patterns) {
+        // What was published before its last message may not have been within reach yet.
+        Demand whole = arrived ? wants_.former_demand(pattern, *arrived) : Demand{};
+        whole.add(demand);
+        is_more |= wants_.add(pattern, whole, now);
+    }
     follow_changes(now);
     // Also a round that another reader has caused may bring what this one wants.
     for (const StreamKey& key : active_) {
@@ -98,8 +103,11 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
     if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
         std::ranges::any_of(route.says.topics, passes_filter))
         demand = wants_.demand_for(route.says.topics);
-    if (awaited_.contains(key) || table_.is_kept_here(key, route, now))
-        demand.since = Instant::min();
+    // No further back, or a reader that resumes by id would get what is older than itself.
+    if (const auto awaited = awaited_.find(key); awaited != awaited_.end())
+        demand.add(
+            {awaited->second - std::chrono::milliseconds(route.says.lifetime_ms) - kExpiryMargin});
+    if (table_.is_kept_here(key, route, now)) demand.since = Instant::min();
     return demand;
 }
 
@@ -181,7 +189,10 @@ void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant n
     if (entry == nullptr) return;
     deliveries_.note_skipped();
     if (!search.demand) return progress_.set_unwanted_from(key, search.first, now);
-    search.old_to = std::max(search.old_to, entry->last_before(search.oldest(now)).number);
+    if (const auto old = entry->last_before(search.oldest(now)); old.number > search.old_to) {
+        search.old_to = old.number;
+        progress_.note_milestone(key, old);
+    }
     progress_.account(key, {search.first, search.old_to});
     const std::uint64_t excused =
         std::max(search.excused_to, entry->last_before(search.demand.owed_since).number);
@@ -312,20 +323,22 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     search.hole_since = now;
     if (search.is_due) return;  // there is news, such as an offer
     active_.erase(key);
-    if (!round.is_incomplete) {
-        search.searched_to = std::max(search.searched_to, round.last);
-        if (round.is_final && round.knows_source) search.expired_to = round.last;
-    }
-    if (search.looks_back_since) report_lost_past(key, search, now);
+    if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, round.last);
+    const bool has_expired = !round.is_incomplete && round.is_final && round.knows_source;
+    // On a slow link some may have expired only while they were being fetched.
+    if (const auto asked = search.looks_back_since;
+        asked && (!has_expired || now - *asked > 2 * kExpiryMargin))
+        report_lost_past(key, search, now);
+    if (has_expired) search.expired_to = round.last;
     stop_looking_back(key, search);
 }
 
 // The host was not owed what is older than its readers, so Gaps says nothing of that. But the
-// reader that has asked for it would have had it from the flood, unless it has expired.
+// reader that has asked for it would have had it from the flood, unless it had expired by then.
 void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, Instant now) {
     const Progress::Entry* const entry = progress_.find(key);
     if (entry == nullptr) return;
-    const Instant expiring = now - search.lifetime + 2 * kExpiryMargin;
+    const Instant expiring = *search.looks_back_since - search.lifetime + 2 * kExpiryMargin;
     std::uint64_t expired_to = entry->last_before(expiring).number;
     if (const Stream* const stream = parts_.streams.find(key);
         stream != nullptr && !stream->slots.empty()) {
@@ -366,11 +379,14 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
             last = std::max(last, std::min(dated.number, reply.head.number));
     };
     believe(search.old_to, reply.dated[0], search.oldest(now.monotonic));
+    // Those may still be flooded, and are then dated by this: Intake::note_age().
+    if (reply.dated[0].number > 0)
+        progress_.note_milestone(key, {reply.dated[0].number, time_of(reply.dated[0])});
     believe(search.excused_to, reply.dated[1], search.demand.owed_since);
     pass_over_old(key, search, now.monotonic);
 
     Round& round = *search.round;
-    round.is_final = reply.is_final && from == key.publisher;
+    round.is_final = reply.is_final && (from == key.publisher || reply.head.number >= round.last);
     if (!std::exchange(round.knows_source, true)) {
         round.last = std::max(round.last, reply.head.number);
     } else if (reply.looked_to < round.page_first) {

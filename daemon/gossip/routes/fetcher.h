@@ -88,10 +88,11 @@ private:
         bool holds_order = false;
         std::optional<Round> round{};
 
-        // What is older is not wanted, or has expired and is no loss.
+        // What is older is not wanted, or had expired before it was asked for and is no loss.
         Instant oldest(Instant now) const {
+            const Instant asked = looks_back_since.value_or(now);
             return std::max(demand.since,
-                            std::min(demand.owed_since, now - lifetime - kExpiryMargin));
+                            std::min(demand.owed_since, asked - lifetime - kExpiryMargin));
         }
     };
     using Route = RouteTable::Route;
@@ -129,7 +130,7 @@ private:
     RouteCarrier& carrier_;
     std::map<StreamKey, Search> searches_;  // one for each route but those of this run
     std::set<StreamKey> active_;            // those that are due, or have a round
-    std::set<StreamKey> awaited_;           // see begin()
+    std::map<StreamKey, Instant> awaited_;  // see begin()
     std::size_t looking_back_ = 0;
     std::uint64_t wants_version_ = 0;
     std::uint64_t hosts_version_ = 0;

@@ -13,13 +13,23 @@ RouteReply::Dated dated_now(const Progress::Milestone& milestone, Instant now) {
 
 }  // namespace
 
+// After a restart it must also have got them back. Of letters for other hosts that is not known.
+bool RouteServer::has_had_all(const StreamKey& key, const Stream& stream,
+                              std::uint64_t head) const {
+    return (key.epoch & wire::kLetterEpoch) == 0 && stream.settled.complete_to() >= head &&
+           !deliveries_.awaits_any();
+}
+
 RouteReply RouteServer::reply_about(const StreamKey& key, Instant now) const {
     RouteReply reply{key};
     if (const Progress::Entry* const entry = parts_.streams.progress().find(key))
         reply.head = dated_now({entry->head, entry->grown_at}, now);
     const Stream* const stream = parts_.streams.find(key);
-    reply.is_final = key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch &&
-                     (stream == nullptr || stream->evicted_until <= now);
+    const bool is_own = key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch;
+    reply.is_final = stream == nullptr
+                         ? is_own
+                         : stream->evicted_until <= now &&
+                               (is_own || has_had_all(key, *stream, reply.head.number));
     return reply;
 }
 

@@ -14,14 +14,15 @@ public:
     // The asker believes a date only if it still holds after the way there and back.
     static constexpr Duration kDatingMargin = std::chrono::milliseconds(250);
 
-    RouteServer(Core& core, MessageParts parts, RouteCarrier& carrier)
-        : core_(core), parts_(parts), carrier_(carrier) {}
+    RouteServer(Core& core, MessageParts parts, const Deliveries& deliveries, RouteCarrier& carrier)
+        : core_(core), parts_(parts), deliveries_(deliveries), carrier_(carrier) {}
 
     void handle_request(const crypto::NodeId& from, const RouteRequest& request, Now now);
     // Tells that host how far the stream goes, so that it asks for what it wants of it.
     void offer(const StreamKey& key, const crypto::NodeId& host, Now now);
 
 private:
+    bool has_had_all(const StreamKey& key, const Stream& stream, std::uint64_t head) const;
     RouteReply reply_about(const StreamKey& key, Instant now) const;
     RouteReply::Dated last_older_than(const StreamKey& key, Duration age, Instant now) const;
     // Stops at the first for which `visit` returns false.
@@ -30,6 +31,7 @@ private:
 
     Core& core_;
     MessageParts parts_;
+    const Deliveries& deliveries_;
     RouteCarrier& carrier_;
     TokenBucket requests_{kRequestRate, kRequestRate};
 };

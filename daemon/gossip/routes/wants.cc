@@ -42,7 +42,9 @@ void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bo
     for (auto& [pattern, want] : wants_) {
         const bool was_read = std::exchange(want.is_read, std::ranges::binary_search(few, pattern));
         if (was_read && !want.is_read && lingers) want.until = now + kLinger;
-        if (was_read || !want.is_read || want.demand.covers({since, since})) continue;
+        if (was_read || !want.is_read || since == Instant::min() ||
+            want.demand.covers({since, since}))
+            continue;
         want.demand.add({since, since});
         ++version_;
     }
@@ -78,6 +80,9 @@ void Wants::expire(Instant now) {
         if (is_needed(pattern, want)) {
             want.until = now + kLinger;
         } else {
+            // Not what has stood for unknown readers at the start.
+            if (want.until != Instant::min()) ended_.push_back({pattern, want.demand, now});
+            if (ended_.size() > kCountMax) ended_.pop_front();
             wants_.erase(std::prev(next));
             ++version_;
         }
@@ -104,6 +109,14 @@ Demand Wants::demand_covering(std::string_view pattern) const {
     Demand demand;
     for (const auto& [own, want] : wants_)
         if (config::glob_covers(own, pattern)) demand.add(want.demand);
+    return demand;
+}
+
+Demand Wants::former_demand(std::string_view pattern, Instant at) const {
+    Demand demand;
+    for (const Ended& one : ended_)
+        if (one.demand.since <= at && at <= one.at && config::glob_covers(one.pattern, pattern))
+            demand.add({one.demand.since, one.demand.owed_since});
     return demand;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <set>
 #include <span>
@@ -31,12 +32,14 @@ struct Demand {
 // its last reader, so a program that restarts changes no route.
 //
 // Bound: more than kCountMax patterns are replaced by wider ones, and at most as many linger.
+// The last kCountMax that have ended are remembered.
 class Wants {
 public:
     static constexpr Duration kLinger = std::chrono::minutes(1);
     static constexpr std::size_t kCountMax = 256;
 
-    // `since`: from when on those are wanted that are new.
+    // `since`: from when on those are wanted that are new. Instant::min(): they are from before the
+    // start, and keep the time that is known of them.
     void set_readers(const std::set<std::string>& patterns, Instant since, bool lingers,
                      Instant now);
     // False: all of that was wanted already.
@@ -47,6 +50,8 @@ public:
     Demand demand_for(std::span<const std::string> patterns) const;
     // What is wanted of all topics that match this one.
     Demand demand_covering(std::string_view pattern) const;
+    // The same at that time, by patterns that have ended since.
+    Demand former_demand(std::string_view pattern, Instant at) const;
     std::set<std::string> patterns() const;
     // Rises with every change.
     std::uint64_t version() const { return version_; }
@@ -57,12 +62,18 @@ private:
         bool is_read = false;
         Instant until = Instant::min();  // if it is not
     };
+    struct Ended {
+        std::string pattern;
+        Demand demand;
+        Instant at;
+    };
 
     bool are_all_read(const std::set<std::string>& patterns) const;
     bool is_needed(const std::string& pattern, const Want& want) const;
     void limit();
 
     std::map<std::string, Want> wants_;
+    std::deque<Ended> ended_;
     std::uint64_t version_ = 0;
 };
 

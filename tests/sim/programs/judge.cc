@@ -1,6 +1,7 @@
 #include "tests/sim/programs/judge.h"
 
 #include "config/text/glob.h"
+#include "daemon/gossip/messages/publisher_order.h"
 
 namespace hearsay::sim {
 namespace {
@@ -112,7 +113,12 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
     if (!wants(reader, message)) object("unwanted", gets());
     // What a host fetches after a fault is new to it.
     const auto began = reader.kind == Kind::worker ? history_.group_began : reader.began;
-    if (began && message.published + kJustBefore < *began - reader.since &&
+    // An ordered reader begins with what its host is still holding back for a lost message.
+    const bool may_be_held =
+        reader.in_order &&
+        network_.engine(reader.host).counters()[gossip::Counter::order_given_up] > 0;
+    const Duration slack = kJustBefore + (may_be_held ? gossip::PublisherOrder::kPatience : 0s);
+    if (began && message.published + slack < *began - reader.since &&
         is_calm(message.published - kCatchUp, now) &&
         !touches(history_.noise, message.published, message.published + kJustBefore))
         object("early", gets());
@@ -133,7 +139,8 @@ void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     if (message.is_kept() || message.published < reader.began || is_exempt(message) ||
         message.spared.contains(reader.host) ||
         (message.is_routed && message.published < reader.resumed &&
-         message.delivered.at(reader.host).from > message.published + 100ms))
+         message.delivered.at(reader.host).from >=
+             std::min(message.published + 100ms, reader.resumed)))
         return;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];

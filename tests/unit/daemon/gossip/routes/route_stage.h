@@ -33,7 +33,7 @@ struct RouteStage : Stage {
     Wants wants;
     RouteTable table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier carrier{core, parts(), intake, direct_links, letters, table};
-    RouteServer server{core, parts(), carrier};
+    RouteServer server{core, parts(), deliverer.history(), carrier};
     RouteFetcher fetcher{core, parts(), intake, deliverer.history(), table, wants, carrier};
 };
 

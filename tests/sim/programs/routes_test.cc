@@ -1,0 +1,138 @@
+// Single situations of routed topics, in which a reader must get what the flood would give it.
+#include "tests/catch.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/programs/hosts.h"
+
+namespace hearsay::sim {
+namespace {
+
+using ReaderKind = ReaderHistory::Kind;
+
+Options with_routes() {
+    Options options = ethernet(7, base_seed());
+    options.config.flood.routed = {"*"};
+    return options;
+}
+
+std::size_t host_without(Hosts& hosts, std::size_t message) {
+    std::size_t host = 0;
+    while (hosts.history().messages.at(message).delivered.contains(host)) ++host;
+    REQUIRE(host < hosts.network().size());
+    return host;
+}
+
+TEST_CASE("routed messages that expire while a late reader fetches them are a gap",
+          "[sim][programs]") {
+    const Duration lifetime = GENERATE(15s, 60s);
+    constexpr std::size_t kCount = 200;  // they take 35 s
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < kCount; ++i) hosts.publish({0, "orders", lifetime, 1, {}, 20'000});
+    network.run_for(2s);
+    const std::size_t late = host_without(hosts, kCount - 1);
+    network.bottlenecks().set_access(late, {}, {kMbit});
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(70s);
+    CHECK((reader.seen.size() == kCount) == (lifetime == 60s));
+    CHECK(reader.gaps.empty() == (lifetime == 60s));
+}
+
+TEST_CASE("routed messages that had expired are no gap, also without their publisher",
+          "[sim][programs]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (int i = 0; i < 6; ++i) {
+        hosts.publish({0, "orders", i % 2 == 0 ? 60s : 2s});
+        network.run_for(100ms);
+    }
+    network.run_for(6s);
+    network.stop_and_wait(0);
+    if (GENERATE(false, true)) network.restart(0);
+    network.run_for(8s);
+    const std::size_t late = host_without(hosts, 4);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(10s);
+    CHECK(reader.seen.size() == 3);
+    CHECK(reader.gaps.empty());
+}
+
+TEST_CASE("a reader that resumes by id gets what was out of reach when it had that message",
+          "[sim][programs]") {
+    const Duration lifetime = GENERATE(600s, 30s);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, 1, {"orders"}});
+    network.run_for(2s);
+    for (std::size_t host = 3; host < network.size(); ++host) network.fabric().set_group(host, 1);
+    network.run_for(20s);
+    hosts.publish({3, "orders", lifetime});
+    network.run_for(4s);
+    hosts.publish({0, "orders", 600s});
+    network.run_for(1s);
+    REQUIRE(program.reader().seen.size() == 1);
+    program.is_stopped = true;
+    hosts.wake(1);
+    network.run_for(70s);
+    network.heal();
+    network.connect(1, network.node(3).at);
+    network.run_for(30s);
+    program.is_stopped = false;
+    hosts.wake(1);
+    network.run_for(15s);
+    CHECK(program.reader().seen.contains(0) == (lifetime == 600s));
+    CHECK(program.reader().gaps.empty() == (lifetime == 600s));
+}
+
+TEST_CASE("a reader never gets routed messages from long before it began", "[sim][programs]") {
+    const bool does_old_host_join = GENERATE(false, true);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    const auto keep_busy = [&] {
+        for (int i = 0; i < 100; ++i) {
+            hosts.publish({0, "orders", 600s});
+            network.run_for(5ms);
+        }
+    };
+    hosts.publish({0, "orders", 600s});
+    network.run_for(15s);
+    const std::size_t host = host_without(hosts, 0);
+    keep_busy();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"orders"}}).reader();
+    keep_busy();
+    network.run_for(6s);
+    const std::size_t restarted = does_old_host_join ? host % 6 + 1 : host;
+    network.stop_and_wait(restarted);
+    hosts.history().hosts[restarted].is_old = does_old_host_join;
+    network.restart(restarted);
+    network.run_for(15s);
+    CHECK(reader.seen.contains(200));
+    CHECK_FALSE(reader.seen.contains(0));
+    CHECK(reader.gaps.empty());
+}
+
+TEST_CASE("routed messages outlast a clean stop of all their hosts at once", "[sim][programs]") {
+    constexpr std::size_t kCount = 300;
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < kCount; ++i) hosts.publish({0, "orders", 600s, 1, {}, 2000});
+    network.run_for(6s);
+    const std::size_t late = host_without(hosts, kCount - 1);
+    const auto members = hosts.history().messages.back().delivered;
+    REQUIRE(members.size() == 3);
+    for (const auto& [member, when] : members) network.kill(member, Stop::clean);
+    network.run_for(10s);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(20s);
+    CHECK(reader.seen.size() == kCount);
+    CHECK(reader.gaps.empty());
+}
+
+}  // namespace
+}  // namespace hearsay::sim
