@@ -75,7 +75,7 @@ struct ReaderHistory {
     std::optional<Instant> began{};  // once its subscription was answered
     bool has_ended = false;
     bool is_dismissed = false;  // a worker that takes no more jobs
-    Instant resumed = Instant::min();  // last, by an id or an age
+    std::vector<Instant> resumed{};  // by an id or an age
     // Each time that it had no id to give, and resumed by age.
     std::optional<Instant> resumed_by_age{};
     std::map<std::size_t, Message> seen{};

@@ -136,11 +136,13 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
 // what is fetched for a reader that was away, on an automatic leaf or from a route.
 void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
+    const auto was_fetched = [&](Instant resumed) {
+        return message.published < resumed && message.delivered.at(reader.host).from >=
+                                                  std::min(message.published + 100ms, resumed);
+    };
     if (message.is_kept() || message.published < reader.began || is_exempt(message) ||
         message.spared.contains(reader.host) ||
-        (message.is_routed && message.published < reader.resumed &&
-         message.delivered.at(reader.host).from >=
-             std::min(message.published + 100ms, reader.resumed)))
+        (message.is_routed && std::ranges::any_of(reader.resumed, was_fetched)))
         return;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];

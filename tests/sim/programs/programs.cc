@@ -61,7 +61,7 @@ void ReadingProgram::subscribe(Connection& connection) {
         options.start.since = reader_.since + (now - reader_.began.value_or(now));
         if (reader_.began) reader_.resumed_by_age = now;
     }
-    if (reader_.kind == ReaderHistory::Kind::resuming) reader_.resumed = now;
+    if (reader_.kind == ReaderHistory::Kind::resuming) reader_.resumed.push_back(now);
     INSIST(!connection.subscriber().subscribe(reader_.patterns, options));
     const auto note_began = [this](const std::string&) {
         reader_.began = reader_.began.value_or(around_.network.time());
