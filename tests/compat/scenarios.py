@@ -20,6 +20,7 @@ from kept_messages import kept_messages
 from lasting import lasting_network, upgraded_two_lans
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
+from loaded_upgrade import loaded_upgrade
 from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
@@ -145,4 +146,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
-             lasting_network, upgraded_two_lans, routed_topics]
+             lasting_network, upgraded_two_lans, routed_topics, loaded_upgrade]

@@ -1,0 +1,61 @@
+"""The shop of the bad hour (tests/support/shop) as a release runs it, upgraded host by host while it takes orders."""
+import random
+
+from mixed import BuiltHost
+from release import Build
+from support.lab import Lab, start_hosts
+from support.shop.application import APPS, GATEWAYS, NAMES, Shop, Version
+from support.shop.ledger import Allowance
+from support.shop.monitor import Monitor
+from support.shop.review import Review
+from support.waiting import eventually
+
+
+def upgrade_daemon(shop: Shop, review: Review, name: str, new: Build) -> None:
+    """As apt does it, under the running programs. A request or a job that they have at hand is cut off."""
+    review.begin(f"the daemon of {name}")
+    host = shop.hosts[name]
+    assert host.stop() == 0, f"{name} did not stop cleanly"
+    host.build = new
+    shop.configure(name)
+    start_hosts([host])
+    shop.await_members()
+    review.conclude(Allowance(refusals=name in APPS + GATEWAYS, repeats=name in APPS))
+
+
+def move_to_queue(shop: Shop, review: Review, version: Version) -> None:
+    """The queue exists before the group's first worker goes, so an order may be shipped by both, and by no fewer."""
+    review.begin("the programs, and a durable queue for the group")
+    shop.create_queue()
+    for name in NAMES:
+        shop.stop_programs(name)
+        if name in APPS:
+            shop.hearsay(name, "groups", "--leave", "shipping")
+        shop.start_programs(name, version)
+        review.await_orders()
+    review.conclude(Allowance())
+
+
+def loaded_upgrade(old: Build, new: Build) -> str:
+    if not old.has_headers:
+        return "the release has no queue groups and no example to run"
+    with Lab() as lab, Shop(lab) as shop:
+        before = Version(old.source, lab.folder / "version-old", "group")
+        after = Version(new.source, lab.folder / "version-new", "queue")
+        for name in NAMES:
+            shop.add(BuiltHost(old, name, lab.folder, None, shop.places[name]))
+        shop.create_network()
+        with Monitor(shop.hosts) as monitor, Review(shop, monitor) as review:
+            shop.open(before)
+            review.conclude(Allowance())
+            for name in random.sample(NAMES, len(NAMES)):
+                upgrade_daemon(shop, review, name, new)
+            eventually(lambda: all(host.ask(op="status")["counters"]["batches_routed"] for host in shop.hosts.values()),
+                       "the logs to be routed")
+            move_to_queue(shop, review, after)
+            review.begin("closing")
+            for name in GATEWAYS:
+                shop.stop_program(name, "gateway")
+            review.require_empty_queue()
+            review.conclude(Allowance())
+        return f"8 hosts were upgraded under load, and every accepted order was shipped and booked: {review.totals()}"

@@ -1,0 +1,1 @@
+"""One application on eight hosts, and a ledger of what it has promised and done."""

@@ -1,0 +1,202 @@
+"""The hosts of the shop, their rights and their programs.
+
+web1, web2    the gateway of examples/orders
+app1 to app4  a responder for prices, and a worker that ships orders
+books         a durable subscription to the orders
+admin         the admin key, and a durable subscription to the logs that every host publishes
+"""
+import grp
+import os
+import pathlib
+import select
+import shutil
+import subprocess
+import sys
+
+from support.installed import GO_CACHE
+from support.lab import Skip, run
+from support.shop.customers import Customers
+from support.shop.ledger import Ledger
+from support.waiting import PATIENCE, SLACK, eventually
+
+GATEWAYS = ("web1", "web2")
+APPS = ("app1", "app2", "app3", "app4")
+NAMES = ("admin", "books", *APPS, *GATEWAYS)
+GROUP = "users"  # stands for the group `hearsay`, which only the package creates
+# Each program has a uid of its own, and no right that it does not need.
+ACCOUNTS = {"gateway": (10001, 'ask = ["price"]\npublish = ["orders/new"]'),
+            "pricer": (10002, 'answer = ["price"]'),
+            "shipper": (10003, 'work = ["shipping"]\nread = ["orders/*"]'),
+            "bookkeeper": (10004, 'read = ["orders/*"]'),
+            "collector": (10005, 'read = ["logs/*"]'),
+            "logger": (10006, 'publish = ["logs/*"]')}
+SETTINGS = ('[flood]\nrouted = ["logs/*"]\n[[api.account]]\nusers = ["*"]\n'
+            + "".join(f"[[api.account]]\nusers = [{uid}]\n{rights}\n" for uid, rights in ACCOUNTS.values()))
+
+
+def as_user(uid):
+    return ["setpriv", f"--reuid={uid}", f"--regid={grp.getgrnam(GROUP).gr_gid}", "--clear-groups", "--pdeathsig=KILL"]
+
+
+def programs_of(name):
+    """In the order in which they start."""
+    own = (["gateway"] if name in GATEWAYS else ["pricer", "shipper"] if name in APPS else
+           ["bookkeeper"] if name == "books" else ["collector"])
+    return [*own, "logger"]
+
+
+class Version:
+    """The programs with the libraries and the gateway of one source tree, where every user can read them.
+    `kind` says whether its workers use a "queue" or a "group"."""
+
+    def __init__(self, source, folder, kind):
+        self.folder, self.kind = folder, kind
+        if not (shutil.which("go") and shutil.which("node")):
+            raise Skip("the shop needs Go and Node.js")
+        shutil.copytree(pathlib.Path(__file__).parent / "programs", folder)
+        shutil.copytree(source / "client/python/hearsay", folder / "hearsay")
+        shutil.copytree(source / "client/node", folder / "node_modules/hearsay")
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", folder / "gateway"], cwd=source / "examples/orders",
+                       check=True, env={**os.environ, "GOCACHE": GO_CACHE, "GOPROXY": "off"})
+        run(sys.executable, "-m", "compileall", "-q", folder / "hearsay")
+        run("chmod", "-R", "a+rX", folder)
+
+    def command(self, program, host, ledger):
+        def python(script, *words):
+            return [sys.executable, self.folder / script, *words]
+
+        return {"gateway": [self.folder / "gateway"],
+                "pricer": [shutil.which("node"), self.folder / "pricer.js"],
+                "shipper": python("shipper.py", self.kind, ledger.shipped.book.path),
+                "bookkeeper": python("reader.py", "orders/*", ledger.booked.book.path),
+                "collector": python("reader.py", "logs/*", ledger.collected.book.path),
+                "logger": python("logger.py", host.name, ledger.lines.path)}[program]
+
+
+class Shop:
+    """Use it as `with Shop(lab) as shop:`, add each of NAMES, and call open()."""
+
+    def __init__(self, lab):
+        try:
+            run(*as_user(10001), sys.executable, "-c", "")
+        except RuntimeError as error:
+            raise Skip(f"programs cannot run as other users here ({error})") from None
+        self.lab = lab
+        self.hosts = lab.hosts
+        lab.folder.chmod(0o711)
+        self.ledger = Ledger(lab.folder / "ledger")
+        self.running = {}  # by the names of host and program
+        self.customers = {}
+        lab.add_bridge("br")
+        self.places = {name: lab.add_place(name, "br", f"10.80.0.{number}/24") for number, name in enumerate(NAMES, 1)}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for name in NAMES:
+            self.kill_programs(name)
+
+    def add(self, host):
+        self.hosts[host.name] = host
+        host.folder.chmod(0o711)
+        (host.folder / "conf.d").mkdir(0o700)
+        (host.folder / "conf.d/group.toml").write_text(f'[api]\ngroup = "{GROUP}"\n')
+
+    def configure(self, name):
+        """The routed topic and the local rights, which take 0.4.0."""
+        (self.hosts[name].folder / "conf.d/shop.toml").write_text(SETTINGS)
+
+    def hearsay(self, name, *words):
+        """What the command prints for root on that host."""
+        done = self.hosts[name].command(*words, timeout=60)
+        assert done.returncode == 0, f"{name}: hearsay {' '.join(map(str, words))}: {done.stderr}"
+        return done.stdout
+
+    def join(self, name, token):
+        (path := self.hosts[name].folder / "token").write_text(token)
+        self.hearsay(name, "network", "join", "--token-file", path)
+
+    def create_network(self):
+        """Only gateways may place orders, and only the hosts of workers may have a part in shipping them."""
+        self.lab.start_all()
+        token = self.hearsay("admin", "network", "create", "shop")
+        self.hearsay("admin", "network", "keeper", "export")
+        for name in NAMES[1:]:
+            self.join(name, token)
+        self.await_members()
+        for words in (("role", "web", *GATEWAYS), ("role", "app", *APPS), ("allow", "orders/*", "web"),
+                      ("allow", "price", "web"), ("allow", "hearsay/queue/shipping", "app"),
+                      ("allow", "hearsay/group/shipping", "app")):
+            self.hearsay("admin", "network", *words)
+        eventually(lambda: all("hearsay/group/shipping" in self.hearsay(name, "network", "rules") for name in NAMES),
+                   "all hosts to know the rules")
+
+    def create_queue(self):
+        self.hearsay("app1", "queue", "create", "shipping", "orders/*")
+        eventually(lambda: all(host.ask(op="queues")["queues"] for host in self.hosts.values()),
+                   "all hosts to know the queue")
+
+    def await_members(self):
+        eventually(lambda: all(list(host.states().values()).count("alive") == len(NAMES)
+                               for host in self.hosts.values()), "all hosts to know all", 30)
+
+    def queue(self, name="admin"):
+        return self.hosts[name].ask(op="queues")["queues"][0]
+
+    def holders(self):
+        """Those that work."""
+        return sorted(holder["label"] for holder in self.queue()["holders"] if holder["state"] == "ok")
+
+    # ---- programs
+
+    def open(self, version):
+        """Starts all programs, those that read before those that publish."""
+        for name in NAMES:
+            self.start_programs(name, version)
+
+    def start_programs(self, name, version):
+        for program in programs_of(name):
+            self.start_program(name, program, version)
+
+    def start_program(self, name, program, version, command=None):
+        host = self.hosts[name]
+        command = command or version.command(program, host, self.ledger)
+        with (host.folder / f"{program}.log").open("ab") as log:
+            process = self.running[name, program] = self.lab.start_program(
+                host.namespace, *as_user(ACCOUNTS[program][0]), *command,
+                env={**os.environ, "HEARSAY_SOCKET": str(host.socket)}, cwd="/", stdout=subprocess.PIPE, stderr=log)
+        with process.stdout:
+            is_ready = select.select([process.stdout], [], [], PATIENCE * SLACK)[0]
+            line = process.stdout.readline().decode() if is_ready else ""
+        assert line, f"{program} has not started on {name}: {(host.folder / f'{program}.log').read_text()[-2000:]}"
+        if program == "gateway":
+            port = int(line.split(":")[-1].split("/")[0])
+            self.customers[name] = Customers(self.lab, host, port, self.ledger.orders)
+
+    def stop_program(self, name, program):
+        """As a deployment does. The gateway does not drain by itself, so its customers are sent away first."""
+        if program == "gateway":
+            self.customers.pop(name).stop()
+        process = self.running.pop((name, program))
+        process.terminate()
+        code = process.wait(PATIENCE * SLACK)
+        assert code == 0 or program == "gateway", f"{program} on {name} ended with {code}"
+
+    def stop_programs(self, name):
+        for program in reversed(programs_of(name)):
+            self.stop_program(name, program)
+
+    def kill_programs(self, name):
+        for program in programs_of(name):
+            if process := self.running.pop((name, program), None):
+                process.kill()
+                process.wait()
+        if name in self.customers:
+            self.customers.pop(name).stop()
+
+    def crashes(self):
+        """A sentence for each daemon and program that has ended by itself."""
+        processes = {**self.running, **{(name, "hearsayd"): host.process for name, host in self.hosts.items()}}
+        return [f"{program} on {name} ended with {process.returncode}"
+                for (name, program), process in processes.items() if process.poll() is not None]

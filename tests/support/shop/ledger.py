@@ -1,0 +1,162 @@
+"""What the application has promised and done, in plain files that hearsay has no part in.
+
+Each line is a JSON object with the `key` of an order or a log line, and the time `at` on the machine's monotonic clock.
+"""
+import collections
+import dataclasses
+import json
+import math
+import time
+
+from support.waiting import SLACK, becomes_true
+
+ACCEPTED, RETRYABLE = 202, 503  # as examples/orders/service.go answers
+
+
+@dataclasses.dataclass
+class Allowance:
+    """What the manual allows a fault to cost. By default that is nothing."""
+
+    refusals: bool = False  # orders may be refused
+    repeats: bool = False  # a job or a message may come again, with the `repeat` flag
+    unflagged_jobs: bool = False  # and a job also without it
+    lost_until: float = -math.inf  # a reader may get a gap in place of what was accepted before then
+    crashed: tuple = ()  # hosts whose messages of before `lost_until` may be missing without a gap
+
+
+class Book:
+    """One file, which programs of any user append to."""
+
+    def __init__(self, path):
+        self.path = path
+        path.touch()
+        path.chmod(0o666)
+        self.position = 0
+
+    def append(self, **entry):
+        with self.path.open("a") as file:
+            file.write(json.dumps(entry) + "\n")
+
+    def new_entries(self):
+        with self.path.open("rb") as file:
+            file.seek(self.position)
+            lines = file.read().split(b"\n")[:-1]
+        self.position += sum(len(line) + 1 for line in lines)
+        return [json.loads(line) for line in lines]
+
+
+class Account:
+    """The promises to one consumer, beside what it has noted in its book."""
+
+    def __init__(self, path):
+        self.name = path.name
+        self.book = Book(path)
+        self.open = {}  # by key
+        self.done = collections.defaultdict(set)  # key -> by what: a queue and a group each do an order
+        self.again = []
+        self.gaps = 0
+
+    def promise(self, entry):
+        if entry["key"] not in self.done:
+            self.open[entry["key"]] = entry
+
+    def read(self):
+        for entry in self.book.new_entries():
+            key, by = entry["key"], entry.get("by")
+            if key == "gap":
+                self.gaps += 1
+            elif by in self.done[key]:
+                self.again.append(entry)
+            else:
+                self.done[key].add(by)
+                self.open.pop(key, None)
+
+    def owed(self, since, until):
+        return [entry for entry in self.open.values() if since <= entry["at"] < until]
+
+
+def some_of(entries):
+    hosts = collections.Counter(entry["host"] for entry in entries if "host" in entry)
+    return f"{len(entries)}{f' of {dict(hosts)}' if hosts else ''}, from {entries[0]} to {entries[-1]}"
+
+
+class Ledger:
+    def __init__(self, folder):
+        folder.mkdir()
+        folder.chmod(0o755)
+        self.orders, self.lines = Book(folder / "orders"), Book(folder / "lines")
+        self.shipped, self.booked, self.collected = (Account(folder / name)
+                                                     for name in ("shipped", "booked", "collected"))
+        self.refused = []
+        self.retryable = set()
+        self.totals = collections.Counter()
+
+    def read(self):
+        for order in self.orders.new_entries():
+            if order["status"] == ACCEPTED:
+                self.totals["orders"] += 1
+                self.shipped.promise(order)
+                self.booked.promise(order)
+            else:
+                self.totals["refused"] += 1
+                self.refused.append(order)
+                if order["status"] == RETRYABLE:
+                    self.retryable.add(order["key"])
+        for line in self.lines.new_entries():
+            self.totals["log lines"] += 1
+            self.collected.promise(line)
+        for account in (self.shipped, self.booked, self.collected):
+            account.read()
+
+    def count(self, what):
+        self.read()
+        return self.totals[what]
+
+    def audit(self, allowed, seconds):
+        """Waits until all that has been accepted so far is done. Returns a sentence for each promise that was
+        broken since the last audit."""
+        now = time.monotonic()
+
+        def is_settled():
+            self.read()
+            return not (self.shipped.owed(-math.inf, now) or self.booked.owed(allowed.lost_until, now)
+                        or self.collected.owed(allowed.lost_until, now))
+
+        becomes_true(is_settled, seconds * SLACK)
+        return [*self.audit_orders(allowed, now), *self.audit_reader(self.booked, allowed, now),
+                *self.audit_reader(self.collected, allowed, now)]
+
+    def audit_orders(self, allowed, now):
+        if undone := self.write_off(self.shipped, now):
+            yield f"accepted orders were never shipped: {some_of(undone)}"
+        refused, self.refused = self.refused, []
+        if refused and not allowed.refusals:
+            yield f"orders were refused: {some_of(refused)}"
+        if done := self.retryable & self.shipped.done.keys():
+            self.retryable -= done
+            yield f"orders were shipped although they were refused as safe to retry: {sorted(done)}"
+        yield from self.audit_repeats(self.shipped, allowed.repeats, allowed.unflagged_jobs)
+
+    def audit_reader(self, account, allowed, now):
+        missing = self.write_off(account, now)
+        self.totals["missed"] += len(missing)
+        gaps, account.gaps = account.gaps, 0
+        if lost := [entry for entry in missing if entry["at"] >= allowed.lost_until]:
+            yield f"accepted messages were never {account.name} ({gaps} gaps): {some_of(lost)}"
+        elif not gaps and (lost := [entry for entry in missing if entry["host"] not in allowed.crashed]):
+            yield f"accepted messages were never {account.name}, and there was no gap: {some_of(lost)}"
+        if gaps and allowed.lost_until == -math.inf:
+            yield f"{gaps} gaps among the {account.name} messages"
+        yield from self.audit_repeats(account, allowed.repeats, False)
+
+    def audit_repeats(self, account, may_repeat, may_lack_flag):
+        again, account.again = account.again, []
+        self.totals[f"{account.name} again"] += len(again)
+        if again and not may_repeat:
+            yield f"{account.name} twice: {some_of(again)}"
+        elif not may_lack_flag and (unflagged := [entry for entry in again if not entry["repeat"]]):
+            yield f"{account.name} twice without the flag `repeat`: {some_of(unflagged)}"
+
+    @staticmethod
+    def write_off(account, now):
+        return [account.open.pop(entry["key"]) for entry in account.owed(-math.inf, now)]
