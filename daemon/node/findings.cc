@@ -177,10 +177,11 @@ private:
     }
 
     void beacons() {
-        // They come in, but no handshake succeeds.
+        // They come in, but no handshake succeeds. Nobody need answer a banned host.
+        const bool is_banned = facts_.keeping.own == gossip::Standing::out;
         for (const gossip::HeardSnapshot& heard : facts_.discovery.heard)
-            if (!heard.is_linked && !heard.is_alive && heard.span >= kHeardLongEnough &&
-                heard.age <= silence_max())
+            if (!is_banned && !heard.is_linked && !heard.is_alive &&
+                heard.span >= kHeardLongEnough && heard.age <= silence_max())
                 warn("port_blocked",
                      "beacons of " + config::to_text(heard.at) +
                          " arrive, but it does not answer: UDP port " + port_ +

@@ -166,6 +166,9 @@ TEST_CASE("a beacon without an answer is a blocked port, or another one than our
     facts.status.bound = {Endpoint::ipv4(0, 0, 0, 0, 5000)};
     CHECK(codes(facts) == Codes{"port_blocked"});
     CHECK_THAT(sentence(facts), Catch::Contains("udp port 5000 and host 10.0.0.2`"));
+    NodeFacts banned = facts;
+    banned.keeping.own = gossip::Standing::out;
+    CHECK(codes(banned) == Codes{"banned"});
     heard.span = 3s;
     CHECK(codes(facts).empty());
     heard.span = 60s;
