@@ -179,6 +179,8 @@ void DurableQueues::announce(Entry& entry) {
         if (at != Instant::max()) refresh_at_ = earliest(at, refresh_at_);
     };
     if (seat == nullptr) {
+        // The refusal would be a finding, although nobody here has done anything forbidden.
+        if (!services_.node.allows(services_.node.identity().id, entry.value.key())) return;
         if (time < entry.passes_on_from) return wake_at(entry.passes_on_from);
         wake_at(entry.passes_on_until);
     }
