@@ -118,9 +118,11 @@ void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from,
 
 void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now now) {
     const auto hint = beacons.handle(from, datagram, now);
-    if (!hint || links.find(hint->node) != nullptr) return;
+    if (!hint) return;
     const Member* member = membership.find(hint->node);
     const bool is_alive = member != nullptr && member->state == MemberState::alive;
+    if (member != nullptr && !is_alive) beacons.note_return(hint->node, member->since);
+    if (links.find(hint->node) != nullptr) return;
     if (is_alive && !overlay.is_small()) return;  // chosen from the directory, or not
     if (is_alive && overlay.is_spared_leaf(*member) && links.size() > 0) return;
     // All who hear a newcomer need not dial it at once: four of them are enough.

@@ -129,6 +129,11 @@ void Beacons::note(const wire::Beacon& beacon, const Endpoint& at, std::uint32_t
     heard.last = now;
 }
 
+void Beacons::note_return(const crypto::NodeId& node, Instant gone_since) {
+    Heard& heard = newest_.at(node);
+    if (heard.first < gone_since) heard.first = heard.last;
+}
+
 std::vector<EarSnapshot> Beacons::ears(Instant now) const {
     std::vector<EarSnapshot> result;
     for (const auto& [index, ear] : ears_) {

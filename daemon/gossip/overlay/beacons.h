@@ -41,6 +41,9 @@ public:
         Endpoint at;
     };
     std::optional<Hint> handle(const Endpoint& from, ByteView datagram, Now now);
+    // The node of the last Hint has been gone since then. It did answer its beacons of before, so
+    // HeardSnapshot::span begins anew.
+    void note_return(const crypto::NodeId& node, Instant gone_since);
 
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline() const;

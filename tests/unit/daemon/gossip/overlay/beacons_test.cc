@@ -336,6 +336,15 @@ TEST_CASE("who was heard lately is told, and for how long", "[beacon]") {
     CHECK(heard[0].span == 0s);
 }
 
+TEST_CASE("the beacons of a host that returns count from its return", "[beacon]") {
+    Scene scene;
+    for (const Duration now : {0s, 10s, 30s, 35s}) {
+        CHECK(scene.hears(7, beacon_of(7, kWallMs), after(now)));
+        if (now > 12s) scene.beacons.note_return(ground::node_of(7), after(12s).monotonic);
+    }
+    CHECK(scene.beacons.heard(after(35s).monotonic).at(0).span == 5s);
+}
+
 TEST_CASE("a host that beacons from several addresses is shown by the one that is known",
           "[beacon]") {
     Scene scene;
