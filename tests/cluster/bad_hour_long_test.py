@@ -26,8 +26,8 @@ CLONE_NEWNS = 0x20000
 DISK = 96 << 20  # bytes; a queue wants 32 MiB of them free
 LIFETIME = 60  # seconds, of a message by default
 LOSS_SHOWN_FOR = 600  # seconds for which `check` warns of missed messages
-# A reader on a busy machine may be so many seconds behind when a fault strikes, and take as long to catch up after it.
-READER_LAG = 10
+CATCH_UP = 10  # seconds for a host to fetch what it has missed; a guess for a busy machine
+GAP_WITHIN = 8  # seconds: a hole is reported when it has been known for five
 BACKLOG = 50  # jobs
 
 
@@ -69,12 +69,14 @@ class BadHour:
         self.review.say(f"  {(name := self.choices.choice(names))}")
         return name
 
-    def expiry_allowance(self):
-        """Until when messages may have expired before they could reach a host that was cut off until now."""
-        until = time.monotonic() - LIFETIME + READER_LAG
-        if until < self.struck_at - READER_LAG:
+    def allow_expiry(self, names):
+        """These hosts were cut off until now. Returns until when messages may have expired meanwhile, of which `check`
+        rightly warns there."""
+        until = time.monotonic() - LIFETIME + CATCH_UP
+        if until < self.struck_at:
             return -math.inf
-        self.review.monitor.lasting["messages_missed"] = time.monotonic() + RECOVERY + LOSS_SHOWN_FOR
+        for name in names:
+            self.review.monitor.lasting[name, "messages_missed"] = time.monotonic() + RECOVERY + LOSS_SHOWN_FOR
         return until
 
     @contextlib.contextmanager
@@ -129,8 +131,9 @@ class BadHour:
         self.endure()
         for name in apart:
             self.shop.lab.replug(name, "br")
-        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, lost_until=self.expiry_allowance())
         self.shop.await_members()
+        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, lost_until=self.allow_expiry(NAMES))
+        time.sleep(GAP_WITHIN)
         self.review.conclude(allowed, {"member_failed", "queue_copies"})
 
     def full_disk(self):
@@ -160,13 +163,15 @@ class BadHour:
             for name in banned:
                 self.shop.hearsay("admin", "network", "ban", name)
         self.require_warning("banned", banned)
+        silenced = dict.fromkeys(banned, time.monotonic())
         self.require_warning("queue_failed", others_than(*banned))
         self.review.await_orders()
         self.endure()
         for name in banned:
             self.shop.hearsay("admin", "network", "unban", name)
-        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, lost_until=self.expiry_allowance())
+        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, silenced=silenced)
         self.shop.await_members()
+        self.allow_expiry(banned)
         self.shop.hearsay(self.choices.choice(APPS), "queue", "retry", "shipping")
         cut_off = {(name, code) for name in banned for code in ("banned", "alone", "member_failed", "queue_copies")}
         self.review.conclude(allowed, {"queue_failed", "queue_retrying", *cut_off})
@@ -193,7 +198,7 @@ class BadHour:
         self.shop.hearsay("admin", "network", "role", "app", name)
         eventually(lambda: new.ask(op="queues")["queues"] and roles_on(new, new_key), "the new host to have its role")
         self.shop.start_programs(name, self.version)
-        self.review.conclude(Allowance(refusals=True, repeats=True, lost_until=died_at, crashed=(name,)),
+        self.review.conclude(Allowance(refusals=True, repeats=True, silenced={name: died_at}),
                              {"member_failed", "queue_retrying", "name_of_another_key"})
 
     def restart_of_all(self):
@@ -215,8 +220,11 @@ class BadHour:
             start_hosts([self.hosts[name]])
             self.shop.start_programs(name, self.version)
         self.shop.await_members()
-        self.review.conclude(Allowance(refusals=True, repeats=True, lost_until=stopped_at, crashed=tuple(crashed)),
-                             {"member_failed", "queue_retrying", "queue_copies", "alone"}, backoff=self.elapsed())
+        time.sleep(GAP_WITHIN)
+        allowed = Allowance(refusals=True, repeats=True, lost_until=stopped_at,
+                            silenced=dict.fromkeys(crashed, stopped_at))
+        self.review.conclude(allowed, {"member_failed", "queue_retrying", "queue_copies", "alone"},
+                             backoff=self.elapsed())
 
 
 FAULTS = {fault.__name__: fault for fault in (

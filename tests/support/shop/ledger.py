@@ -21,7 +21,14 @@ class Allowance:
     repeats: bool = False  # a job or a message may come again, with the `repeat` flag
     unflagged_jobs: bool = False  # and a job also without it
     lost_until: float = -math.inf  # a reader may get a gap in place of what was accepted before then
-    crashed: tuple = ()  # hosts whose messages of before `lost_until` may be missing without a gap
+    # Host -> when it crashed or was banned. What it had published until then may be missing without a gap.
+    silenced: dict = dataclasses.field(default_factory=dict)
+
+    def is_silenced(self, entry):
+        return entry["at"] < self.silenced.get(entry["host"], -math.inf)
+
+    def may_lose(self, entry):
+        return entry["at"] < self.lost_until or self.is_silenced(entry)
 
 
 class Book:
@@ -71,8 +78,11 @@ class Account:
                 self.done[key].add(by)
                 self.open.pop(key, None)
 
-    def owed(self, since, until):
-        return [entry for entry in self.open.values() if since <= entry["at"] < until]
+    def owed(self, until):
+        return [entry for entry in self.open.values() if entry["at"] < until]
+
+    def write_off(self, until):
+        return [self.open.pop(entry["key"]) for entry in self.owed(until)]
 
 
 def some_of(entries):
@@ -119,15 +129,15 @@ class Ledger:
 
         def is_settled():
             self.read()
-            return not (self.shipped.owed(-math.inf, now) or self.booked.owed(allowed.lost_until, now)
-                        or self.collected.owed(allowed.lost_until, now))
+            unread = self.booked.owed(now) + self.collected.owed(now)
+            return not self.shipped.owed(now) and all(map(allowed.may_lose, unread))
 
         becomes_true(is_settled, seconds * SLACK)
         return [*self.audit_orders(allowed, now), *self.audit_reader(self.booked, allowed, now),
                 *self.audit_reader(self.collected, allowed, now)]
 
     def audit_orders(self, allowed, now):
-        if undone := self.write_off(self.shipped, now):
+        if undone := self.shipped.write_off(now):
             yield f"accepted orders were never shipped: {some_of(undone)}"
         refused, self.refused = self.refused, []
         if refused and not allowed.refusals:
@@ -138,12 +148,12 @@ class Ledger:
         yield from self.audit_repeats(self.shipped, allowed.repeats, allowed.unflagged_jobs)
 
     def audit_reader(self, account, allowed, now):
-        missing = self.write_off(account, now)
+        missing = account.write_off(now)
         self.totals["missed"] += len(missing)
         gaps, account.gaps = account.gaps, 0
-        if lost := [entry for entry in missing if entry["at"] >= allowed.lost_until]:
+        if lost := [entry for entry in missing if not allowed.may_lose(entry)]:
             yield f"accepted messages were never {account.name} ({gaps} gaps): {some_of(lost)}"
-        elif not gaps and (lost := [entry for entry in missing if entry["host"] not in allowed.crashed]):
+        elif not gaps and (lost := [entry for entry in missing if not allowed.is_silenced(entry)]):
             yield f"accepted messages were never {account.name}, and there was no gap: {some_of(lost)}"
         if gaps and allowed.lost_until == -math.inf:
             yield f"{gaps} gaps among the {account.name} messages"
@@ -156,7 +166,3 @@ class Ledger:
             yield f"{account.name} twice: {some_of(again)}"
         elif not may_lack_flag and (unflagged := [entry for entry in again if not entry["repeat"]]):
             yield f"{account.name} twice without the flag `repeat`: {some_of(unflagged)}"
-
-    @staticmethod
-    def write_off(account, now):
-        return [account.open.pop(entry["key"]) for entry in account.owed(-math.inf, now)]

@@ -21,9 +21,9 @@ class Monitor:
     def __init__(self, hosts):
         self.hosts = hosts
         self.seen = {}  # by host and code
-        # Code -> until when a host may have it. Eight daemons share one machine with their programs, and perhaps with
-        # other tests, and `late` is about that machine.
-        self.lasting = {"late": math.inf}
+        # By host and code: until when it may have that finding. Eight daemons share one machine with their programs,
+        # and perhaps with other tests, and `late` is about that machine.
+        self.lasting = {(name, "late"): math.inf for name in hosts}
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 
@@ -43,7 +43,7 @@ class Monitor:
 
     def news_of(self, host):
         return {code: text for code, text in findings_of(host).items()
-                if time.monotonic() > self.lasting.get(code, -math.inf)}
+                if time.monotonic() > self.lasting.get((host.name, code), -math.inf)}
 
     def require_warning(self, code, names, seconds):
         """Yields a sentence for each of these hosts on which `hearsay check` does not come to warn of that."""
