@@ -8,6 +8,8 @@ what was published and delivered in it, and the memory and file descriptors of t
 Latency is that from a publisher to the eleven other undisturbed nodes. Its p99 has to be at most 100 ms
 in every minute.
 
+It alone shows that memory and descriptors stay flat: tests/cluster/bad_hour_long_test.py restarts every daemon.
+
 HEARSAY_BENCH_MINUTES sets how long (20); 0.5 is half a minute. It is not among the benchmarks that run
 unnamed."""
 import concurrent.futures
