@@ -69,13 +69,13 @@ class BadHour:
         self.review.say(f"  {(name := self.choices.choice(names))}")
         return name
 
-    def allow_expiry(self, names):
-        """These hosts were cut off until now. Returns until when messages may have expired meanwhile, of which `check`
-        rightly warns there."""
+    def allow_expiry(self):
+        """Hosts were cut off until now. Returns until when messages may have expired meanwhile, of which `check`
+        rightly warns."""
         until = time.monotonic() - LIFETIME + CATCH_UP
         if until < self.struck_at:
             return -math.inf
-        for name in names:
+        for name in NAMES:
             self.review.monitor.lasting[name, "messages_missed"] = time.monotonic() + RECOVERY + LOSS_SHOWN_FOR
         return until
 
@@ -132,7 +132,7 @@ class BadHour:
         for name in apart:
             self.shop.lab.replug(name, "br")
         self.shop.await_members()
-        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, lost_until=self.allow_expiry(NAMES))
+        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, lost_until=self.allow_expiry())
         time.sleep(GAP_WITHIN)
         self.review.conclude(allowed, {"member_failed", "queue_copies"})
 
@@ -163,16 +163,18 @@ class BadHour:
             for name in banned:
                 self.shop.hearsay("admin", "network", "ban", name)
         self.require_warning("banned", banned)
-        silenced = dict.fromkeys(banned, time.monotonic())
+        banned_at = time.monotonic()
         self.require_warning("queue_failed", others_than(*banned))
         self.review.await_orders()
         self.endure()
         for name in banned:
             self.shop.hearsay("admin", "network", "unban", name)
-        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True, silenced=silenced)
         self.shop.await_members()
-        self.allow_expiry(banned)
+        # What a host had accepted as it was banned is allowed again, so it is a gap if it has expired by now.
+        allowed = Allowance(refusals=True, repeats=True, unflagged_jobs=True,
+                            lost_until=min(self.allow_expiry(), banned_at), silenced=dict.fromkeys(banned, banned_at))
         self.shop.hearsay(self.choices.choice(APPS), "queue", "retry", "shipping")
+        time.sleep(GAP_WITHIN)
         cut_off = {(name, code) for name in banned for code in ("banned", "alone", "member_failed", "queue_copies")}
         self.review.conclude(allowed, {"queue_failed", "queue_retrying", *cut_off})
 
