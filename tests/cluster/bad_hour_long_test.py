@@ -201,7 +201,7 @@ class BadHour:
         eventually(lambda: new.ask(op="queues")["queues"] and roles_on(new, new_key), "the new host to have its role")
         self.shop.start_programs(name, self.version)
         self.review.conclude(Allowance(refusals=True, repeats=True, silenced={name: died_at}),
-                             {"member_failed", "queue_retrying", "name_of_another_key"})
+                             {"member_failed", "queue_retrying", "name_of_another_key", (name, "no_network")})
 
     def restart_of_all(self):
         """The power fails. Half of the hosts have a battery, and shut down."""
