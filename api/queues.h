@@ -63,6 +63,8 @@ struct Queue {
     // Jobs on this host's disk that no other holder is known to have.
     std::uint64_t only_here = 0;
     std::string problem = {};  // of this host's database, whether or not it is a holder
+    // Workers of this host that fail every job while others succeed.
+    std::uint64_t broken_here = 0;
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -79,6 +81,7 @@ struct Queue {
         field.required("oldest_age", self.oldest_age);
         field.required("only_here", self.only_here);
         field.sparse("problem", self.problem);
+        field.sparse("broken_here", self.broken_here);
         field.source(self.json);
     }
 };

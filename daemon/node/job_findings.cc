@@ -42,6 +42,10 @@ public:
             note("queue_full", "it is full, so publishers are refused",
                  {"hearsay queue show " + queue.name,
                   "hearsay queue create " + queue.name + " --max-jobs N --max-bytes SIZE"});
+        if (queue.broken_here > 0)
+            note("queue_broken_worker",
+                 "a worker on this host fails every job, while other workers succeed",
+                 {"hearsay queue show " + queue.name + " --state delayed"});
         judge_copies(queue);
         judge_disks(queue);
         if (!queue.counts) return;

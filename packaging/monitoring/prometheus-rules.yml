@@ -175,11 +175,11 @@ groups:
           description: "hearsay queue show {{ $labels.queue }} names them"
 
       - alert: HearsayQueueProblem
-        expr: max by (code) (hearsay_findings{code=~"queue_disk|queue_retrying"}) > 0
+        expr: max by (code) (hearsay_findings{code=~"queue_disk|queue_retrying|queue_broken_worker"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A queue's database or many of its jobs fail ({{ $labels.code }})"
+          summary: "A queue's database, a worker or many of its jobs fail ({{ $labels.code }})"
           description: "hearsay status names the queue and the cause"
 
       - alert: HearsayGroupLosesJobs

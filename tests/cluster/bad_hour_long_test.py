@@ -107,12 +107,12 @@ class BadHour:
         *command, _ = self.version.command("shipper", self.hosts[name], self.shop.ledger)
         self.shop.stop_program(name, "shipper")
         self.shop.start_program(name, "shipper", self.version, [*command, "/nonexistent"])
-        eventually(lambda: "/nonexistent" in (self.hosts[name].folder / "shipper.log").read_text(), "a job to fail")
+        self.require_warning("queue_broken_worker", [name])
         self.endure()
         self.review.note(self.shop.ledger.audit(Allowance(), RECOVERY))
         self.shop.stop_program(name, "shipper")
         self.shop.start_program(name, "shipper", self.version)
-        self.review.conclude(Allowance())
+        self.review.conclude(Allowance(), {(name, "queue_broken_worker")})
 
     def downstream_outage(self):
         """Every job fails. The pause between its attempts grows to about the length of the outage."""

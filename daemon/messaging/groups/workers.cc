@@ -76,7 +76,10 @@ bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
     const bool was_handed = worker.leases.erase(id) + worker.overdue.erase(id) > 0;
-    if (was_handed) worker.failures.clear();
+    if (was_handed) {
+        worker.failures.clear();
+        worker.lone_failures = 0;
+    }
     // A durable table forgets a job that waits for its next attempt.
     Job* const job =
         was_handed && jobs_.is_durable() ? jobs_.find_or_make(id, kNever) : jobs_.find(id);
@@ -118,7 +121,10 @@ bool Workers::is_own(const Job& job) const {
 void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
                         const JobRelease& how) {
     if (why == Return::failed) {
-        if (worker.failures.empty()) worker.failing_since = now.monotonic;
+        if (worker.failures.empty())
+            worker.failing_since = now.monotonic;
+        else if (jobs_.confirmed_at() > worker.failed_at)
+            ++worker.lone_failures;
         if (worker.failures.size() < kSuspectAfter) worker.failures.insert(id);
         worker.failed_at = now.monotonic;
     }
@@ -282,6 +288,12 @@ std::optional<Instant> Workers::next_deadline(Instant now) const {
 std::size_t Workers::count() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(workers_, [](const Worker& one) { return !one.queue.empty(); }));
+}
+
+std::size_t Workers::count_broken() const {
+    return static_cast<std::size_t>(std::ranges::count_if(workers_, [](const Worker& one) {
+        return one.failures.size() >= kSuspectAfter && one.lone_failures >= kBrokenAfter;
+    }));
 }
 
 }  // namespace hearsay::host

@@ -43,6 +43,9 @@ public:
     static constexpr Duration kLastAttemptWaits = std::chrono::seconds(10);
     // They do better while they hold a job, or have confirmed one within this time.
     static constexpr Duration kSuccessCountsFor = std::chrono::seconds(10);
+    // A suspect is broken, and needs a person, once it has failed so often while others succeeded.
+    // At its pace that takes ten seconds.
+    static constexpr std::uint32_t kBrokenAfter = 10;
     // In a durable queue the delay after a failure doubles from the first to the second.
     static constexpr Duration kBackoffMin = std::chrono::seconds(1);
     static constexpr Duration kBackoffMax = std::chrono::hours(1);
@@ -88,6 +91,7 @@ public:
     bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
     // Those that take new jobs.
     std::size_t count() const;
+    std::size_t count_broken() const;
     void set_self(MemberId self, const crypto::NodeId& host) {
         self_ = self;
         host_ = host;
@@ -116,7 +120,8 @@ private:
         std::set<JobId> failures;    // since its last success, up to kSuspectAfter
         Instant failing_since{};
         Instant failed_at{};
-        bool is_blamed = false;  // it is suspect, and others do better
+        std::uint32_t lone_failures = 0;  // since its last success, each after one of another
+        bool is_blamed = false;           // it is suspect, and others do better
 
         std::uint64_t room(Instant now) const;
         Fit fit_of(const Job& job, Instant now) const;

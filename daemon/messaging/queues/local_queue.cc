@@ -237,6 +237,7 @@ void LocalQueue::describe(api::Queue& listed, const Rosters& rosters) const {
             std::chrono::milliseconds(now.ms - std::min(now.ms, listed.counts->oldest_ms));
     listed.only_here = count_only_here();
     listed.problem = database_.problem();
+    if (seat_) listed.broken_here = seat_->member.group().workers().count_broken();
 }
 
 // ---- one turn -----------------------------------------------------------------------------------

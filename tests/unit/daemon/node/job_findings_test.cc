@@ -123,6 +123,12 @@ TEST_CASE("failed jobs are a finding with their causes, and so are many retries"
     CHECK_THAT(world.warnings().at(0), Catch::Contains(R"("no database" (8), "bad image" (2))"));
 }
 
+TEST_CASE("a broken worker is a finding on its host") {
+    JobWorld world;
+    world.queue.broken_here = 1;
+    CHECK(world.codes() == "queue_broken_worker");
+}
+
 TEST_CASE("each way in which a group loses jobs is a finding that points to queues") {
     JobWorld world;
     world.group.waiting = 3;
