@@ -295,14 +295,21 @@ void Judge::check_requests() {
             ", asked at " +
             std::to_string((network_.elapsed() - (network_.time() - request.asked)) / 1ms) + " ms,";
         check_runs(request, name);
-        // The time of a request to all hosts counts from when the flood has taken it.
+        // The time of a request to all hosts counts from when the flood has taken it, and on a full
+        // or lossy link it waits for that.
+        const bool may_wait = touches(history_.noise, request.asked, request.asked + kNewsTime);
+        const Duration taken_within = may_wait ? 5 * kNewsTime : kNewsTime;
         const Instant until =
-            request.asked + request.timeout + (request.is_for_one ? 1ms : kNewsTime);
+            request.asked + request.timeout + (request.is_for_one ? 1ms : taken_within);
         const HostHistory& asker = history_.hosts[request.asker];
         if (touches(asker.paused, request.asked, until) ||
             touches(asker.down, request.asked, until))
             continue;
-        if (!request.ended || *request.ended > until) object("request", name + " ends late");
+        if (!request.ended)
+            object("request", name + " never ends");
+        else if (*request.ended > until)
+            object("request", name + (request.is_for_one ? " for one," : " for all,") + " ends " +
+                                  std::to_string((*request.ended - until) / 1ms) + " ms late");
         if (request.has_responder && request.answers == 0 &&
             is_calm(request.asked - kCatchUp, until) &&
             !touches(history_.noise, request.asked - kCatchUp, until))
