@@ -1,10 +1,7 @@
-"""Real daemons on loopback, driven through their local API; the standard library only.
+"""Hosts on loopback, for unittest.
 
-Every daemon listens on 127.0.0.1 at a port of its own choice and sends no beacons, so nothing
-leaves this machine. Every wait is bounded.
+Each listens on 127.0.0.1 at a port of its own choice and sends no beacons, so nothing leaves this machine.
 """
-import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -12,82 +9,45 @@ import tempfile
 import unittest
 
 from support.api import Api
-from support.host import BUILD
+from support.host import COMMAND, DAEMON, Host
 from support.waiting import PATIENCE, eventually
 
-HEARSAYD = os.environ.get("HEARSAYD", str(BUILD / "daemon/hearsayd"))
-HEARSAY = os.environ.get("HEARSAY", str(BUILD / "client/hearsay"))
+HEARSAYD, HEARSAY = str(DAEMON), str(COMMAND)  # tests/compat puts the programs of a release here
 
 
-class Daemon:
-    """hearsayd in a folder of its own, which outlives stop() and start()."""
+class Daemon(Host):
+    """A Host in no network yet, whose configuration is given as text."""
 
     def __init__(self, folder, name, config=""):
-        self.folder = pathlib.Path(folder) / name
-        self.folder.mkdir()
-        self.name = name
-        self.process = None
-        self.environment = {}
+        super().__init__(name, folder, None)
+        self.state.rmdir()  # the daemon is to make it
         self.write_config(config)
-
-    @property
-    def state(self):
-        return self.folder / "state"
-
-    @property
-    def config_file(self):
-        return self.folder / "hearsay.toml"
-
-    @property
-    def log(self):
-        return (self.folder / "log").read_text() if (self.folder / "log").exists() else ""
 
     def write_config(self, more="", listen='addresses = ["127.0.0.1"]\nport = 0\n'):
         self.config_file.write_text(
             f'[node]\nname = "{self.name}"\nstate_dir = "{self.state}"\n'
             f"[listen]\n{listen}receive_buffer = \"128KiB\"\nsend_buffer = \"128KiB\"\n"
-            f'[api]\nsocket = "{self.folder}/api"\ngroup = ""\n' + (
+            f'[api]\nsocket = "{self.socket}"\ngroup = ""\n' + (
                 more if "[discovery]" in more else "[discovery]\nbeacon = false\n" + more))
 
-    def start(self, wait=True):
-        with (self.folder / "log").open("a") as log:
-            self.process = subprocess.Popen(
-                [HEARSAYD, "--config", str(self.config_file)], stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log, env={**os.environ, **self.environment})
-        if wait:
-            eventually(lambda: self.process.poll() is not None or self.answers(),
-                       f"{self.name} to answer")
-            assert self.process.poll() is None, f"{self.name} ended at once:\n{self.log}"
-        return self
+    def daemon_arguments(self):
+        return [HEARSAYD, "--config", str(self.config_file)]
 
-    def answers(self):
-        try:
-            with self.api() as api:
-                return api.call("ping")["ok"]
-        except (FileNotFoundError, ConnectionError):
-            return False
+    def command_line(self, *words):
+        return [HEARSAY, "--socket", str(self.socket), *words]
+
+    def start(self, wait=True):
+        super().start()
+        return self.wait_ready(PATIENCE) if wait else self
 
     def run_to_end(self):
         """Exit code and lines of a daemon that is expected not to stay."""
-        result = subprocess.run([HEARSAYD, "--config", str(self.config_file)], text=True,
-                                stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE,
-                                check=False)
+        result = subprocess.run(self.daemon_arguments(), text=True, stdin=subprocess.DEVNULL, capture_output=True,
+                                timeout=PATIENCE, check=False)
         return result.returncode, result.stderr.splitlines()
 
     def api(self):
-        return Api(self.folder / "api", PATIENCE, retry=False)
-
-    def call(self, op, payload=None, **keys):
-        with self.api() as api:
-            return api.call(op, payload, **keys)
-
-    def command_line(self, *words):
-        return [HEARSAY, "--socket", f"{self.folder}/api", *words]
-
-    def command(self, *words, text=True):
-        """What `hearsay WORDS` at this daemon does: exit code, output, errors."""
-        return subprocess.run(self.command_line(*words), stdin=subprocess.DEVNULL, text=text,
-                              capture_output=True, timeout=PATIENCE, check=False)
+        return Api(self.socket, PATIENCE, retry=False)
 
     def port(self):
         return int(self.call("status")["self"]["addresses"][0].rsplit(":", 1)[1])
@@ -95,17 +55,9 @@ class Daemon:
     def address(self):
         return f"127.0.0.1:{self.port()}"
 
-    def members(self):
-        return {m["name"]: m for m in self.call("members")["members"]}
-
     def stop(self, number=signal.SIGTERM):
         """The exit code."""
-        if self.process is None:
-            return None
-        if self.process.poll() is None:
-            self.process.send_signal(number)
-        code = self.process.wait(PATIENCE)
-        self.process = None
+        code, self.process = self.end(number, PATIENCE), None
         return code
 
 
