@@ -2,12 +2,10 @@
 """10 hosts on one LAN that speak two codecs: f1-f3 FlatBuffers only, p1-p3 prefer Protocol Buffers,
 b1-b3 prefer FlatBuffers and read both, and `odd` reads Protocol Buffers only. All messages arrive
 everywhere, once; who shares no codec is not linked, and says so on both sides."""
-import sys
-
 from support.api import Listener
 from support.broadcast import alive_count, publish_round, require_once_everywhere
 from support.host import BUILD
-from support.lab import Lab, main_of
+from support.lab import Lab, Skip, main_of
 from support.waiting import eventually, time_until
 
 PLUGIN = BUILD.absolute() / "wire/protobuf/codec-protobuf.so"
@@ -81,8 +79,7 @@ def test_refusal(lab):
 
 def test():
     if not PLUGIN.exists():
-        print("skipped: the Protocol Buffers codec is not built (HEARSAY_PROTOBUF)")
-        sys.exit(77)
+        raise Skip("needs the Protocol Buffers codec (HEARSAY_PROTOBUF)")
     with Lab() as lab:
         try:
             make_hosts(lab)

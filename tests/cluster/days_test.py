@@ -4,13 +4,12 @@ good, two networks share a LAN, a host reaches one other only, an address floats
 path carries less than Ethernet. After each, who is listed as what, and whether messages come once."""
 import itertools
 import shutil
-import sys
 import time
 
 from support.api import Listener
 from support.broadcast import publish_round, require_once_everywhere
-from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, names_of
-from support.lab import Lab, main_of, run
+from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, give_names
+from support.lab import run, run_in_one_lab
 from support.network_token import Network
 from support.waiting import eventually, time_until
 
@@ -129,15 +128,13 @@ def test_cloned(ground):
 def test_seed_moves(ground):
     """The name of a seed has another address than when the daemon started."""
     names = "127.0.0.1 localhost\n10.90.0.%d alpha.lab.test\n"
-    with names_of(ground.places["b"], names % 3):
-        a, b = ground.add("a", ALONE), ground.add("b", {**ALONE, "seeds": ["alpha.lab.test"]})
-        start(a, b)
-        time.sleep(3)
-        assert alive_at(b) == ["b"]
-        hosts_file = f"/etc/netns/{ground.places['b']}/hosts"
-        with open(hosts_file, "w", encoding="ascii") as file:
-            file.write(names % 1)
-        require_alive(a, b, timeout=30, what="the seed's new address is found")
+    a, b = ground.add("a", ALONE), ground.add("b", {**ALONE, "seeds": ["alpha.lab.test"]})
+    hosts_file = give_names(b, names % 3)
+    start(a, b)
+    time.sleep(3)
+    assert alive_at(b) == ["b"]
+    hosts_file.write_text(names % 1)
+    require_alive(a, b, timeout=30, what="the seed's new address is found")
 
 
 def test_seed_gone(ground):
@@ -244,21 +241,5 @@ TESTS = (test_reinstalled, test_renamed, test_cloned, test_seed_moves, test_seed
          test_two_networks, test_one_friend, test_floating_address, test_small_mtu)
 
 
-def test():
-    wanted = sys.argv[1:]
-    with Lab() as lab:
-        try:
-            ground = Ground(lab)
-            for each in TESTS:
-                if wanted and each.__name__ not in wanted:
-                    continue
-                each(ground)
-                ground.clear()
-                print(f"{each.__name__}: good", flush=True)
-        except BaseException:
-            print(lab.logs())
-            raise
-
-
 if __name__ == "__main__":
-    main_of(test)
+    run_in_one_lab(*TESTS, ground=Ground, after=Ground.clear)

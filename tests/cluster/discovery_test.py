@@ -4,8 +4,8 @@ members, another member's news, a subnet scan, `hearsay connect`. And beacons fo
 come and go. One network of namespaces, fresh daemons for each way."""
 import json
 
-from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, are_linked, names_of, require_none
-from support.lab import Lab, main_of, run
+from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, are_linked, give_names, require_none
+from support.lab import run, run_in_one_lab
 from support.waiting import eventually, time_until
 
 
@@ -19,14 +19,16 @@ class Ground:
         self.places = {name: lab.add_place(name, "br", f"10.88.0.{number}/24")
                        for number, name in enumerate("abc", 1)}
 
-    def start(self, **discovery):
-        """Starts a fresh daemon for each name; the hosts."""
+    def start(self, names="", **discovery):
+        """Starts a fresh daemon for each host, with `names` as its /etc/hosts; the hosts."""
         self.stop()
         self.round += 1
         hosts = []
         for name, keys in discovery.items():
             host = self.lab.add_host(f"{name}{self.round}", self.places[name], discovery=keys,
                                      listen=SMALL_BUFFERS)
+            if names:
+                give_names(host, names)
             host.start()
             hosts.append(host)
         for host in hosts:
@@ -53,9 +55,9 @@ def test_seed_by_address(ground):
 
 
 def test_seed_by_name(ground):
-    with names_of(ground.places["b"], "127.0.0.1 localhost\n10.88.0.1 alpha.lab.test\n"):
-        hosts = ground.start(a=ALONE, b={**ALONE, "seeds": ["alpha.lab.test"]})
-        require_link("a seed's name", *hosts)
+    hosts = ground.start(names="127.0.0.1 localhost\n10.88.0.1 alpha.lab.test\n",
+                         a=ALONE, b={**ALONE, "seeds": ["alpha.lab.test"]})
+    require_link("a seed's name", *hosts)
 
 
 def test_beacon(ground):
@@ -150,16 +152,5 @@ TESTS = (test_nothing, test_seed_by_address, test_seed_by_name, test_beacon, tes
          test_news_of_a_third, test_scan, test_scan_by_reload, test_connect, test_interfaces)
 
 
-def test():
-    with Lab() as lab:
-        try:
-            ground = Ground(lab)
-            for each in TESTS:
-                each(ground)
-        except BaseException:
-            print(lab.logs())
-            raise
-
-
 if __name__ == "__main__":
-    main_of(test)
+    run_in_one_lab(*TESTS, ground=Ground)

@@ -5,11 +5,10 @@ import json
 import shutil
 import socket
 import subprocess
-import sys
 import time
 
 from support.host import DAEMON
-from support.lab import Lab, main_of, run
+from support.lab import run, run_in_one_lab
 from support.network_token import Network, beacon, hello
 from support.waiting import eventually, time_until
 
@@ -349,27 +348,12 @@ def test_small_buffer(ground):
             command="sysctl -w net.core.rmem_max=268435456")
 
 
-TESTS = [
-    [test_healthy, test_not_running, test_no_network, test_missing_interface, test_interface_down,
-     test_no_carrier, test_no_multicast_flag, test_small_mtu, test_small_buffer, test_unknown_seed],
-    [test_port_blocked, test_policy_drops, test_multicast_blocked],
-    [test_silent_seed, test_nobody_there, test_no_way, test_wrong_network, test_wrong_secret,
-     test_clock_of_another, test_own_clock, test_duplicate_identity],
-]
-
-
-def test(tests):
-    with Lab() as lab:
-        try:
-            ground = Ground(lab)
-            for each in tests:
-                each(ground)
-                ground.stop()
-        except BaseException:
-            print(lab.logs())
-            raise
+TESTS = (test_healthy, test_not_running, test_no_network, test_missing_interface, test_interface_down,
+         test_no_carrier, test_no_multicast_flag, test_small_mtu, test_small_buffer, test_unknown_seed,
+         test_port_blocked, test_policy_drops, test_multicast_blocked,
+         test_silent_seed, test_nobody_there, test_no_way, test_wrong_network, test_wrong_secret,
+         test_clock_of_another, test_own_clock, test_duplicate_identity)
 
 
 if __name__ == "__main__":
-    chosen = [int(number) - 1 for number in sys.argv[1:]] or range(len(TESTS))
-    main_of(lambda: test([each for part in chosen for each in TESTS[part]]))
+    run_in_one_lab(*TESTS, ground=Ground, after=Ground.stop)

@@ -7,7 +7,7 @@ import random
 import select
 import socket
 
-from support.lab import Lab, Skip, main_of, run
+from support.lab import Skip, run, run_in_one_lab
 
 SEED = int(os.environ.get("HEARSAY_SEED", "1"))
 CONDITIONS = [["-i eth0", "! -i eth0", "-i eth+", "-i lo"], ["-s 10.89.0.0/16", "! -s 10.0.0.0/8", "-d 10.89.0.1"],
@@ -81,12 +81,5 @@ def test_legacy(gate):
         gate.check("; ".join(f"iptables-legacy {rule}" for rule in rules))
 
 
-def test():
-    with Lab() as lab:
-        gate = Gate(lab)
-        test_devices(gate)
-        test_legacy(gate)
-
-
 if __name__ == "__main__":
-    main_of(test)
+    run_in_one_lab(test_devices, test_legacy, ground=Gate)

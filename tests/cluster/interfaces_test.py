@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """Hosts as people have them find each other by beacons alone: without IPv4, behind 40 interfaces of
 containers, with an interface that comes late or comes back, with one address on two interfaces."""
-import time
 
 from support.discovery import BEACONS, SMALL_BUFFERS, are_linked, require_none
-from support.lab import Lab, main_of, run
+from support.lab import run, run_in_one_lab
 from support.waiting import eventually, time_until
 
 CONTAINERS = 40
@@ -145,17 +144,5 @@ TESTS = (test_carrier_before_running, test_ipv6_only, test_many_interfaces, test
          test_one_address_twice, test_members_shows_ipv4_before_link_local)
 
 
-def test():
-    with Lab() as lab:
-        try:
-            for each in TESTS:
-                each(lab)
-        except BaseException:
-            print(lab.logs())
-            raise
-
-
 if __name__ == "__main__":
-    started = time.monotonic()
-    main_of(test)
-    print(f"{time.monotonic() - started:.0f} s")
+    run_in_one_lab(*TESTS)

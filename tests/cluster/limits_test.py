@@ -13,9 +13,10 @@ import socket
 import subprocess
 import time
 
+from support import machine
 from support.api import connect
 from support.host import end_with_parent
-from support.lab import Lab, Skip, main_of, run
+from support.lab import Skip, run, run_in_one_lab
 from support.waiting import SLACK, eventually
 
 F_SETPIPE_SZ = 1031
@@ -144,6 +145,7 @@ def greedy_nobody(path):
 
 def test_greedy_user(lab):
     """One user's leak shuts out neither root nor itself from being named."""
+    machine.require(machine.OTHER_USERS)
     host = lab.add_host("leak", api={"clients": 40})
     host.start()
     host.wait_ready()
@@ -305,16 +307,5 @@ TESTS = (test_removed_socket, test_typed_bytes, test_late_name, test_full_disk, 
          test_little_memory, test_greedy_user, test_many_clients)
 
 
-def test():
-    with Lab() as lab:
-        try:
-            for each in TESTS:
-                each(lab)
-                print(f"{each.__name__}: good", flush=True)
-        except BaseException:
-            print(lab.logs())
-            raise
-
-
 if __name__ == "__main__":
-    main_of(test)
+    run_in_one_lab(*TESTS)

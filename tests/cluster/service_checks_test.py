@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 from support.host import COMMAND
+from support.machine import OTHER_USERS, needs
 from support.serving import Served, is_running, lines_of, main, until
 
 
@@ -22,17 +23,22 @@ class Checks(Served):
         a.offer("garbled", check=["sh", "-c", r"printf '\033[2J\377\"'; head -c 1048576 /dev/zero; exit 2"])
         a.offer("missing", check=["/no/such/program"])
         a.offer("stranger", user="no-such-user")
-        a.offer("nobody", check=["sh", "-c", "echo $(id -un) $HEARSAY_PORT; exit 1"], user=None)
         a.serve()
         self.wait_for_verdict(a, "loud", "well")
         self.assertLess(len(self.wait_for_verdict(a, "garbled", "exit 2: ?[2J?")), 220)
         self.wait_for_verdict(a, "missing", "cannot run /no/such/program: No such file")
         self.wait_for_verdict(a, "stranger", "there is no user no-such-user")
-        self.wait_for_verdict(a, "nobody", "exit 1: nobody 8080")
         self.wait_for_verdict(a, "hangs", "took longer than 2s")
         until(lambda: not is_running(lines_of(self.notes)[0]), "what the check has started ends with it")
         self.assertEqual(a.serve().wait(30), 1)
         self.assertIn("it is already running", a.said())
+
+    @needs(OTHER_USERS)
+    def test_a_command_without_a_user_runs_as_nobody(self):
+        a, = self.lan(1)
+        a.offer("nobody", check=["sh", "-c", "echo $(id -un) $HEARSAY_PORT; exit 1"], user=None)
+        a.serve()
+        self.wait_for_verdict(a, "nobody", "exit 1: nobody 8080")
 
     def test_one_that_flaps_stays_out_until_it_is_steady(self):
         a, = self.lan(1)
@@ -44,6 +50,7 @@ class Checks(Served):
         self.assertEqual(a.said().count("web: well"), 3)
         self.assertIn("it is flapping", a.said())
 
+    @needs(OTHER_USERS)
     def test_http_and_tcp_on_this_host(self):
         a, b = self.lan(2)
         server = a.start(sys.executable, "-um", "http.server", "8080", "-d", a.folder / "services.d")

@@ -10,7 +10,8 @@ import time
 
 from support.host import ROOT
 from support.lab import run
-from support.serving import ZONE, Served, main, needs, until
+from support.machine import OTHER_USERS, needs
+from support.serving import ZONE, Served, main, until
 
 UNPACKED = ROOT / "build/resolved"  # by tests/tools/unpack_resolved.py
 RESOLVED = os.environ.get("HEARSAY_RESOLVED") or str(
@@ -143,11 +144,11 @@ class Names(Served):
         own = a.host.ask(op="members")["members"][0]["addresses"]
         self.assertEqual([address.split(":")[0] for address in own], [a.address])
 
-    @needs(RESOLVED, "dnsmasq", "dbus-daemon")
+    @needs(RESOLVED, "dnsmasq", "dbus-daemon", OTHER_USERS)
     def test_behind_systemd_resolved_with_a_plain_resolv_conf(self):
         self.assert_the_recipe_works(resolv_conf="nameserver {}\n")
 
-    @needs(RESOLVED, "dnsmasq", "dbus-daemon")
+    @needs(RESOLVED, "dnsmasq", "dbus-daemon", OTHER_USERS)
     def test_behind_systemd_resolved_with_global_servers(self):
         self.assert_the_recipe_works(resolved_conf="DNS={}\nDomains=~.\n")
 

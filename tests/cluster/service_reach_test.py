@@ -11,7 +11,8 @@ import struct
 import threading
 
 from support.lab import run
-from support.serving import Served, lines_of, main, needs, until
+from support.machine import needs
+from support.serving import Served, lines_of, main, until
 
 V6 = "fd81::1"
 SECOND = "10.81.0.51"

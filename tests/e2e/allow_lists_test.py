@@ -1,9 +1,7 @@
 """Accounts with an allow list, at real daemons: what they may do, and that they take nothing from others."""
 import json
-import os
-import sys
-import unittest
 
+from support import machine
 from support.api import Refused
 from support.bad_days import DAY
 from support.harness import Case, key_of
@@ -221,7 +219,4 @@ class AllowLists(Case):
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print("skipped: other uids take root")
-        sys.exit(77)
-    unittest.main(verbosity=2)
+    machine.main(machine.OTHER_USERS)

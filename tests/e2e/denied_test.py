@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 
+from support import machine
 from support.background import Background
 from support.documents import ROOT
 from support.harness import HEARSAY
@@ -17,11 +18,7 @@ AS_USER = ["setpriv", "--reuid=54321", "--regid=0", "--clear-groups"]
 ROOT_ONLY = '[[api.topic]]\nmatch = "db/*"\nread = ["root"]\nwrite = ["root"]\n'
 
 
-def can_switch_user():
-    return shutil.which("setpriv") and subprocess.run([*AS_USER, "true"], capture_output=True).returncode == 0
-
-
-@unittest.skipUnless(can_switch_user(), "needs root")
+@machine.needs(machine.OTHER_USERS)
 class Denied(SharedNetwork):
     NAMES = ("alpha",)
 

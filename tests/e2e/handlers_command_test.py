@@ -5,6 +5,7 @@ import signal
 import subprocess
 import unittest
 
+from support import machine
 from support.handlers import HandlersCase
 from support.waiting import PATIENCE, eventually
 
@@ -63,7 +64,7 @@ class Commands(HandlersCase):
     def test_the_unit_gives_commands_no_mounts_of_their_own(self):
         self.assertNotRegex(UNIT.read_text(), r"(?m)^(Protect|Private|ReadOnly|ReadWrite|Inaccessible|Bind)")
 
-    @unittest.skipUnless(os.getuid() == 0, "only root becomes another user")
+    @machine.needs(machine.OTHER_USERS)
     def test_any_user_may_open_its_input_and_outputs(self):
         self.handlers.write_file("job", '[[on]]\ntopic = "t"\nfrom = ["*"]\nuser = "nobody"\n'
                                         'run = ["/bin/sh", "-c", "echo $(id -un; cat /dev/stdin) > /dev/stderr"]\n')

@@ -5,6 +5,7 @@ import shutil
 import signal
 import unittest
 
+from support import machine
 from support.orders import OrdersCase, new_id, order_text, state_of
 from support.waiting import eventually
 
@@ -36,7 +37,7 @@ class Orders(OrdersCase):
             self.assertEqual(state_of(self.finish(step, *noting, **more)), ("failed", "bad_order"))
         self.assertEqual(self.written(), [])
 
-    @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
+    @machine.needs(machine.OTHER_USERS)
     def test_a_script_and_a_directory_have_only_the_rights_of_the_tables_user(self):
         self.service.write_file("run", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n')
         eventually(lambda: self.finish("start", "true")["user"] == "nobody", "the new table")

@@ -4,6 +4,7 @@ import shutil
 import subprocess
 import unittest
 
+from support import machine
 from support.handlers import HandlersCase
 from support.harness import HEARSAY
 from support.waiting import PATIENCE, eventually
@@ -11,7 +12,7 @@ from support.waiting import PATIENCE, eventually
 USER = 54321  # has no account, and is in the socket's group
 
 
-@unittest.skipUnless(os.geteuid() == 0, "only root becomes another user")
+@machine.needs(machine.OTHER_USERS)
 class Trust(HandlersCase):
     def setUp(self):
         super().setUp()

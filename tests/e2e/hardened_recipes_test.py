@@ -1,12 +1,11 @@
 """What the recipes in packaging/image allow, with their own words, on daemons without containers."""
-import os
 import pathlib
 import re
-import shutil
 import subprocess
 import textwrap
 import unittest
 
+from support import machine
 from support.api import Refused
 from support.documents import ROOT
 from support.harness import Case
@@ -17,7 +16,7 @@ COMPOSE, DAEMONSET = ((IMAGE / name).read_text() for name in ("beside-app.yaml",
 
 
 class Recipes(Case):
-    @unittest.skipUnless(os.geteuid() == 0, "other uids take root")
+    @machine.needs(machine.OTHER_USERS)
     def test_an_application_is_no_administrator(self):
         self.assertIn("./rights.toml:/etc/hearsay/conf.d/", COMPOSE)
         self.assertIn("{name: config, mountPath: /etc/hearsay/conf.d,", DAEMONSET)
@@ -52,7 +51,7 @@ class Recipes(Case):
         version = (ROOT / "config/version.txt").read_text().strip()
         self.assertEqual(set(re.findall(r"image: hearsay:(.*)", COMPOSE + DAEMONSET)), {version})
 
-    @unittest.skipUnless(shutil.which("systemd-sysusers") and os.geteuid() == 0, "it takes root and systemd-sysusers")
+    @machine.needs("systemd-sysusers", machine.OTHER_USERS)
     def test_the_image_has_the_accounts_of_the_package_with_the_numbers_of_the_recipes(self):
         def accounts(file):
             root = pathlib.Path(self.folder, file.name)

@@ -1,10 +1,10 @@
 """An Ansible inventory in --to-file selects the machines that Ansible would reach, or is refused."""
 import json
 import pathlib
-import shutil
 import subprocess
 import unittest
 
+from support import machine
 from support.harness import Case, key_of
 from support.waiting import eventually
 
@@ -71,14 +71,12 @@ class HostFile(Case):
             done = self.a.command("run", "--dry-run", "--to-file", self.file, *words.split())
             self.assertEqual((done.returncode, "db1" in done.stdout), (code, False), words)
 
-    @unittest.skipUnless(shutil.which("ssh"), "it needs ssh")
+    @machine.needs("ssh")
     def test_an_ssh_alias_stands_for_its_host_name(self):
         aliases = pathlib.Path(self.folder, "ssh_config")
         aliases.write_text(f"Host prod-db\n HostName 127.0.0.2\nHost staging-db\n HostName {STAGING}\n")
         # Without a network, so that no name server is asked for the alias.
-        apart = ["unshare", "-rmn", "sh", "-c", 'mount --bind "$0" /etc/ssh/ssh_config && exec "$@"', aliases]
-        if subprocess.run([*apart, "true"], check=False).returncode != 0:
-            self.skipTest("no mount namespace can be made")
+        apart = [*machine.unshare("-mn"), "sh", "-c", 'mount --bind "$0" /etc/ssh/ssh_config && exec "$@"', aliases]
         for alias, code in (("prod-db", 0), ("staging-db", 2)):
             self.file.write_text(f"db1 ansible_host={alias}\n")
             done = subprocess.run(apart + self.a.command_line("run", "--dry-run", "--to-file", self.file),
@@ -91,9 +89,7 @@ class HostFile(Case):
         self.assert_refused("db1 ansible_host=127.0.1.1 ansible_connection=local\n", "which is the member alpha")
         hosts = pathlib.Path(self.folder, "etc-hosts")
         hosts.write_text("127.0.1.1 alpha.example.test\n")
-        with_hosts = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
-        if subprocess.run([*with_hosts, "true"], check=False).returncode != 0:
-            self.skipTest("no mount namespace can be made")
+        with_hosts = [*machine.unshare("--mount"), "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
         self.file.write_text("alpha ansible_host=alpha.example.test\n")
         listed = subprocess.check_output(with_hosts + self.a.command_line("members", "--json", "--to-file", self.file))
         self.assertEqual([member["name"] for member in json.loads(listed)["members"]], ["alpha"])

@@ -1,11 +1,11 @@
 """Start, reload, leave, stop, restart, and every way in which a start is refused."""
-import os
 import signal
 import socket
 import subprocess
 import time
 import unittest
 
+from support import machine
 from support.harness import HEARSAYD, Case, alive
 from support.waiting import SLACK, eventually
 
@@ -295,7 +295,7 @@ class Refusals(Case):
         self.assertRegex(result.stdout, r"^hearsayd \d+\.\d+\.\d+\n$")
 
 
-@unittest.skipUnless(os.geteuid() == 0, "needs root to mount a small tmpfs")
+@machine.needs(machine.NAMESPACES)
 class FullDisk(Case):
     def test_gossip_goes_on_with_a_full_disk(self):
         a, b = self.network_of("alpha", "beta")

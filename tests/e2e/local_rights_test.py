@@ -7,8 +7,8 @@ import signal
 import subprocess
 import sys
 import tempfile
-import unittest
 
+from support import machine
 from support.api import Refused
 from support.harness import Case, alive
 from support.waiting import eventually
@@ -179,19 +179,16 @@ class Rights(Case):
 
 def run_with_accounts():
     """Again, in a mount namespace whose /etc/passwd has the accounts."""
-    if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
-        print("skipped: other accounts take root and a mount namespace")
-        return 77
+    if "HEARSAY_PASSWD" in os.environ:
+        return
     with tempfile.NamedTemporaryFile("w") as passwd:
         passwd.write("".join(f"{name}:x:{uid}:{uid}::/:/bin/false\n" for name, uid in ACCOUNTS.items()))
         passwd.write(pathlib.Path("/etc/passwd").read_text())
         passwd.flush()
-        return subprocess.run(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/passwd; exec "$@"',
-                               passwd.name, sys.executable, *sys.argv], check=False,
-                              env={**os.environ, "HEARSAY_PASSWD": passwd.name}).returncode
+        sys.exit(subprocess.run(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/passwd; exec "$@"',
+                                 passwd.name, sys.executable, *sys.argv], check=False,
+                                env={**os.environ, "HEARSAY_PASSWD": passwd.name}).returncode)
 
 
 if __name__ == "__main__":
-    if "HEARSAY_PASSWD" not in os.environ:
-        sys.exit(run_with_accounts())
-    unittest.main()
+    machine.main(machine.OTHER_USERS, machine.NAMESPACES, prepare=run_with_accounts)

@@ -13,6 +13,7 @@ import sys
 import tempfile
 import unittest
 
+from support import machine
 from support.harness import HEARSAY, HEARSAYD
 from support.host import BUILD, end_with_parent
 from support.waiting import PATIENCE, eventually
@@ -367,12 +368,9 @@ class Imaging(Host):
         self.assertEqual((tree(home), tree("/var/lib")), ([".config/hearsay/hearsay.toml"], ["hearsay/identity"]))
 
 
-if __name__ == "__main__":
+def go_apart():
     if "HEARSAY_IS_APART" not in os.environ:
         apart = ["unshare", "--mount", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"]
-        if os.geteuid() != 0 or subprocess.run([*apart, "true"], check=False).returncode != 0:
-            print("skipped: needs root, for namespaces with several users")
-            sys.exit(77)
         with tempfile.TemporaryDirectory() as scratch:
             sys.exit(subprocess.run([*apart, sys.executable, *sys.argv], check=False,
                                     env={**os.environ, "HEARSAY_IS_APART": scratch}).returncode)
@@ -380,6 +378,9 @@ if __name__ == "__main__":
     assert not os.path.samefile("/proc/self/ns/mnt", f"/proc/{os.getppid()}/ns/mnt"), "not in a namespace of its own"
     os.umask(0o022)
     make_private_etc(os.environ["HEARSAY_IS_APART"])
-    unittest.main()
+
+
+if __name__ == "__main__":
+    machine.main(machine.OTHER_USERS, machine.NAMESPACES, "ip", prepare=go_apart)
 else:
     raise unittest.SkipTest("run this file as a program: it needs namespaces of its own")

@@ -10,6 +10,7 @@ import tomllib
 import unittest
 import zipfile
 
+from support import machine
 from support.harness import Case
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -43,7 +44,7 @@ class Packing(Case):
             self.assertLessEqual({"__init__.py", "py.typed", "LICENSE"},
                                  set(map(os.path.basename, wheel.namelist())))
 
-    @unittest.skipUnless(shutil.which("podman") and os.geteuid() == 0, "needs podman and root")
+    @machine.needs("podman", machine.NAMESPACES)
     def test_the_image_is_made_twice(self):
         """By podman, with a store of its own; one file stands for Debian."""
         tree = self.copy("packaging/image/image.sh", "config/version.txt")

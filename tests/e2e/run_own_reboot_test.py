@@ -2,6 +2,7 @@
 import subprocess
 import unittest
 
+from support import machine
 from support.orders import OrdersCase, new_id, order_text
 from support.run_scenarios import Reboots, stand_in
 from support.waiting import PATIENCE, eventually
@@ -17,6 +18,8 @@ class OwnReboot(OrdersCase):
 
     def await_sleeps(self, count):
         """Until so many commands are in their long sleep."""
+        machine.require("ps")
+
         def sleeps():
             rows = [line.split(None, 2) for line in subprocess.run(
                 ["ps", "-eo", "pid=,ppid=,args="], capture_output=True, text=True, check=True).stdout.splitlines()]

@@ -3,13 +3,11 @@ import os
 import pathlib
 import signal
 import subprocess
-import unittest
 
+from support import machine
 from support.runs import RunCase
 from support.sharing_accounts import USERS, as_user, use_private_accounts
 from support.waiting import PATIENCE, eventually
-
-setUpModule = use_private_accounts
 
 
 class Scripts(RunCase):
@@ -76,4 +74,4 @@ class Scripts(RunCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=use_private_accounts)

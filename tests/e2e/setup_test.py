@@ -202,7 +202,8 @@ class Setup(Case):
                 ("--allow-run *", "name a role", 2), ("--allow-files app=web", "tags and names grant nothing", 2),
                 ("--tag zone", "KEY=VALUE", 2), ("--tag a=b,c=d", "its own --tag", 2), ("--tag Zone=b", "node.tags", 2),
                 ("--tag app=db", "twice", 2), ("--create Office!", "1 to 32", 2), ("--seed a:b", "--seed", 2),
-                ("--enable wep", 'did you mean "web"', 2), ("--socket /nowhere", "not the socket", 2),
+                ("--enable wep", 'did you mean "web"', 2),
+                ("--socket /nowhere --dry-run", "not the socket", 2),  # else a user is first told to use sudo
                 ("--allow-run ops --run-as no-such-user", "no user", 1), ("--join", "no token", 1),
                 (f"--create office --token-file {token}", "omit --create", 1),
                 (f"--create office --token-file {host.etc}/hearsay.toml", "holds no token", 1)):

@@ -13,6 +13,7 @@ import threading
 import time
 import unittest
 
+from support import machine
 from support.sharing import MIB, PIECE, SharingCase, noise, overwrite
 from support.waiting import PATIENCE, eventually
 
@@ -126,11 +127,10 @@ class BadDay(SharingCase):
         self.assertTrue((beta.folder / "a").read_bytes() == shared)
 
     def test_a_disk_that_fills_is_told_and_it_goes_on_when_there_is_room(self):
-        if subprocess.run(["unshare", "-m", "true"], capture_output=True).returncode != 0:
-            self.skipTest("no mount namespace can be made")
+        apart = machine.unshare("--mount")
         alpha, beta = self.hosts(alpha=SLOW, beta=None)
         beta.folder.mkdir()
-        beta.start("unshare", "-m", "sh", "-c", 'mount -t tmpfs -o size=6m none "$0" && exec "$@"', beta.folder)
+        beta.start(*apart, "sh", "-c", 'mount -t tmpfs -o size=6m none "$0" && exec "$@"', beta.folder)
         beta.folder = pathlib.Path(f"/proc/{beta.service.pid}/root{beta.folder}")
         image = self.original("a", noise(4 * MIB))
         alpha.do("share", image, "--no-wait")
@@ -158,6 +158,7 @@ class BadDay(SharingCase):
         time.sleep(1.5)
         self.assertLessEqual(alpha.sent(), sent + PIECE + 1)
 
+    @machine.needs("openssl")
     def test_a_key_is_served_only_once_a_member_has_named_it(self):
         alpha, beta = self.hosts(alpha={}, beta=None)
         pem = f"{self.folder}/guest.pem"

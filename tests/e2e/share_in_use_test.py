@@ -5,12 +5,12 @@ import shutil
 import subprocess
 import unittest
 
+from support import machine
 from support.harness import Case
 from support.sharing import MIB, SharingCase, contents, noise
 from support.sharing_accounts import HEARSAY, USERS, as_user, start_hosts, use_private_accounts
 from support.waiting import eventually
 
-setUpModule = use_private_accounts
 SEED = int(os.environ.get("HEARSAY_SEED", "1"))
 
 
@@ -253,4 +253,4 @@ class OwnNetwork(SharingCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=use_private_accounts)

@@ -1,13 +1,11 @@
 """When hearsay-files checks files.senders, and what counts there in a network that is not trusted."""
 import subprocess
-import unittest
 
+from support import machine
 from support.harness import alive
 from support.sharing import MIB, PIECE, FileHost, SharingCase, noise
 from support.sharing_accounts import Host, as_user, start_hosts, use_private_accounts
 from support.waiting import eventually
-
-setUpModule = use_private_accounts
 
 
 class Permission(SharingCase):
@@ -86,4 +84,4 @@ class Permission(SharingCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=use_private_accounts)

@@ -13,12 +13,11 @@ import subprocess
 import threading
 import unittest
 
+from support import machine
 from support.harness import Case, alive
 from support.sharing import MIB, PIECE, SharingCase, noise
 from support.sharing_accounts import TOPIC, USERS, as_user, start_hosts, use_private_accounts
 from support.waiting import PATIENCE, eventually
-
-setUpModule = use_private_accounts
 
 
 def can_read(user, path):
@@ -37,6 +36,7 @@ class Guest:
     """Speaks the transfer protocol in the place of a member's service."""
 
     def __init__(self, folder):
+        machine.require("openssl")
         self.pem = f"{folder}/guest-{os.urandom(4).hex()}.pem"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=guest",
                         "-keyout", f"{self.pem}.key", "-out", self.pem], check=True, capture_output=True)
@@ -365,4 +365,4 @@ class SealedAfterBan(SharingCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=use_private_accounts)

@@ -9,6 +9,7 @@ import subprocess
 import time
 import unittest
 
+from support import machine
 from support.bad_days import set_clock
 from support.handlers import Handlers
 from support.harness import Case, alive
@@ -16,8 +17,6 @@ from support.host import BUILD
 from support.sharing import MIB, PIECE, SharingCase, noise
 from support.sharing_accounts import HEARSAY, TOPIC, USERS, as_user, start_hosts, use_private_accounts
 from support.waiting import PATIENCE, eventually
-
-setUpModule = use_private_accounts
 
 
 def component(host):
@@ -280,4 +279,4 @@ class OwnNetwork(SharingCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=use_private_accounts)

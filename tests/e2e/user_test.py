@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 
+from support import machine
 from support.harness import HEARSAY, HEARSAYD, Case
 from support.host import BUILD
 from support.waiting import PATIENCE, eventually
@@ -166,11 +167,11 @@ class WrongUse(AtHome):
                                  "4327: Permission denied; " + advice)
 
 
-if __name__ == "__main__":
+def go_apart():
     if "HEARSAY_IS_APART" not in os.environ:
         apart = ["unshare", "--map-root-user", "--mount", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"]
-        if subprocess.run([*apart, "/usr/bin/python3", "-c", "import seccomp"], check=False).returncode != 0:
-            print("skipped: needs user namespaces and python3-seccomp")
-            sys.exit(77)
         os.execvpe("unshare", [*apart, sys.executable, *sys.argv], {**os.environ, "HEARSAY_IS_APART": "1"})
-    unittest.main()
+
+
+if __name__ == "__main__":
+    machine.main(machine.USER_NAMESPACES, "ip", machine.module("seccomp"), prepare=go_apart)

@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 
+from support import machine
 from support.harness import Case
 from support.waiting import SLACK, eventually
 
@@ -71,7 +72,6 @@ class Mistakes(Case):
         self.assertEqual(result.returncode, 3)
         self.assertIn("systemctl start hearsay", result.stdout)
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root to hide programs from the command")
     def test_doctor_without_nft_names_what_is_missing(self):
         a, = self.network_of("alpha")
 
@@ -79,10 +79,8 @@ class Mistakes(Case):
             hide = "mount -t tmpfs none /usr/sbin" + "".join(
                 f" && install -m 0755 /dev/null /usr/sbin/{program}" for program in programs)
             result = subprocess.run(
-                ["unshare", "--mount", "sh", "-c", f'{hide} && exec "$@"', "sh",
+                [*machine.unshare("--mount"), "sh", "-c", f'{hide} && exec "$@"', "sh",
                  *a.command_line("doctor")], capture_output=True, text=True, timeout=60, check=False)
-            if result.stderr.startswith(("mount:", "unshare:")):
-                self.skipTest("cannot mount a tmpfs here")
             self.assertEqual(result.returncode, 0, result.stderr)
             return result.stdout
 

@@ -1,5 +1,5 @@
-# What README.md, the tutorial, the manual and docs/examples show, exactly as it stands there; exit code 77 where a
-# language is missing.
+# What README.md, the tutorial, the manual and docs/examples show, exactly as it stands there. A missing language
+# skips its cases.
 function(example_test NAME)
   hearsay_script("examples_${NAME}" e2e ${ARGN})
 endfunction()

@@ -2,10 +2,10 @@
 """Builds docs/examples/codec from the installed headers and library, in both ways it offers."""
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
+from support import machine
 from support.documents import ROOT
 from support.installed import install
 
@@ -23,7 +23,4 @@ class Codec(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("pkg-config"):
-        print("skipped: pkg-config is not installed; the example codec was not built")
-        sys.exit(77)
-    unittest.main()
+    machine.main("pkg-config")

@@ -2,17 +2,16 @@
 """Runs one of the programs in the manual or README.md, exactly as printed, against a real daemon
 that is restarted meanwhile.
 
-Usage: examples_test.py HEADING. Ends with 77 where the language is not installed.
+Usage: examples_test.py HEADING.
 """
 import dataclasses
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import sys
-import unittest
 
+from support import machine
 from support.documents import ROOT, printed
 from support.harness import Case
 from support.installed import GO_CACHE, install
@@ -59,9 +58,8 @@ PROGRAMS = {
     "From a program": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
 }
 # The one in README.md has the socket's path in it: it sees the daemon's in that place.
-IN_A_RUN_OF_ITS_OWN = ["unshare", "--mount", *(["--map-root-user"] if os.getuid() else []), "sh",
-                       "-c", 'mount -t tmpfs run /run && mkdir /run/hearsay && '
-                       'ln -s "$HEARSAY_SOCKET" /run/hearsay/hearsay.sock && exec "$@"', "sh"]
+WITH_A_RUN_OF_ITS_OWN = ["sh", "-c", 'mount -t tmpfs run /run && mkdir /run/hearsay && '
+                         'ln -s "$HEARSAY_SOCKET" /run/hearsay/hearsay.sock && exec "$@"', "sh"]
 HEADING = sys.argv.pop(1) if len(sys.argv) > 1 else "Plain Python"
 PROGRAM = PROGRAMS[HEADING]
 
@@ -119,7 +117,7 @@ class Example(Case):
         if PROGRAM.build:
             command, surroundings = self.build()
         if PROGRAM.document == "README.md":
-            command = [*IN_A_RUN_OF_ITS_OWN, *command]
+            command = [*machine.unshare("--mount"), *WITH_A_RUN_OF_ITS_OWN, *command]
         with self.output.open("wb") as out:
             process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
@@ -151,13 +149,4 @@ class Example(Case):
 
 
 if __name__ == "__main__":
-    for needed in [*PROGRAM.run[:1], *PROGRAM.needs]:
-        if not shutil.which(needed):
-            print(f"skipped: {needed} is not installed; the example for {HEADING} was not run")
-            sys.exit(77)
-    if PROGRAM.document == "README.md" and subprocess.run(
-            [*IN_A_RUN_OF_ITS_OWN, "true"], check=False,
-            env={**os.environ, **environment("/", "/")}).returncode != 0:
-        print(f"skipped: no mount namespace for the example in {PROGRAM.document}")
-        sys.exit(77)
-    unittest.main()
+    machine.main(*PROGRAM.run[:1], *PROGRAM.needs)

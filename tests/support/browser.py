@@ -1,30 +1,31 @@
 """A headless Chromium that tests look at pages with."""
+import contextlib
 import shutil
-import sys
 
-try:
+from support import machine
+
+with contextlib.suppress(ImportError):  # Browser() then skips the case
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
-    from selenium.webdriver.common.keys import Keys
-except ImportError:
-    print("skipped: selenium is not installed (apt install python3-selenium)")
-    sys.exit(77)
-DRIVER = shutil.which("chromedriver")
-CHROMIUM = shutil.which("chromium")
-if not DRIVER or not CHROMIUM:
-    print("skipped: Chromium is not installed (apt install chromium chromium-driver)")
-    sys.exit(77)
+
+NEEDS = ("chromium", "chromedriver", machine.module("selenium"))
+
+
+class Keys:
+    """As the WebDriver standard numbers them."""
+    BACKSPACE, TAB, ENTER, ESCAPE, ARROW_DOWN = "\ue003", "\ue004", "\ue007", "\ue00c", "\ue015"
 
 
 class Browser:
     def __init__(self):
+        machine.require(*NEEDS)
         options = webdriver.ChromeOptions()
-        options.binary_location = CHROMIUM
+        options.binary_location = shutil.which("chromium")
         for word in ("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
                      "--hide-scrollbars", "--no-proxy-server"):
             options.add_argument(word)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-        self.driver = webdriver.Chrome(service=Service(DRIVER), options=options)
+        self.driver = webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
         self.driver.set_page_load_timeout(20)
 
     def open(self, url, width, height=900, dark=False):
@@ -74,6 +75,3 @@ class Browser:
 
     def close(self):
         self.driver.quit()
-
-
-__all__ = ["Browser", "Keys"]

@@ -1,7 +1,4 @@
 """Settings and checks for tests of how hosts find each other."""
-import contextlib
-import pathlib
-import shutil
 import time
 
 # No way in but the one under test.
@@ -25,15 +22,11 @@ def require_none(seconds, *hosts):
         time.sleep(0.2)
 
 
-@contextlib.contextmanager
-def names_of(namespace, text):
-    """What `ip netns exec` shows as /etc/hosts within the namespace."""
-    folder = pathlib.Path("/etc/netns") / namespace
-    folder.mkdir(parents=True)
-    try:
-        (folder / "hosts").write_text(text)
-        yield
-    finally:
-        shutil.rmtree(folder)
-        with contextlib.suppress(OSError):
-            folder.parent.rmdir()  # ours if nobody else has one
+def give_names(host, text):
+    """From its next start on, the daemon sees the returned file as /etc/hosts."""
+    file = host.folder / "hosts"
+    file.write_text(text)
+    arguments = host.daemon_arguments()
+    host.daemon_arguments = lambda: ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"', file,
+                                     *arguments]
+    return file

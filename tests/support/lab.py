@@ -5,6 +5,7 @@ SIGTERM. Nothing is added to the namespace the script runs in. Use as `with Lab(
 """
 import contextlib
 import ctypes
+import functools
 import json
 import os
 import pathlib
@@ -13,18 +14,16 @@ import signal
 import subprocess
 import sys
 import tempfile
+import traceback
 
 from support.host import COMMAND, DAEMON, Host, end_with_parent
+from support.machine import Skip, gain_namespaces, require
 from support.network_token import Network
 from support.waiting import SLACK, eventually
 
 CLONE_NEWNET = 0x40000000
 SKIPPED = 77
 NEIGHBOURS = pathlib.Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
-
-
-class Skip(Exception):
-    """This machine cannot run the test; says why."""
 
 
 def run(*arguments, timeout=20):
@@ -43,6 +42,8 @@ def end_on_signals():
 
 def require_neighbour_entries(count):
     """The kernel's table of neighbours is one for all namespaces; when it is full nothing is sent."""
+    if not NEIGHBOURS.exists():
+        raise Skip("the size of the kernel's table of neighbours is hidden in this namespace")
     if int(NEIGHBOURS.read_text()) < count:
         raise Skip(f"run `sudo sysctl -w net.ipv4.neigh.default.gc_thresh3={count}` and the same for ipv6 first")
 
@@ -72,6 +73,8 @@ class Lab:
         for program in (DAEMON, COMMAND):
             if not program.exists():
                 raise RuntimeError(f"{program} is not built; run ./dev test or ./dev demo")
+        if self.has_namespaces:
+            require("ip", "nft")
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="hearsay-lab."))
         if self.has_namespaces:
             try:
@@ -79,7 +82,7 @@ class Lab:
                 run("ip", "netns", "exec", self.switch, "true")
             except (RuntimeError, OSError) as error:
                 self.close()
-                raise Skip(f"network namespaces cannot be made here ({error})") from None
+                raise Skip(f"needs the right to make network namespaces ({str(error).rpartition(': ')[2]})") from None
         return self
 
     def __exit__(self, *_):
@@ -171,9 +174,9 @@ class Lab:
         try:
             for end in (near, far):
                 run("tc", "-n", self.switch, "qdisc", "add", "dev", end, "root", "netem", "delay", f"{milliseconds}ms")
-        except RuntimeError as error:
-            if not (shutil.which("vde_switch") and shutil.which("wirefilter")):
-                raise Skip(f"delay needs netem, or the packages vde-switch and vde-wirefilter ({error})") from None
+        except RuntimeError:
+            if not (shutil.which("vde_switch") and shutil.which("wirefilter") and os.access("/dev/net/tun", os.W_OK)):
+                raise Skip("needs netem to delay packets, or vde-switch, vde-wirefilter and /dev/net/tun") from None
             run("ip", "-n", self.switch, "link", "del", near)
             for end in (near, far):
                 run("ip", "-n", self.switch, "tuntap", "add", "dev", end, "mode", "tap")
@@ -273,14 +276,55 @@ def three_subnets(lab):
             lab.add_host(name, namespace, discovery={"seeds": seeds})
 
 
+def run_cases(cases, stops_at_failure=False):
+    """`cases`: functions by name. Exits with 1 if one fails, and with 77 if all are skipped."""
+    gain_namespaces()
+    verdicts = []
+    for name, case in cases.items():
+        print(name, flush=True)
+        try:
+            case()
+            verdicts.append("passed")
+        except Skip as skip:
+            verdicts.append(f"skipped: {skip}")
+        except Exception:
+            verdicts.append(f"{traceback.format_exc()}FAILED: {name}")
+            if stops_at_failure:
+                sys.exit(verdicts[-1])
+        print(verdicts[-1], flush=True)
+    others = [verdict for verdict in verdicts if not verdict.startswith("skipped: ")]
+    if set(others) != {"passed"}:
+        sys.exit(1 if others else SKIPPED)
+
+
+def named_cases(functions, run_one):
+    """For run_cases(). Names on the command line choose among them."""
+    by_name = {function.__name__: functools.partial(run_one, function) for function in functions}
+    return {name: by_name[name] for name in sys.argv[1:] or by_name}
+
+
 def main_of(test):
-    """Runs test(); exit 77 where it cannot run, 1 with a reason where it fails."""
-    try:
-        test()
-    except Skip as skip:
-        print(f"skipped: {skip}")
-        sys.exit(SKIPPED)
-    except (AssertionError, RuntimeError, OSError, subprocess.SubprocessError) as failure:
-        print(f"FAILED: {failure}", flush=True)
-        sys.exit(1)
-    print("passed")  # the runner takes a silent script for one that ran nothing
+    """A script of one case."""
+    run_cases({test.__name__: test})
+
+
+def run_in_one_lab(*tests, ground=lambda lab: lab, after=lambda ground: None):
+    """Each is given what `ground` has made of the Lab, and `after` clears that for the next."""
+    @functools.cache
+    def prepared():
+        lab = stack.enter_context(Lab())
+        return lab, ground(lab)
+
+    def run_one(test):
+        lab, made = prepared()
+        try:
+            test(made)
+        except Skip:
+            raise
+        except BaseException:
+            print(lab.logs())
+            raise
+        after(made)
+
+    with contextlib.ExitStack() as stack:
+        run_cases(named_cases(tests, run_one), stops_at_failure=True)

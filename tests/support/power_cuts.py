@@ -7,7 +7,6 @@ import fcntl
 import os
 import pathlib
 import random
-import shutil
 import signal
 import struct
 import subprocess
@@ -15,6 +14,7 @@ import threading
 import time
 import unittest
 
+from support import machine
 from support.api import Refused
 from support.bad_days import findings, link
 from support.handlers import HandlersCase
@@ -35,8 +35,8 @@ class LoopDisk:
 
     def __init__(self, kind, image, top):
         self.image, self.top = image, top
-        if not shutil.which(f"mkfs.{kind}") or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
-            raise unittest.SkipTest(f"this needs mkfs.{kind}, and root")
+        machine.require(f"mkfs.{kind}", machine.NAMESPACES)
+        assert ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0
         subprocess.run(["mount", "--make-rprivate", "/"], check=True)
         with open(image, "wb") as file:
             file.truncate(SIZE)

@@ -1,16 +1,12 @@
-"""A Prometheus server on loopback. Importing this skips the test where none is installed."""
+"""A Prometheus server on loopback."""
 import json
 import pathlib
-import shutil
 import socket
 import subprocess
-import sys
 import urllib.parse
 import urllib.request
 
-if not shutil.which("promtool") or not shutil.which("prometheus"):
-    print("skipped: Prometheus is not installed (apt install prometheus)")
-    sys.exit(77)
+from support import machine
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "packaging/monitoring"
 RULES = SHIPPED / "prometheus-rules.yml"
@@ -18,6 +14,7 @@ RULES = SHIPPED / "prometheus-rules.yml"
 
 class Prometheus:
     def __init__(self, folder, targets, **job):
+        machine.require("prometheus")
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
         config = folder / "prometheus.yml"

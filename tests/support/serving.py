@@ -1,14 +1,13 @@
 """Hosts in namespaces with programs beside their daemons: for services and duties."""
 import json
 import os
-import shutil
 import signal
 import subprocess
-import sys
 import unittest
 
 from support.host import BUILD, COMMAND, end_with_parent
-from support.lab import SKIPPED, Lab, Skip
+from support.lab import Lab
+from support.machine import gain_namespaces
 from support.waiting import eventually
 
 PROGRAMS = BUILD / "services"
@@ -22,10 +21,6 @@ HOLDER = """trap 'sleep 0.2; echo "-$0" >>"$1"; exit' TERM; echo "+$0" >>"$1"; s
 
 def until(claim, what):
     return eventually(claim, what, 30)
-
-
-def needs(*programs):
-    return unittest.skipUnless(all(map(shutil.which, programs)), f"needs {', '.join(programs)}")
 
 
 def lines_of(path):
@@ -163,10 +158,5 @@ def is_running(pid):
 
 
 def main():
-    try:
-        with Lab():
-            pass
-    except Skip as skip:
-        print(f"skipped: {skip}")
-        sys.exit(SKIPPED)
-    unittest.main(verbosity=2)  # prints the reason of a skip
+    gain_namespaces()
+    unittest.main(verbosity=2)

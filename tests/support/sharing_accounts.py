@@ -8,8 +8,8 @@ import json
 import os
 import subprocess
 import tempfile
-import unittest
 
+from support import machine
 from support.sharing import FileHost
 from support.waiting import PATIENCE, eventually
 
@@ -20,8 +20,9 @@ TOPIC = "hearsay/files"
 
 
 def use_private_accounts():
-    if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
-        raise unittest.SkipTest("no mount namespace can be made")
+    """For machine.main()."""
+    machine.require(machine.OTHER_USERS, machine.NAMESPACES)
+    assert ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     added = {"passwd": [f"{name}:x:{uid}:{HEARSAY}::/:/bin/false" for name, uid in USERS.items()],
              "group": [f"hearsay:x:{HEARSAY}:", f"secrets:x:{SECRETS}:_hearsay-files,ann", f"others:x:{OTHERS}:bob"]}

@@ -1,9 +1,8 @@
 """Networks with slow links, leaves, sites and NAT, and what tests ask of their hosts."""
 import json
-import sys
 import time
 
-from support.lab import Lab, main_of, run
+from support.lab import Lab, Skip, named_cases, run, run_cases
 from support.waiting import eventually
 
 BRIDGE = "br"
@@ -112,15 +111,14 @@ def diagnosis(lab):
 
 def run_tests(*tests):
     """Each in a Lab of its own. Names on the command line choose among them."""
-    def run_all():
-        by_name = {test.__name__: test for test in tests}
-        for test in [by_name[name] for name in sys.argv[1:]] or tests:
-            print(test.__name__, flush=True)
-            with Lab() as lab:
-                try:
-                    test(lab)
-                except Exception:
-                    print(diagnosis(lab))
-                    raise
+    def run_one(test):
+        with Lab() as lab:
+            try:
+                test(lab)
+            except Skip:
+                raise
+            except Exception:
+                print(diagnosis(lab))
+                raise
 
-    main_of(run_all)
+    run_cases(named_cases(tests, run_one))

@@ -6,6 +6,7 @@ Also refuses, in old files too, any import of a test file and a test file that d
 import ast
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -73,7 +74,13 @@ def main(exempt: str = EXEMPT) -> int:
               (["shellcheck", "--severity=warning", "--external-sources"],
                [name for name in new if is_script(name, ".sh", rb"(ba)?sh\b")]),
               (CPPCHECK, [name for name in new if name.endswith(C_SUFFIXES)])]
-    failed = {command[0] for command, names in checks if names and subprocess.run(command + names).returncode}
+    missing = {command[0] for command, _ in checks if not shutil.which(command[0])}
+    for program in sorted(missing):
+        print(f"skipped: needs {program}")
+    failed = {command[0] for command, names in checks
+              if names and command[0] not in missing and subprocess.run(command + names).returncode}
+    if missing and not failed:
+        return 77
     print(f"not clean: {', '.join(sorted(failed))}" if failed else f"{len(new)} new files are clean")
     return bool(failed)
 

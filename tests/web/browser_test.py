@@ -2,9 +2,8 @@
 """The page in a real browser, on a desk and on a telephone, while the network changes."""
 import pathlib
 import signal
-import sys
-import unittest
 
+from support import browser, machine
 from support.browser import Keys
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
@@ -273,4 +272,4 @@ class Many(Console):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, argv=sys.argv)
+    machine.main(*browser.NEEDS)

@@ -5,8 +5,8 @@ import pathlib
 import re
 import signal
 import subprocess
-import unittest
 
+from support import machine
 from support.handlers import Handlers
 from support.host import ROOT
 from support.prometheus import RULES, SHIPPED, Prometheus
@@ -157,4 +157,4 @@ class Outages(Viewed):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main("prometheus", "promtool")

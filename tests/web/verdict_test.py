@@ -5,8 +5,8 @@ import os
 import pathlib
 import signal
 import time
-import unittest
 
+from support import browser, machine
 from support.bad_days import link
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd
@@ -239,7 +239,7 @@ class Verdict(Console, RunCase):
         self.assertIn("|changed", self.rows("files")[name])
         self.assertTrue(self.browser.texts("#files-tab .warning"))
 
-    @unittest.skipUnless(os.geteuid() == 0, "another account takes root")
+    @machine.needs(machine.OTHER_USERS)
     def test_what_it_may_not_read_is_unknown(self):
         rule = '[[api.topic]]\nmatch = "{}"\nread = ["root"]\n'
         a, _ = self.network_of("alpha", "beta", config=rule.format("service/vault") + rule.format("duty/*"))
@@ -292,4 +292,4 @@ class Verdict(Console, RunCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(*browser.NEEDS)
