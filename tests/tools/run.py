@@ -5,6 +5,7 @@ First the programs are built. Then the tests of real daemons, which mostly wait,
 they leave of the processors compiles and runs the others.
 """
 import argparse
+import collections
 import compileall
 import contextlib
 import dataclasses
@@ -52,6 +53,16 @@ class Job:
     @property
     def is_in_real_time(self) -> bool:
         return self.waits or "clock" in self.labels
+
+    @property
+    def script(self) -> str:
+        """The source of a Python test."""
+        return "".join(pathlib.Path(self.folder, word).read_text() for word in self.command[:2]
+                       if word.endswith("_test.py"))
+
+    @property
+    def uses_unittest(self) -> bool:
+        return bool(re.search(r"^ +(async )?def test\w*\(self", self.script, re.MULTILINE))
 
 
 def known_tests(build: pathlib.Path) -> list[Job]:
@@ -119,12 +130,17 @@ def judge(exit_code: int, output: str) -> tuple[str, int]:
     return "FAILED" if exit_code else "ok", skipped
 
 
+def reasons_for_skips(output: str, count: int) -> list[str]:
+    """One for each of the `count` skipped cases."""
+    found = re.findall(r"^skipped: (.*)|(?:^|\.\.\. )skipped ['\"](.*)['\"]$", output, re.MULTILINE)
+    return ([plain or quoted for plain, quoted in found] + ["no reason is given"] * count)[:count]
+
+
 def has_run_nothing(job: Job, output: str) -> bool:
     """A Python test that never starts its cases exits with 0 too: silently, or without unittest's summary."""
-    scripts = [pathlib.Path(job.folder, word) for word in job.command[:2] if word.endswith("_test.py")]
-    if any(re.search(r"^ +(async )?def test\w*\(self", script.read_text(), re.MULTILINE) for script in scripts):
+    if job.uses_unittest:
         return not count_in(output, r"^Ran (\d+) tests? in ")
-    return bool(scripts) and not output.strip()
+    return bool(job.script) and not output.strip()
 
 
 def minutes(seconds: float) -> str:
@@ -132,7 +148,9 @@ def minutes(seconds: float) -> str:
 
 
 class Run:
-    def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool) -> None:
+    def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool,
+                 installer: int = 0) -> None:
+        self.installer = installer
         self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
         self.began = self.last_said = time.monotonic()
         self.running: dict[subprocess.Popen[bytes], Job] = {}
@@ -166,7 +184,8 @@ class Run:
             for process in list(self.running):
                 self.look_at(process)
             if time.monotonic() - self.last_said > 15:
-                self.say("...", ", ".join(map(self.state_of, self.running.values())))
+                self.say("...", ", ".join([*map(self.state_of, self.running.values()),
+                                           *["installing packages"] * self.is_installing()]))
 
     def try_alone(self) -> None:
         """A daemon that others keep from the processor is rightly taken for failed, so its test is retried."""
@@ -190,12 +209,20 @@ class Run:
             return False
         if job.name == PROGRAMS:
             return True
-        if not self.builds[0].verdict:
+        if not self.builds[0].verdict or (job.name != TESTS and self.is_installing()):
             return False
         if job.waits:
             return sum(other.waits for other in others) < SIDE_BY_SIDE
         is_built = job.name == TESTS or "source" in job.labels or bool(self.builds[-1].verdict)
         return is_built and sum(not other.waits for other in others) <= CORES
+
+    def is_installing(self) -> bool:
+        """The installer is never ended from here, since an interrupted dpkg needs a repair by hand."""
+        try:
+            return bool(self.installer) and os.waitpid(self.installer, os.WNOHANG)[0] == 0
+        except ChildProcessError:  # it has ended before
+            self.installer = 0
+            return False
 
     def start(self, job: Job) -> None:
         self.queue.remove(job)
@@ -204,10 +231,11 @@ class Run:
         yields = not job.is_in_real_time and job.name != PROGRAMS
         environment = {"HEARSAY_SLACK": str(1 if self.is_timed else SLACK), **os.environ, **job.environment,
                        **self.sanitizers.environment(job.name)}
+        command = job.command + ["-v"] * job.uses_unittest  # only then does it name what it skips, and why
         job.began = time.monotonic()
         with self.log_of(job).open("wb") as log:
             # A group, not a session: Linux shares the processors evenly between sessions, however nice.
-            self.running[subprocess.Popen(["nice", "-n", "19" if yields else "0", *job.command], cwd=job.folder,
+            self.running[subprocess.Popen(["nice", "-n", "19" if yields else "0", *command], cwd=job.folder,
                                           env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                           process_group=0)] = job
 
@@ -275,18 +303,26 @@ class Run:
         done = sum(bool(test.verdict) for test in self.tests)
         print(f"[{done:3}/{len(self.tests)}, about {minutes(self.seconds_left())} left] {verdict:7} {text}", flush=True)
 
+    def report_skips(self) -> None:
+        by_reason: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
+        for job in self.tests:
+            for reason in reasons_for_skips(self.output_of(job), job.skipped) if job.skipped else []:
+                by_reason[reason][job.name] += 1
+        for reason, counts in sorted(by_reason.items()):
+            print(f"{counts.total()} skipped: {reason}: {', '.join(f'{name} ({n})' for name, n in counts.items())}")
+        if by_reason:
+            print(f"the logs in {self.build / 'logs'} name the skipped cases")
+
     def report(self, stray_reports: str, note: str) -> bool:
         jobs = self.builds + self.tests
         seconds = {job.name: round(job.seconds) for job in jobs if job.verdict == "ok"}
         (self.build / USUAL_SECONDS.name).write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")
+        self.report_skips()
         for job in jobs:
             log = self.log_of(job)
-            if job.skipped:
-                reasons = re.findall(r"(?:^skipped:|\.\.\. skipped) (.*)", self.output_of(job), re.MULTILINE)
-                print(f"{job.skipped} skipped in {job.name}: {'; '.join(dict.fromkeys(reasons)) or log}")
             if job.verdict == "retried":
-                print(f"RETRIED {job.name}: failed beside other tests, then passed alone; not counted as passed "
-                      f"({log.with_suffix('.first')})")
+                print(f"FLAKY {job.name}: failed beside other tests, then passed alone. This is a fault to trace: "
+                      f"{log.with_suffix('.first')}")
             if job.verdict == "FAILED":
                 print(f"FAILED {job.name} ({log}); again: {self.again}{'' if job in self.builds else ' ' + job.name}")
         verdicts = [test.verdict for test in self.tests]
@@ -299,7 +335,9 @@ class Run:
         failed = sum(job.verdict == "FAILED" for job in jobs) + bool(stray_reports)
         skipped = sum(test.skipped for test in self.tests)
         print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
-        print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
+        flaky = verdicts.count("retried")
+        print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {flaky} flaky" if flaky else "")
+              + (f", {skipped} {'case' if skipped == 1 else 'cases'} skipped" if skipped else ""))
         return not failed and bool({"ok", "retried"} & set(verdicts))  # a run that checked nothing proves nothing
 
 
@@ -310,6 +348,8 @@ def main() -> int:
     parser.add_argument("--long", action="store_true", help="the long ones too; daemons get the machine and no slack")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--again", default="./dev test", help="what is typed before the name of a failed test")
+    parser.add_argument("--installer", type=int, default=0, metavar="PID",
+                        help="a child process that installs packages: the tests wait for it, the builds do not")
     options = parser.parse_intermixed_args()
     known = known_tests(options.build)
     tests = chosen(known, options.words, options.long or options.list)
@@ -321,7 +361,8 @@ def main() -> int:
     compile_shared_modules()
     builds_all = options.long and not options.words
     note = "" if options.words or options.long else left_out(known)
-    return 0 if Run(options.build.resolve(), tests, options.long, options.again, builds_all).run(note) else 1
+    run = Run(options.build.resolve(), tests, options.long, options.again, builds_all, options.installer)
+    return 0 if run.run(note) else 1
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 TOOLS = pathlib.Path(__file__).resolve().parent
+HAS_LINTERS = all(map(shutil.which, ("flake8", "mypy", "shellcheck", "cppcheck")))
 MAIN = '\nif __name__ == "__main__":\n    unittest.main()\n'
 
 
@@ -62,11 +63,11 @@ class Runner(InFolder):
     def test_a_failure_is_counted_shown_and_can_be_run_again(self):
         tests = dict(good=("unit", "true"), bad=("e2e", "echo the cause && false"), slow=("long", "false"),
                      unfit=("e2e", "echo skipped: no radio && exit 77"))
-        self.assertEqual(self.run_tests(**tests), (1, "1 passed, 1 failed, 1 skipped"))
-        for part in ("the cause", "again: ./dev test bad\n", "unfit: no radio", " left]"):
+        self.assertEqual(self.run_tests(**tests), (1, "1 passed, 1 failed, 1 case skipped"))
+        for part in ("the cause", "again: ./dev test bad\n", "1 skipped: no radio: unfit (1)", " left]"):
             self.assertIn(part, self.said)
         self.assertEqual(self.run_tests("bad", **tests), (1, "0 passed, 1 failed"))
-        self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 2 failed, 1 skipped"))
+        self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 2 failed, 1 case skipped"))
         self.assertIn("did you mean good?", self.run_tests("god", **tests)[1])
 
     def test_what_a_later_step_of_ci_runs_is_left_out_unless_it_is_asked_for(self):
@@ -79,8 +80,8 @@ class Runner(InFolder):
 
     def test_only_tests_in_real_time_get_a_second_run_and_it_is_told(self):
         self.assertEqual(self.run_tests(a=("e2e", "! mkdir a"), b=("unit", "! mkdir b")),
-                         (1, "0 passed, 1 failed"))
-        self.assertRegex(self.said, r"RETRIED a: .*\nFAILED b ")
+                         (1, "0 passed, 1 failed, 1 flaky"))
+        self.assertRegex(self.said, r"FLAKY a: .*a fault to trace.*\nFAILED b ")
 
     def test_skipped_cases_are_counted_and_a_test_without_cases_does_not_pass(self):
         self.write("cases.py", "import unittest\nclass Cases(unittest.TestCase):\n"
@@ -88,11 +89,31 @@ class Runner(InFolder):
                    "    def test_unfit_a(self): self.skipTest('no radio')\n"
                    "    def test_unfit_b(self): self.skipTest('no radio')\n"
                    "unittest.main()\n")
-        for command, expected in (("python3 ../cases.py", (0, "1 passed, 0 failed, 2 skipped")),
-                                  ("python3 ../cases.py -k unfit", (1, "0 passed, 0 failed, 2 skipped")),
+        for command, expected in (("python3 ../cases.py", (0, "1 passed, 0 failed, 2 cases skipped")),
+                                  ("python3 ../cases.py -k unfit", (1, "0 passed, 0 failed, 2 cases skipped")),
                                   ("python3 ../cases.py -k typo", (1, "0 passed, 1 failed")),
-                                  ("echo skipped: no radio", (0, "1 passed, 0 failed, 1 skipped"))):
+                                  ("echo skipped: no radio", (0, "1 passed, 0 failed, 1 case skipped"))):
             self.assertEqual(self.run_tests(a=("unit", command)), expected, command)
+
+    def test_each_skipped_case_is_counted_with_its_reason_and_the_others_run(self):
+        (self.folder / "support").symlink_to(TOOLS.parent / "support")
+        cases = ("import unittest\nfrom support import machine\nclass Cases(unittest.TestCase):\n"
+                 "    def test_a(self): print('a line'); machine.require('no-radio')\n"
+                 "    @machine.needs(machine.Need('no-radio', ('false',)))\n"
+                 "    def test_b(self): pass\n"
+                 "    def test_c(self): machine.require('sh')\n")
+        plain = ("from support import lab, machine\ndef unfit(): machine.require('no-radio')\n"
+                 "def bad(): assert False\n")
+        for text, skipped, expected in (
+                (cases + "unittest.main()", 2, (0, "1 passed, 0 failed")),
+                (cases + "machine.main('no-radio')", 3, (1, "0 passed, 0 failed")),
+                (plain + "lab.run_cases(dict(a=unfit, b=print, c=unfit))", 2, (0, "1 passed, 0 failed")),
+                (plain + "lab.run_cases(dict(a=unfit, b=unfit))", 2, (1, "0 passed, 0 failed")),
+                (plain + "lab.run_cases(dict(a=unfit, b=bad, c=unfit))", 2, (1, "0 passed, 1 failed"))):
+            self.write("a_test.py", text)
+            self.assertEqual(self.run_tests(cmake="add_test(NAME a COMMAND python3 ../a_test.py)"),
+                             (expected[0], f"{expected[1]}, {skipped} cases skipped"), text)
+            self.assertIn(f"{skipped} skipped: needs no-radio: a ({skipped})", self.said)
 
     def test_a_script_that_starts_no_case_fails(self):
         cases = "import unittest\nclass Cases(unittest.TestCase):\n    def test_runs(self): pass\n"
@@ -138,6 +159,7 @@ class Runner(InFolder):
 
 
 class Linters(InFolder):
+    @unittest.skipUnless(HAS_LINTERS, "needs the linters")
     def test_faults_are_found_in_new_files_alone(self):
         self.write("old.py", "import os\n")
         self.call("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@localhost commit -m old")
@@ -222,6 +244,7 @@ class CloneOfAnotherUser(InFolder):
         self.write("config/commit.txt", "$Format:%h$\n")
         self.assertEqual(self.call("sh", "config/commit.sh", **self.environment), (0, f"{self.commit}-modified\n"))
 
+    @unittest.skipUnless(HAS_LINTERS, "needs the linters")
     def test_the_linters_are_not_skipped(self):
         self.write("tests/new.py", "import sys\n")
         code, said = self.call(sys.executable, TOOLS / "lint_new.py", "HEAD", **self.environment)
@@ -282,6 +305,42 @@ class WrongUse(InFolder):
                 code, said = self.call("bash", "dev", *words.split(), BASH_ENV="./machine")
                 self.assertEqual((code, (self.folder / "build").exists()), (expected, words != "clean"))
                 self.assertIn(text, said)
+
+
+class Installing(InFolder):
+    """`./dev test` on a machine that has the compiler and nothing else. It cannot fetch Chromium."""
+
+    MACHINE = WrongUse.MACHINE + """
+        dpkg-query() { case $* in *g++*) printf 'ii %s\\n' "$@" ;; *) return 1 ;; esac; }
+        apt-get() {
+            case $* in *chromium*) return 100 ;; *update*|*--download-only*) return 0 ;; esac
+            for _ in $(seq 300); do [ -e compiling ] && break; sleep 0.1; done
+            [ -e compiling ] && echo "$*" >>installed
+        }
+        cmake() { command cmake -GNinja -Bbuild/dev; }
+    """
+
+    def run_dev(self, check, **machine):
+        shutil.copy(TOOLS.parents[1] / "dev", self.folder)
+        shutil.copytree(TOOLS, self.folder / "tests/tools")
+        self.write("machine", self.MACHINE)
+        self.write("build/resolved", "")
+        self.write("CMakeLists.txt", f"""cmake_minimum_required(VERSION 3.25)
+            project(small NONE)
+            enable_testing()
+            add_custom_target(program ALL touch {self.folder}/compiling)
+            add_test(NAME a COMMAND sh -c "{check}" WORKING_DIRECTORY {self.folder})""")
+        code, said = self.call("bash", "dev", "test", BASH_ENV="./machine", **machine)
+        self.assertEqual((code, said.splitlines()[-1]), (0, "1 passed, 0 failed"), said)
+        return said
+
+    def test_the_rest_comes_while_compiling_and_before_the_tests(self):
+        said = self.run_dev("grep -q prometheus installed && grep -q podman installed")
+        self.assertRegex(said, "the tests that need chromium .* will be skipped")
+
+    def test_without_root_the_tests_run_all_the_same(self):
+        said = self.run_dev("! test -e installed", USER_ID="1000")
+        self.assertRegex(said, "will be skipped; .* apt-get install .* chromium ")
 
 
 if __name__ == "__main__":
