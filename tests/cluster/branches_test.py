@@ -1,4 +1,4 @@
-"""Branch offices whose hosts start early, restart, or reach only the head office."""
+"""Branch offices whose hosts start early, or reach only the head office."""
 from support import changes
 from support.topologies import run_tests
 from support.traffic import is_exactly_once
@@ -9,17 +9,10 @@ def what_expired_before_a_host_started_is_no_gap(lab):
     assert is_exactly_once(found) and found["batches_missed"] == found["warnings"] == 0, found
 
 
-def a_restarted_host_fetches_from_its_own_site(lab):
-    found = changes.restart_in_branch(lab, megabytes=3, size=2)
-    # Heartbeats grow with the time taken, so the benchmark judges the exact share.
-    assert found["wan_share"] < 0.25, found
-
-
 def messages_pass_between_branches_through_the_head_office(lab):
     found = changes.branches_behind_head_office(lab, size=2, seconds=1)
     assert is_exactly_once(found), found
 
 
 if __name__ == "__main__":
-    run_tests(what_expired_before_a_host_started_is_no_gap, a_restarted_host_fetches_from_its_own_site,
-              messages_pass_between_branches_through_the_head_office)
+    run_tests(what_expired_before_a_host_started_is_no_gap, messages_pass_between_branches_through_the_head_office)

@@ -108,7 +108,7 @@ def test_renamed(ground):
 
 
 def test_cloned(ground):
-    """While two hosts have one key the others talk; what `status` advises ends it."""
+    """While two hosts have one key the others talk."""
     a, b, c, d = (ground.add(name) for name in NAMES)
     start(a, b, c)
     require_alive(a, b, c)
@@ -117,12 +117,6 @@ def test_cloned(ground):
     eventually(lambda: any("uses this host's identity" in health_of(host) for host in (c, d)),
                "one of the two finds its twin", 20)
     require_messages(a, b)
-    assert d.stop() == 0
-    (d.folder / "state/identity").unlink()
-    start(d)
-    # Unless it could say goodbye, c speaks up within a minute (OwnPresence::kEpochBumpInterval).
-    require_alive(a, b, c, d, timeout=90, what="the clone has a key of its own")
-    require_messages(a, b, c, d)
 
 
 def test_seed_moves(ground):

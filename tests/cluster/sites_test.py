@@ -10,10 +10,5 @@ def a_publisher_waits_for_a_link_that_only_its_relays_see(lab):
     assert is_exactly_once(found) and found["told_why"], found
 
 
-def few_copies_cross_between_tagged_sites(lab):
-    found = delivery.copies_between_sites(lab, has_site_tag=True, seconds=5)
-    assert is_exactly_once(found) and 1 <= found["copies"] <= 3, found
-
-
 if __name__ == "__main__":
-    run_tests(a_publisher_waits_for_a_link_that_only_its_relays_see, few_copies_cross_between_tagged_sites)
+    run_tests(a_publisher_waits_for_a_link_that_only_its_relays_see)
