@@ -12,11 +12,11 @@ import time
 
 from support import harness
 from support.handlers import Handlers
-from support.host import ROOT
+from support.host import BUILD, ROOT
 from support.sharing import FileHost
 from support.waiting import eventually
 
-HEARSAYD = harness.BUILD / "daemon/hearsayd"
+HEARSAYD = BUILD / "daemon/hearsayd"
 RATE, COUNTED_SECONDS, NEIGHBOURS = 50, 6, 8
 IDLE_SECONDS = 26 * 60
 GOALS = {"million_instructions_a_second": 100, "peak_mb": 256, "kb_written_a_day": 1000}
