@@ -8,8 +8,6 @@ with contextlib.suppress(ImportError):  # Browser() then skips the case
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
 
-NEEDS = ("chromium", "chromedriver", machine.module("selenium"))
-
 
 class Keys:
     """As the WebDriver standard numbers them."""
@@ -18,7 +16,7 @@ class Keys:
 
 class Browser:
     def __init__(self):
-        machine.require(*NEEDS)
+        machine.require("chromium", "chromedriver", machine.module("selenium"))
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
         for word in ("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",

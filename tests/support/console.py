@@ -10,7 +10,7 @@ VIEWS = ("overview", "hosts", "services", "queues", "topics", "runs", "files")
 
 
 def open_browser():
-    """For setUpModule(): one browser for all cases."""
+    """For machine.main(): one browser for all cases."""
     Console.browser = Browser()
     unittest.addModuleCleanup(Console.browser.close)
 

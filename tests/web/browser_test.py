@@ -3,7 +3,7 @@
 import pathlib
 import signal
 
-from support import browser, machine
+from support import machine
 from support.browser import Keys
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
@@ -11,10 +11,6 @@ from support.waiting import eventually
 
 WIDTHS = (1280, 390)
 SCRIPT = "<script>document.title='taken'</script><img src=x onerror=\"document.title='taken'\">"
-
-
-def setUpModule():
-    open_browser()
 
 
 class Page(Console):
@@ -272,4 +268,4 @@ class Many(Console):
 
 
 if __name__ == "__main__":
-    machine.main(*browser.NEEDS)
+    machine.main(prepare=open_browser)

@@ -6,7 +6,7 @@ import pathlib
 import signal
 import time
 
-from support import browser, machine
+from support import machine
 from support.bad_days import link
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd
@@ -15,10 +15,6 @@ from support.harness import alive, key_of
 from support.runs import RunCase
 from support.sharing import MIB, FileHost
 from support.waiting import eventually
-
-
-def setUpModule():
-    open_browser()
 
 
 class Verdict(Console, RunCase):
@@ -292,4 +288,4 @@ class Verdict(Console, RunCase):
 
 
 if __name__ == "__main__":
-    machine.main(*browser.NEEDS)
+    machine.main(prepare=open_browser)
