@@ -2,9 +2,8 @@
 """The page in a real browser, on a desk and on a telephone, while the network changes."""
 import pathlib
 import signal
-import sys
-import unittest
 
+from support import machine
 from support.browser import Keys
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
@@ -12,10 +11,6 @@ from support.waiting import eventually
 
 WIDTHS = (1280, 390)
 SCRIPT = "<script>document.title='taken'</script><img src=x onerror=\"document.title='taken'\">"
-
-
-def setUpModule():
-    open_browser()
 
 
 class Page(Console):
@@ -273,4 +268,4 @@ class Many(Console):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, argv=sys.argv)
+    machine.main(prepare=open_browser)
