@@ -1,10 +1,10 @@
 """The recorded conversation of each release, said again: each reply and event, and what the command
 prints with --json, still has every field, and of the kind it had."""
 import json
-import unittest
 
 from conversation import broken_answers
 from golden import Promises
+from support import machine
 
 
 class LocalApi(Promises):
@@ -15,4 +15,5 @@ class LocalApi(Promises):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.gain_namespaces()
+    machine.main(machine.NAMESPACES)  # doctor adds a note unless it may read the firewall

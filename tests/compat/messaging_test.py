@@ -2,12 +2,12 @@
 were."""
 import json
 import time
-import unittest
 from unittest import mock
 
 from golden import Promises
 from record_bundles import FRAGMENT, BundlePeer
 from release import run
+from support import machine
 from support.bad_days import set_clock
 
 
@@ -63,4 +63,4 @@ class Messaging(Promises):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=machine.become_root)

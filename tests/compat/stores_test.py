@@ -4,13 +4,13 @@ import json
 import pathlib
 import socket
 import time
-import unittest
 from unittest.mock import ANY
 
 from golden import ROOT, Promises, as_recorded
 from full_host import FullHost
 from record_stores import offer_service, results_in
 from release import run, this_tree
+from support import machine
 from support.bad_days import set_clock
 from support.waiting import eventually
 
@@ -97,4 +97,4 @@ class Stores(Promises):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(prepare=machine.become_root)

@@ -77,6 +77,13 @@ def gain_namespaces():
                                sys.executable, *sys.orig_argv[1:]], {**os.environ, "USER": "root", "LOGNAME": "root"})
 
 
+def become_root():
+    """For main(), where the cases compare with what was recorded as root."""
+    if os.geteuid() != 0:
+        require("ip", USER_NAMESPACES)
+        gain_namespaces()
+
+
 def main(*wanted, prepare=lambda: None):
     """unittest.main() for a script whose cases all have these needs, or all need what `prepare` does.
 
