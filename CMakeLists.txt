@@ -153,6 +153,16 @@ if(HEARSAY_PACKAGE OR HEARSAY_BENCH)
     target_compile_options(${NAME} PRIVATE -O1)
   endforeach()
 endif()
+if((HEARSAY_PACKAGE OR HEARSAY_BENCH) AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # Link-time optimisation saves the daemon about 5% of its CPU time. The objects also hold ordinary
+  # code, so that the other programs and the tests link as quickly as without it.
+  foreach(NAME hearsay_gossip hearsay_messaging hearsay_host hearsay_wire hearsay_crypto)
+    target_compile_options(${NAME} PRIVATE -flto -ffat-lto-objects)
+    target_link_options(${NAME} INTERFACE
+      "$<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,hearsayd>,-flto=auto,-fno-lto>")
+  endforeach()
+  target_link_options(hearsayd PRIVATE -Wno-stringop-overflow)  # as for hearsay_crypto
+endif()
 if(HEARSAY_QUICK)
   include(tests/tools/quick.cmake)
 endif()
