@@ -13,11 +13,14 @@ RouteReply::Dated dated_now(const Progress::Milestone& milestone, Instant now) {
 
 }  // namespace
 
-// After a restart it must also have got them back. Of letters for other hosts that is not known.
+// In this run, as what it has evicted before is not known. Nor is it known of letters for other
+// hosts whether they have come back after a restart.
 bool RouteServer::has_had_all(const StreamKey& key, const Stream& stream,
                               std::uint64_t head) const {
-    return (key.epoch & wire::kLetterEpoch) == 0 && stream.settled.complete_to() >= head &&
-           !deliveries_.awaits_any();
+    const Progress::Entry* const entry = parts_.streams.progress().find(key);
+    const bool was_there = entry != nullptr && entry->first_head.value_or(UINT64_MAX) <= 1;
+    return was_there && (key.epoch & wire::kLetterEpoch) == 0 &&
+           stream.settled.complete_to() >= head && !deliveries_.awaits_any();
 }
 
 RouteReply RouteServer::reply_about(const StreamKey& key, Instant now) const {
