@@ -9,7 +9,9 @@ import hearsay
 def ship(job: hearsay.Job) -> None:
     order = json.loads(job.payload)
     time.sleep(0.2)  # the work
-    print(f"python ships {order['item']} for {order['price']}, trace {job.headers.get('traceparent')}", flush=True)
+    # One write with the newline, as the other worker prints to the same terminal.
+    line = f"python ships {order['item']} for {order['price']}, trace {job.headers.get('traceparent')}\n"
+    print(line, end="", flush=True)
 
 
 with hearsay.jobs("orders/*", queue="shipping") as jobs:
