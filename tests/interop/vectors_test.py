@@ -164,6 +164,12 @@ class Mixed(unittest.TestCase):
         self.assertEqual(records.Presence.decoded(self.vectors["presence"]).features, records.READS_MIXED)
 
 
+class RequestNumbers(unittest.TestCase):
+    def test_two_ranges(self):
+        self.assertEqual(frames.request_numbers(s(0, 32), 1 << 63 | 1000, [(1, 1), (7, 300)]),
+                         vector_file.read("request_numbers.txt")["numbers"])
+
+
 class Hints(unittest.TestCase):
     def test_each_bit(self):
         self.assertEqual(sealed.hints_frame(follows_probe=True) + sealed.hints_frame(ack_may_wait=True),

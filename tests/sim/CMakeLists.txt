@@ -63,7 +63,7 @@ target_link_libraries(sim_queues PRIVATE sim_stories hearsay_catch)
 hearsay_test_sources(sim_queues)
 set_target_properties(sim_queues PROPERTIES UNITY_BUILD ON)
 add_test(NAME sim_queues COMMAND sim_queues)
-add_test(NAME sim_queues_long COMMAND sim_queues "[story]")
+add_test(NAME sim_queues_long COMMAND sim_queues "[story],[many]")
 set_tests_properties(sim_queues PROPERTIES LABELS sim TIMEOUT 1800)
 set_tests_properties(sim_queues_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
   ENVIRONMENT HEARSAY_SIM_SEEDS=500)

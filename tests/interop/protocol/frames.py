@@ -149,3 +149,9 @@ def check_apart(ranges):
 def mixing_notice(publisher, uid, hops, patterns):
     """Extra 47 (sections 6 and 12)."""
     return publisher + uid + bytes([hops]) + b"".join(bytes([len(each)]) + each for each in patterns)
+
+
+def request_numbers(publisher, epoch, ranges):
+    """Extra 48 (sections 6 and 13)."""
+    numbers = [epoch, *(end for each in ranges for end in each)]
+    return publisher + b"".join(number.to_bytes(8, "little") for number in numbers)

@@ -101,7 +101,7 @@ TEST_CASE("a queue can be listed as soon as it is created", "[sim]") {
     CHECK(result->problem.empty());
 }
 
-TEST_CASE("an old queue can be deleted after more newer ones than are remembered", "[sim]") {
+TEST_CASE("an old queue can be deleted after more newer ones than are remembered", "[.][many]") {
     QueueHosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
     hosts.create(0);

@@ -8,6 +8,7 @@ namespace {
 gossip::Event loss_of(std::uint64_t messages) {
     gossip::Event event;
     event.kind = gossip::EventKind::messages_missed;
+    event.missed = {};
     event.missed.batches = event.missed.messages = messages;
     return event;
 }
