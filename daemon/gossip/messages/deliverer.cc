@@ -39,8 +39,6 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
         return;
     }
     const std::optional<Letter>& letter = content_.letter;
-    if (letter && letter->kind != Letter::Kind::message)
-        progress_.note_requests(stream_of(batch.header), {batch.header.seq, batch.header.seq});
     if (letter && !is_for_us(*letter)) return deliveries_.note_skipped();
     Delivery first = delivery_of(batch);
     if (letter) first.letter = &core_.outbox.hold(*letter);

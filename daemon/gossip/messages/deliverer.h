@@ -21,7 +21,6 @@ public:
               Keeping& keeping, Kept& kept, DirectLinks& direct)
         : core_(core),
           store_(store),
-          progress_(streams.progress()),
           membership_(membership),
           keeping_(keeping),
           kept_(kept),
@@ -74,7 +73,6 @@ private:
 
     Core& core_;
     ChunkStore& store_;
-    Progress& progress_;
     Membership& membership_;
     Keeping& keeping_;
     Kept& kept_;

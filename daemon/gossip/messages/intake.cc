@@ -482,6 +482,12 @@ std::span<const Section> Intake::sections_of(const StoredBatch& batch) {
     return content_.sections;
 }
 
+// A request, a reply or a reminder: nothing that subscribers get.
+bool Intake::is_request(const StoredBatch& batch) {
+    return batch.header.kind == wire::Kind::letter && content_.read(batch, body_) &&
+           content_.letter && content_.letter->kind != Letter::Kind::message;
+}
+
 // Precondition: `sections` are those that sections_of() has returned last.
 void Intake::note_topics(StoredBatch& batch, std::span<const Section> sections) {
     batch.topics.reserve(sections.size());
@@ -516,6 +522,8 @@ void Intake::settle(StoredBatch& batch, Now now) {
     const bool was_filtered = progress != nullptr && header.seq <= progress->filtered_to &&
                               progress->accounted.contains(header.seq);
     parts_.streams.progress().account(stream.key, {header.seq, header.seq});
+    if (is_request(batch))
+        parts_.streams.progress().note_requests(stream.key, {header.seq, header.seq});
     if (!batch.is_routed) {
         parts_.streams.note_whole(stream, header.seq);
         spread_.note_whole(batch, now.monotonic);
@@ -526,11 +534,6 @@ void Intake::settle(StoredBatch& batch, Now now) {
 }
 
 std::vector<std::pair<StreamKey, MissedBatches>> Intake::judge_again(Now now) {
-    // One of this host may have been on its way when the host was banned, and is no message.
-    const auto is_request = [&](const StoredBatch& batch) {
-        return content_.read(batch, body_) && content_.letter &&
-               content_.letter->kind != Letter::Kind::message;
-    };
     std::vector<std::pair<StreamKey, MissedBatches>> lost;
     for (const StreamKey& key : parts_.forbidden.take_affected(now.monotonic)) {
         const Stream* const stream = parts_.streams.find(key);

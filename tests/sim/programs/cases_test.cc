@@ -98,6 +98,36 @@ TEST_CASE("requests that expire during a partition are no gap, but a message amo
     CHECK(network.engine(kAway).counters()[gossip::Counter::batches_missed] == reader.gaps.size());
 }
 
+TEST_CASE("requests that a host made while it was banned are no gap afterwards",
+          "[sim][programs]") {
+    constexpr std::size_t kBanned = 3;
+    const Duration unban_after = GENERATE(0s, 40s);
+    CAPTURE(unban_after / 1s);
+    Options options = ethernet(4, base_seed());
+    options.keepers = {0};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    hosts.history().hosts[kBanned].is_outcast = true;
+    std::vector<const ReaderHistory*> readers;
+    for (std::size_t host = 0; host < network.size(); ++host)
+        readers.push_back(
+            &hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}})
+                 .reader());
+    hosts.add<Responder>(1U, Responder::Habits{});
+    network.run_for(8s);
+    // The request is on its way out when its host learns of the ban.
+    const crypto::NodeId banned = network.node(kBanned).id;
+    REQUIRE(!network.decide(0, gossip::BanHost{banned}));
+    for (int i = 0; i < 200; ++i) {
+        hosts.add<Asker>(RequestHistory{kBanned});
+        network.run_for(i < 100 ? 100us : 20ms);
+    }
+    network.run_for(unban_after);
+    REQUIRE(!network.decide(0, gossip::AcceptHost{banned}));
+    network.run_for(1min);
+    for (const ReaderHistory* const reader : readers) CHECK(reader->gaps.empty());
+}
+
 TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
