@@ -39,7 +39,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters,
     holders_.are_known = are_known;
     has_company_ = others_known_at.has_value() || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
-    replicator_.follow(rosters.snapshot.epoch);
+    replicator_.follow(rosters);
 
     has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();

@@ -16,11 +16,20 @@ std::size_t size_in_page(const JobBatch& batch) {
 
 }  // namespace
 
+void Replicator::follow(const Rosters& rosters) {
+    epoch_ = rosters.snapshot.epoch;
+    last_serial_ = std::max(last_serial_, epoch_ << 16 & kNever);
+    follow_holders();
+    // No job is handed out during the wait, and these hosts will bring nothing.
+    std::erase_if(former_, [&](const auto& entry) {
+        const gossip::MemberSnapshot* const host = rosters.member(entry.first);
+        return host == nullptr || host->is_gone() || !node_.allows(host->id, key_);
+    });
+}
+
 // An acknowledgement counts only in its own term. So a host that drops a job always relies on hosts
 // that were holders later than it was, and no two drop it relying on each other.
-void Replicator::follow(std::uint64_t epoch) {
-    epoch_ = epoch;
-    last_serial_ = std::max(last_serial_, epoch << 16 & kNever);
+void Replicator::follow_holders() {
     if (std::exchange(term_, holders_.term) != holders_.term) {
         for (const auto& [host, peer] : std::exchange(peers_, {}))
             if (peer.is_holder && peer.is_alive) former_[host] = now_().monotonic + kCompareWaitMax;
@@ -102,7 +111,7 @@ void Replicator::serve(Alarm& alarm) {
         peers_.clear();
         offered_ = dropped_ = 0;
         next_offer_.reset();
-        follow(epoch_);
+        follow_holders();
     }
     if (next_offer_ && next_offer_->first <= now)
         offered_ = std::exchange(next_offer_, std::nullopt)->second;

@@ -44,8 +44,8 @@ public:
     std::function<void(const crypto::NodeId& holder, const std::vector<BatchHead>& heads)>
         on_stored;
 
-    // To be called after the holders have been read again. `epoch` is this host's.
-    void follow(std::uint64_t epoch);
+    // To be called after the holders have been read again.
+    void follow(const Rosters& rosters);
     // This host may have missed something.
     void compare_again();
     void handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page);
@@ -108,6 +108,7 @@ private:
         Instant heard_at{};
     };
 
+    void follow_holders();
     void note_session(Peer& peer, std::uint64_t session) const;
     bool wants_changes(const Peer& peer) const;
     void serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm);

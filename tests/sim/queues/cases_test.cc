@@ -66,6 +66,29 @@ TEST_CASE("done jobs stay done when all holders change at once", "[sim]") {
     CHECK(hosts.jobs.at(0).starts.size() == 1);
 }
 
+TEST_CASE("new holders do not wait for a former one that is gone or banned", "[sim]") {
+    const bool is_banned = GENERATE(false, true);
+    CAPTURE(is_banned);
+    Options options = ethernet(4, base_seed());
+    options.keepers = {0};
+    QueueHosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const auto name_holders = [&](std::size_t other) {
+        hosts.create(1, {.name = QueueHosts::kQueue,
+                         .topics = {"jobs/*"},
+                         .holders = {{network.node(1).id, network.node(other).id}}});
+    };
+    name_holders(2);
+    hosts.add_worker({.host = 1});
+    network.run_for(5s);
+    network.kill(2);
+    name_holders(3);
+    if (is_banned) REQUIRE(!network.decide(0, gossip::BanHost{network.node(2).id}));
+    hosts.publish(1, {});
+    network.run_for(is_banned ? 1s : 4s);
+    CHECK(hosts.jobs.at(0).starts.size() == 1);
+}
+
 TEST_CASE("a job that was started before a crash is flagged after any restarts", "[sim]") {
     // Each bit says whether one of four stops is a crash. The job is first started after `first`.
     for (unsigned crashes = 0; crashes < 16; ++crashes)
