@@ -57,7 +57,8 @@ std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight ri
     access_.audit().record_refusal(peer_, AuditEntry::of(request));
     std::string sentence = "you may not " + refused_action(request, right);
     if (!topic.empty()) sentence.append(" (").append(topic).append(")");
-    return sentence.append(": ").append(*denial);
+    sentence.append(": ").append(*denial);
+    return is_restricted() ? sentence.append("; see `hearsay rights`") : sentence;
 }
 
 std::vector<std::string> Caller::warn_of_missed(ApiRight right,

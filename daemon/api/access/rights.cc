@@ -39,8 +39,7 @@ constexpr RightsDecision kDeniedByTopic{
     false,
     "an [[api.topic]] table of the configuration restricts it to root and the users that it lists"};
 constexpr RightsDecision kOnAllowList{true, "an [[api.account]] table lists it"};
-constexpr RightsDecision kNotOnAllowList{
-    false, "no [[api.account]] table lists it for this user; see `hearsay rights`"};
+constexpr RightsDecision kNotOnAllowList{false, "no [[api.account]] table lists it for this user"};
 constexpr RightsDecision kNeededByService{true, "this service account needs it"};
 constexpr RightsDecision kNotNeededByService{
     false, "this service account has only the rights that it needs"};
