@@ -63,7 +63,6 @@ TEST_CASE("two false accusers among 60 get nobody called failed", "[sim][liars]"
     CHECK(network->counter_sum(gossip::Counter::accusers_doubted) > 0);
 }
 
-// 300 of them for the figure in PERFORMANCE.md.
 TEST_CASE("one false accuser does not make everybody talk about it for long",
           "[sim][liars][long]") {
     INFO(replay_hint(base_seed()));
