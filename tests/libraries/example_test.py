@@ -7,6 +7,7 @@ import unittest
 import urllib.error
 import urllib.request
 
+from support import machine
 from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.installed import GO_CACHE
@@ -41,4 +42,4 @@ class Orders(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main("go", "node")

@@ -16,6 +16,7 @@ import sys
 import threading
 import unittest
 
+from support import machine
 from support.api import Api, Refused
 from support.drivers import Program, build_driver
 from support.harness import HEARSAYD
@@ -215,4 +216,4 @@ class Reader(Faults, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(*{LANGUAGE} & {"go", "node"})

@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 
+from support import machine
 from support.api import Api
 from support.documents import ROOT
 from support.harness import HEARSAYD
@@ -139,4 +140,4 @@ class HundredHosts(Gateway):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main("go", "node", "wrk")

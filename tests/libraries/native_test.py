@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from support import machine
 from support.documents import ROOT, printed
 from support.harness import HEARSAYD
 from support.installed import GO_CACHE, commit_checkout
@@ -92,4 +93,4 @@ class Native(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main("go", "node", "npm", "mypy")

@@ -59,6 +59,7 @@ import threading
 import time
 import unittest
 
+from support import machine
 from support.api import Api
 from support.drivers import Program, build_driver
 from support.harness import HEARSAYD
@@ -737,4 +738,4 @@ class Requests(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(*{LANGUAGE} & {"go", "node"})

@@ -3,6 +3,7 @@ import os
 import subprocess
 import unittest
 
+from support import machine
 from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.installed import SOCKET_IO, npm_modules
@@ -24,4 +25,4 @@ class SocketIo(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main("node", "npm")

@@ -39,8 +39,8 @@ def generate_headers(build: pathlib.Path) -> None:
 
 
 def without_included(files: set[pathlib.Path]) -> set[pathlib.Path]:
-    """A header is checked with a source that includes it."""
-    return files - {pathlib.Path(name).resolve() for file in files if file.suffix not in (".h", ".hpp")
+    """A header is checked with a file that includes it. Includes form no cycle (tests/tidy.py)."""
+    return files - {pathlib.Path(name).resolve() for file in files
                     for name in re.findall(r'^#include "(.+)"', file.read_text(), re.MULTILINE)}
 
 
@@ -49,9 +49,11 @@ def batches_of(files: set[pathlib.Path]) -> list[list[pathlib.Path]]:
     groups: dict[tuple[str, ...], list[pathlib.Path]] = {}
     for file in sorted(files):
         parts = file.relative_to(pathlib.Path.cwd().resolve()).parts
-        is_program = file.name == "main.cc" or (parts[0] == "tests" and not file.name.endswith("_test.cc"))
+        is_test, is_simulator = file.name.endswith("_test.cc"), parts[:2] == ("tests", "sim")
+        is_program = file.name == "main.cc" or (parts[0] == "tests" and not is_test and not is_simulator)
         depth = {"cli": 1, "tests": 3, "daemon": 2, "addons": 2}.get(parts[0], len(parts))
-        groups.setdefault(parts if is_program or file.suffix != ".cc" else parts[:-1][:depth], []).append(file)
+        group = (*parts[:-1][:depth], "tests" if is_test else "sources")
+        groups.setdefault(parts if is_program or file.suffix != ".cc" else group, []).append(file)
     return [group[at:at + BATCH_SIZE] for group in groups.values() for at in range(0, len(group), BATCH_SIZE)]
 
 

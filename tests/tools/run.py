@@ -48,7 +48,7 @@ class Job:
 
     @property
     def waits(self) -> bool:
-        return bool(self.labels & {"e2e", "cluster"})
+        return bool(self.labels & {"e2e", "cluster", "libraries"})
 
     @property
     def is_in_real_time(self) -> bool:
