@@ -124,6 +124,7 @@ void Departure::handle_timeout(Now now) {
     if (time >= look_at_) {
         look_at_ = time + kLookPause;
         const bool has_unsent_batch = note_unsent();
+        if (!close_at_ && !has_unsent_batch && gate_.is_empty()) routes_.hand_over(time);
         if (!close_at_ && (time >= *drain_until_ || !has_to_wait(has_unsent_batch, time))) {
             parts_.membership.own().leave();
             close_at_ = time + kGoodbyeTime;

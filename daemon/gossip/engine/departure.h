@@ -11,7 +11,8 @@ namespace hearsay::gossip {
 
 // A clean stop, in three steps:
 //   1. The node goes on as usual, and dials whoever it can, until a full host has acknowledged each
-//      of its living messages, and a neighbour has its kept messages, values and decisions. This
+//      of its living messages, and a neighbour has its kept messages, values and decisions. Once
+//      every message has that copy, it hands over spare copies of routed ones. All this
 //      ends after kDrainTimeMax, and at once if there is nobody to dial.
 //   2. It floods its goodbye, and serves its neighbours until they have asked for nothing of its
 //      own for kGoodbyeTime.
@@ -27,7 +28,7 @@ public:
     static constexpr Duration kDiscoveryTime = std::chrono::seconds(2);
 
     Departure(Core& core, MessageParts parts, const PublishGate& gate, const DirectLetters& direct,
-              const RouteCarrier& routes, const Kept& kept, Inventory& inventory, Overlay& overlay)
+              RouteCarrier& routes, const Kept& kept, Inventory& inventory, Overlay& overlay)
         : core_(core),
           parts_(parts),
           gate_(gate),
@@ -72,7 +73,7 @@ private:
     MessageParts parts_;
     const PublishGate& gate_;
     const DirectLetters& direct_;
-    const RouteCarrier& routes_;
+    RouteCarrier& routes_;
     const Kept& kept_;
     Inventory& inventory_;
     Overlay& overlay_;

@@ -566,7 +566,6 @@ void Engine::Parts::run_routes(Now now) {
     if (!core.self.knows_routes) return void(board.take_routing_news());
     route_table.handle_timeout(now);
     router.handle_timeout(now);
-    if (departure.is_asked()) route_carrier.hand_over(now.monotonic);
     route_carrier.handle_timeout(now.monotonic);
     route_fetcher.follow_changes(now.monotonic);
     for (const auto& [sender, letter] : std::exchange(route_letters, {}))

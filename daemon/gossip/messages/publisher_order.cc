@@ -21,6 +21,13 @@ StreamKey other_of(const StreamKey& key) { return {key.publisher, key.epoch ^ wi
 
 std::uint64_t passed_of(const Stream* stream) { return stream == nullptr ? 0 : stream->passed; }
 
+bool has_unsettled(const Stream* stream, wire::NumberRange numbers) {
+    if (numbers.first > numbers.last) return false;
+    if (stream == nullptr || numbers.last > stream->settled.top()) return true;
+    const auto missing = stream->settled.next_missing(numbers.first - 1);
+    return missing && missing->first <= numbers.last;
+}
+
 constexpr std::uint8_t kFollowedLetters = 0x80;
 
 // A batch, and the epoch of its stream.
@@ -111,10 +118,7 @@ bool PublisherOrder::lacks(const StreamKey& key, wire::NumberRange numbers,
         if (numbers.first > numbers.last || !progress->accounted.first_absent(numbers))
             return false;
     }
-    const Stream* const stream = streams_.find(key);
-    if (stream == nullptr || numbers.last > stream->settled.top()) return true;
-    const auto missing = stream->settled.next_missing(numbers.first - 1);
-    return missing && missing->first <= numbers.last;
+    return has_unsettled(streams_.find(key), numbers);
 }
 
 bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
@@ -132,7 +136,13 @@ bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
 bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts_excused) const {
     const Stream* const stream = streams_.find(key);
     if (stream == nullptr) return false;
-    if (lacks(key, {stream->passed + 1, place.seq - 1}, counts_excused)) return true;
+    const wire::NumberRange before{stream->passed + 1, place.seq - 1};
+    if (lacks(key, before, counts_excused)) return true;
+    // Of a route that nobody here reads no number is owed, but spare copies overtake each other.
+    const Progress::Entry* const progress = streams_.progress().find(key);
+    if (counts_excused && progress != nullptr && progress->unwanted_from < place.seq &&
+        has_unsettled(stream, before))
+        return true;
     if (const std::uint64_t follows = find_followed(key, place); follows > stream->followed) {
         const std::uint64_t passed =
             std::max(stream->followed, passed_of(streams_.find(other_of(key))));

@@ -27,7 +27,7 @@ bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose 
     holds_routed_ |= batch.is_routed;
     if (purpose <= Purpose::holder) busy_.note(batch.topic, batch.header.body_size, now);
     using enum DirectLetters::Way;
-    const auto way = waiting_.contains(host) ? not_yet : letters_.way_to(host, kDialPatience, now);
+    const auto way = waiting_.contains(host) ? not_yet : way_to(host, now);
     if (way == direct) return push(batch, host, purpose, now);
     if (way == flood) {
         fall_back(batch, purpose, now);
@@ -72,7 +72,7 @@ void RouteCarrier::send_waiting(Instant now) {
     using enum DirectLetters::Way;
     std::erase_if(waiting_, [&](const auto& entry) {
         const auto& [host, batches] = entry;
-        const auto way = letters_.way_to(host, kDialPatience, now);
+        const auto way = way_to(host, now);
         if (way == not_yet) return false;
         for (const auto& [uid, purpose] : batches)
             if (StoredBatch* const batch = parts_.store.find(uid))
@@ -102,8 +102,9 @@ void RouteCarrier::send_letter(const RouteLetter& letter, const crypto::NodeId* 
     letters_.push("", encode_route_letter(letter), kRouteLetterLifetimeMs, options, 0, now);
 }
 
-void RouteCarrier::hand_over(Instant now) {
-    if (std::exchange(has_handed_over_, true)) return;
+// What a stop would leave on too few hosts, by the host that is to get it.
+std::map<crypto::NodeId, std::vector<RouteCarrier::Spare>> RouteCarrier::spares(Instant now) const {
+    std::map<crypto::NodeId, std::vector<Spare>> by_host;
     for (const auto& [key, route] : table_.routes()) {
         const Stream* const stream = parts_.streams.find(key);
         if (stream == nullptr || stream->slots.empty()) continue;
@@ -117,13 +118,30 @@ void RouteCarrier::hand_over(Instant now) {
             return id != core_.self_id &&
                    std::ranges::count(members, id, &RouteTable::Host::id) == 0;
         });
-        // The newest first, as they live longest.
-        // NOLINTNEXTLINE(modernize-loop-convert): Clang 14 cannot compile views::reverse.
-        for (auto slot = stream->slots.rbegin(); slot != stream->slots.rend(); ++slot)
-            if (StoredBatch& batch = parts_.store.at(slot->second);
-                next == holders.end() ||
-                (batch.is_routed && !send(batch, *next, Purpose::spare, now)))
-                break;
+        if (next == holders.end()) continue;
+        Instant at = Instant::min();
+        for (const auto& [seq, slot] : stream->slots) {
+            StoredBatch& batch = parts_.store.at(slot);
+            at = std::max(at, batch.published_by());
+            if (batch.is_routed) by_host[*next].push_back({&batch, at});
+        }
+    }
+    return by_host;
+}
+
+// The newest that fit, as they live longest. They are sent oldest first, since a host that is no
+// member waits only briefly for a lower number, and its later readers get them as they have come.
+void RouteCarrier::hand_over(Instant now) {
+    if (std::exchange(has_handed_over_, true)) return;
+    for (auto& [host, batches] : spares(now)) {
+        std::ranges::stable_sort(batches, {}, &Spare::at);
+        std::size_t first = batches.size();
+        for (std::size_t bytes = 0; first > 0 && batches.size() - first < kWaitingMax; --first) {
+            bytes += sizeof(DirectLetter) + batches[first - 1].batch->byte_count;
+            if (bytes > kSpareBytesMax) break;
+        }
+        for (const Spare& spare : std::span(batches).subspan(first))
+            send(*spare.batch, host, Purpose::spare, now);
     }
 }
 

@@ -17,6 +17,8 @@ class RouteCarrier {
 public:
     // On a LAN a dial takes a few milliseconds.
     static constexpr Duration kDialPatience = std::chrono::milliseconds(200);
+    // During the hand-over at a stop, when no flood takes a batch that finds no link.
+    static constexpr Duration kLastDialPatience = std::chrono::seconds(1);
     static constexpr std::size_t kWaitingMax = 16'384;  // batches, for the dial of one host
     // A publisher waits once a link has one window queued, and at least this.
     static constexpr std::size_t kBacklogMin = std::size_t{64} << 10;
@@ -30,6 +32,8 @@ public:
     static constexpr std::size_t kShunnedMax = 2;
     static constexpr Duration kShunnedFor = std::chrono::minutes(10);
     static constexpr std::size_t kUncheckedBytesMax = std::size_t{16} << 20;
+    // What a host is handed at a stop. The rest of its link is for headers and other letters.
+    static constexpr std::size_t kSpareBytesMax = DirectLinks::kLinkBytesMax / 4 * 3;
 
     enum class Purpose : std::uint8_t {
         reader,   // it has just been published
@@ -49,7 +53,7 @@ public:
 
     // Whether a link to that host stands or may come. It is dialled if need be.
     bool reaches(const crypto::NodeId& host, Instant now) {
-        return letters_.way_to(host, kDialPatience, now) != DirectLetters::Way::flood;
+        return way_to(host, now) != DirectLetters::Way::flood;
     }
     bool is_shunned(const crypto::NodeId& holder, Instant now) const;
     // False: there is no room for it now. Precondition: it is whole.
@@ -92,7 +96,15 @@ private:
         PendingBatch batch;
         Instant published_at;
     };
+    struct Spare {
+        StoredBatch* batch = nullptr;
+        Instant at;  // when it was published, but not before those with lower numbers
+    };
 
+    DirectLetters::Way way_to(const crypto::NodeId& host, Instant now) {
+        return letters_.way_to(host, has_handed_over_ ? kLastDialPatience : kDialPatience, now);
+    }
+    std::map<crypto::NodeId, std::vector<Spare>> spares(Instant now) const;
     bool push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose, Instant now);
     bool is_waited_for(const crypto::NodeId& host, const Member& member, Instant now) const;
     void fall_back(StoredBatch& batch, Purpose purpose, Instant now);

@@ -115,23 +115,51 @@ TEST_CASE("a reader never gets routed messages from long before it began", "[sim
     CHECK(reader.gaps.empty());
 }
 
-TEST_CASE("routed messages outlast a clean stop of all their hosts at once", "[sim][programs]") {
+TEST_CASE("routed messages outlast a clean stop of all their hosts at once, in their order",
+          "[sim][programs]") {
     constexpr std::size_t kCount = 300;
+    const Duration others_pause = GENERATE(0ms, 400ms);
+    CAPTURE(others_pause / 1ms);
     Hosts hosts(with_routes());
     Network& network = hosts.network();
     for (std::size_t i = 0; i < kCount; ++i) hosts.publish({0, "orders", 600s, 1, {}, 2000});
     network.run_for(6s);
-    const std::size_t late = host_without(hosts, kCount - 1);
     const auto members = hosts.history().messages.back().delivered;
     REQUIRE(members.size() == 3);
+    std::vector<std::size_t> others;
+    for (std::size_t host = 0; host < network.size(); ++host)
+        if (!members.contains(host)) others.push_back(host);
+    for (const std::size_t host : others) network.pause(host);
     for (const auto& [member, when] : members) network.kill(member, Stop::clean);
+    network.run_for(others_pause);
+    for (const std::size_t host : others) network.resume(host);
     network.run_for(10s);
+    for (const std::size_t host : others) {
+        const ReaderHistory wish{ReaderKind::durable, host, {"orders"}, true, 300s};
+        const ReaderHistory& reader = hosts.add<ReadingProgram>(wish).reader();
+        network.run_for(20s);
+        CHECK(reader.seen.size() == kCount);
+        CHECK(reader.gaps.empty());
+        CHECK(std::ranges::is_sorted(reader.seen, {},
+                                     [](const auto& entry) { return entry.second.place; }));
+    }
+}
+
+TEST_CASE("at a stop a message without a copy goes before the spare copies of others",
+          "[sim][programs]") {
+    Options options = with_routes();
+    options.config.flood.routed = {"orders"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
     const ReaderHistory& reader =
-        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
-            .reader();
-    network.run_for(20s);
-    CHECK(reader.seen.size() == kCount);
-    CHECK(reader.gaps.empty());
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"news"}}).reader();
+    for (int i = 0; i < 100; ++i) hosts.publish({0, "orders", 600s, 1, {}, 20'000});
+    network.run_for(6s);
+    network.bottlenecks().set_access(0, {2 * kMbit});
+    hosts.publish({0, "news", 600s, 1, {}, 100'000});
+    network.stop_and_wait(0);
+    network.run_for(10s);
+    CHECK(reader.seen.size() == 1);
 }
 
 }  // namespace
