@@ -113,7 +113,7 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
 
 gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, WallTime now) {
     // Batches and messages of one turn, which then takes about a millisecond.
-    constexpr std::size_t kLooksPerTurn = 1024;
+    constexpr std::size_t kFloodLooksPerTurn = 1024;
     if (std::exchange(was_holder_, is_holder) != is_holder) stop();
     follow_topics(record, now);
     if (!has_more()) return {};
@@ -130,7 +130,7 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
     gossip::Gap gap;
     std::vector<JobBatch> batches;
     std::vector<bool> are_awaited;
-    for (std::size_t looks = kLooksPerTurn; looks > 0 && has_more();) {
+    for (std::size_t looks = kFloodLooksPerTurn; looks > 0 && has_more();) {
         const gossip::ReplayStep step = node_.replay(*cursor_, filter, looks);
         gap.add(step.gap);
         if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
