@@ -176,7 +176,8 @@ TEST_CASE("the number that a batch follows is found again from any number near i
     CHECK(flags_for_following(0, 9) == 0);
     CHECK(number_followed(wire::kFlagMixed, 9) == 0);
     for (const std::uint64_t last : {1UL, 4094UL, 4095UL, 4096UL, 1'000'000UL})
-        for (std::uint64_t near = last - std::min(last, 3000UL); near < last + 1024; ++near)
+        for (std::uint64_t near = last - std::min<std::uint64_t>(last, 3000); near < last + 1024;
+             ++near)
             REQUIRE(number_followed(flags_for_following(last, last + 9), near) == last);
     CHECK(number_followed(flags_for_following(1, 100'000), 100'000) == 100'000 - 256);
 }
