@@ -205,9 +205,9 @@ TEST_CASE("lines for a host without a network end at once, with the reason") {
                                              R"("error":{"code":"no_network","message":"join"})");
     });
     const Outcome outcome =
-        run("publish t --lines --socket " + daemon.path(), "(echo a; sleep 0.5; echo b) |");
+        run("publish t --lines --socket " + daemon.path(), "while echo a; do sleep 0.2; done |");
     CHECK(outcome.exit_code == 1);
-    CHECK_THAT(outcome.err, Catch::Contains("1 of 1 messages were refused: join"));
+    CHECK_THAT(outcome.err, Catch::Contains("messages were refused: join"));
 }
 
 TEST_CASE("what is typed in another encoding is sent in UTF-8") {

@@ -1,6 +1,7 @@
 #include "daemon/messaging/hosts/selection.h"
 
 #include "config/text/host_pattern.h"
+#include "crypto/hash.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/accounts_fixture.h"
 
