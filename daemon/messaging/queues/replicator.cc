@@ -150,8 +150,9 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
         peer.sent.reset();
         peer.serial = 0;
         peer.has_asked = true;
+    } else if (peer.sent) {
+        alarm.set(peer.sent->at + peer.patience);
     }
-    if (peer.sent) alarm.set(peer.sent->at + peer.patience);
     const bool has_news =
         peer.changes < database_.status().revision || (peer.is_holder && peer.batches < offered_);
     if (peer.serial != 0 || !(has_news || peer.has_asked || wants_changes(peer))) return;

@@ -313,7 +313,7 @@ TEST_CASE_METHOD(TwoStores, "the sender holds a version that is the last for som
     CHECK_FALSE(receiver->pieces_of(first.shape.value_or(Shape()).root));
     sender.restart();
     sender.take(first, sender);
-    CHECK_THAT(sender->own_offers(sees_all), Catch::VectorContains(first.envelope.id));
+    CHECK_THAT(sender->own_offers(sees_all), Catch::Matchers::VectorContains(first.envelope.id));
 
     StoreHost late('c');
     late.take(first, sender);
