@@ -139,9 +139,10 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts
     const wire::NumberRange before{stream->passed + 1, place.seq - 1};
     if (lacks(key, before, counts_excused)) return true;
     // Of a route that nobody here reads no number is owed, but spare copies overtake each other.
+    // News on such a route has come by the flood, and its lower numbers mostly never come.
     const Progress::Entry* const progress = streams_.progress().find(key);
-    if (counts_excused && progress != nullptr && progress->unwanted_from < place.seq &&
-        has_unsettled(stream, before))
+    if (counts_excused && place.is_history && progress != nullptr &&
+        progress->unwanted_from < place.seq && has_unsettled(stream, before))
         return true;
     if (const std::uint64_t follows = find_followed(key, place); follows > stream->followed) {
         const std::uint64_t passed =
