@@ -147,7 +147,8 @@ private:
                                {dated(), dated()},
                                program_.number(),
                                program_.number(),
-                               program_.coin()};
+                               program_.coin(),
+                               any_u32()};
         if (decode_route_letter(encode_route_letter(reply)))
             stage_.fetcher.handle_reply(node_of(2), reply, now());
     }

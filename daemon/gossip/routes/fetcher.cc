@@ -152,6 +152,7 @@ void RouteFetcher::widen(const StreamKey& key, Search& search, bool takes_back_e
     search.old_to = search.excused_to = search.searched_to = 0;
     search.expired_to = search.asked_all_to = 0;
     search.round.reset();
+    search.stock.reset();
     make_due(key, search);
     reopen(key, search.first, takes_back_excuses, now);
 }
@@ -325,12 +326,45 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     active_.erase(key);
     if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, round.last);
     const bool has_expired = !round.is_incomplete && round.is_final && round.knows_source;
+    const auto& stock = search.stock;
+    const bool has_stock = stock && count_arrivals(key, stock->numbers) >= stock->arrivals;
     // On a slow link some may have expired only while they were being fetched.
     if (const auto asked = search.looks_back_since;
-        asked && (!has_expired || now - *asked > 2 * kExpiryMargin))
+        asked && !has_stock && (!has_expired || now - *asked > 2 * kExpiryMargin))
         report_lost_past(key, search, now);
     if (has_expired) search.expired_to = round.last;
     stop_looking_back(key, search);
+}
+
+// Holes that the window has given up read as settled, but have not arrived.
+std::uint64_t RouteFetcher::count_arrivals(const StreamKey& key, wire::NumberRange numbers) const {
+    const Stream* const stream = parts_.streams.find(key);
+    if (stream == nullptr) return 0;
+    const StreamWindow& window = stream->settled;
+    const std::uint64_t last = std::min(numbers.last, window.top());
+    if (last < numbers.first) return 0;
+    std::uint64_t count = last - numbers.first + 1;
+    for (auto run = window.next_missing(numbers.first - 1); run && run->first <= last;
+         run = window.next_missing(run->last))
+        count -= std::min(run->last, last) - run->first + 1;
+    return count - std::min(count, window.given_up());
+}
+
+void RouteFetcher::take_stock(Search& search, const RouteReply& reply, Instant now) const {
+    if (search.stock || !search.looks_back_since ||
+        now - *search.looks_back_since > 2 * kExpiryMargin ||
+        reply.dated[0].number >= reply.head.number)
+        return;
+    const wire::NumberRange numbers{reply.dated[0].number + 1, reply.head.number};
+    std::uint64_t lacking = reply.held;
+    // A copy that is about to expire here may be gone there, and then is not among those held.
+    if (const Stream* const stream = parts_.streams.find(reply.stream))
+        for (auto slot = stream->slots.lower_bound(numbers.first);
+             slot != stream->slots.end() && slot->first <= numbers.last && lacking > 0; ++slot)
+            if (stream->settled.is_settled(slot->first) &&
+                parts_.store.at(slot->second).deadline > now + kExpiryMargin)
+                --lacking;
+    search.stock = {numbers, count_arrivals(reply.stream, numbers) + lacking};
 }
 
 // The host was not owed what is older than its readers, so Gaps says nothing of that. But the
@@ -353,6 +387,7 @@ void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, 
 
 void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {
     if (std::exchange(search.looks_back_since, std::nullopt)) --looking_back_;
+    search.stock.reset();
     if (std::exchange(search.holds_order, false)) deliveries_.order().resume(key.publisher);
 }
 
@@ -389,6 +424,7 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
     round.is_final = reply.is_final && (from == key.publisher || reply.head.number >= round.last);
     if (!std::exchange(round.knows_source, true)) {
         round.last = std::max(round.last, reply.head.number);
+        if (round.is_final) take_stock(search, reply, now.monotonic);
     } else if (reply.looked_to < round.page_first) {
         return;  // it has no room, which counts as no reply
     } else {

@@ -68,6 +68,12 @@ private:
         bool is_final = false;       // RouteReply::is_final
         bool has_asked_all = false;
     };
+    // What a source with all living batches had when a reader asked for the past. Where lifetimes
+    // differ, only a count tells those that expire during the fetch from those that had before.
+    struct Stock {
+        wire::NumberRange numbers;
+        std::uint64_t arrivals = 0;  // what count_arrivals() gives once all of them are here
+    };
     struct Search {
         Demand demand{};
         std::uint64_t first = 0;  // RouteStatement::first
@@ -85,6 +91,7 @@ private:
         Instant hole_since{};
         bool is_due = false;
         std::optional<Instant> looks_back_since{};
+        std::optional<Stock> stock{};  // only while it looks back
         bool holds_order = false;
         std::optional<Round> round{};
 
@@ -117,6 +124,8 @@ private:
     bool advance(const StreamKey& key, Search& search, Now now);
     bool ask_source(const StreamKey& key, Search& search, Now now);
     void end_round(const StreamKey& key, Search& search, Instant now);
+    std::uint64_t count_arrivals(const StreamKey& key, wire::NumberRange numbers) const;
+    void take_stock(Search& search, const RouteReply& reply, Instant now) const;
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
     void stop_looking_back(const StreamKey& key, Search& search);
 

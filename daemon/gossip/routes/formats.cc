@@ -150,6 +150,7 @@ Bytes encode_route_letter(const RouteLetter& letter) {
     writer.u64(reply.looked_to);
     writer.u64(reply.last_sent);
     writer.u8(reply.is_final ? 1 : 0);
+    writer.u32(reply.held);
     return bytes;
 }
 
@@ -167,7 +168,8 @@ std::optional<RouteLetter> decode_route_letter(ByteView bytes) {
                                {read_dated(reader), read_dated(reader)},
                                reader.u64(),
                                reader.u64(),
-                               reader.u8() != 0};
+                               reader.u8() != 0,
+                               reader.u32()};
         const bool is_valid = reader.ok() && reply.head.number <= Progress::kNumberMax &&
                               reply.looked_to <= Progress::kNumberMax;
         return is_valid ? std::optional<RouteLetter>(reply) : std::nullopt;

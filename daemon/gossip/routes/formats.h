@@ -88,7 +88,8 @@ struct RouteReply {
     std::array<Dated, 2> dated{};
     std::uint64_t looked_to = 0;  // what it has of the wanted numbers up to here is on its way
     std::uint64_t last_sent = 0;
-    bool is_final = false;  // what it does not have has expired
+    bool is_final = false;   // what it does not have has expired
+    std::uint32_t held = 0;  // how many batches it has above dated[0], if that was asked for
     bool operator==(const RouteReply&) const = default;
 };
 

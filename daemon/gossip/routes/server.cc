@@ -88,6 +88,10 @@ void RouteServer::handle_request(const crypto::NodeId& from, const RouteRequest&
         if (request.ages_ms[i] != RouteRequest::kNoAge)
             reply.dated[i] = last_older_than(
                 request.stream, std::chrono::milliseconds(request.ages_ms[i]), now.monotonic);
+    if (const Stream* const stream = parts_.streams.find(request.stream);
+        stream != nullptr && request.wanted.empty())
+        reply.held = static_cast<std::uint32_t>(
+            std::distance(stream->slots.upper_bound(reply.dated[0].number), stream->slots.end()));
     if (!request.wanted.empty()) {
         reply.looked_to = request.wanted.back().last;
         const std::set<crypto::Uid> under_way = carrier_.under_way(from);

@@ -50,7 +50,7 @@ def request(publisher, epoch, number, ages_ms, ranges):
             + b"".join(struct.pack("<QQ", *each) for each in ranges))
 
 
-def reply(publisher, epoch, number, head_and_dated, looked_to, last_sent, is_final):
+def reply(publisher, epoch, number, head_and_dated, looked_to, last_sent, is_final, held):
     return (b"\2" + publisher + struct.pack("<QI", epoch, number)
             + b"".join(struct.pack("<QI", *each) for each in head_and_dated)
-            + struct.pack("<QQB", looked_to, last_sent, is_final))
+            + struct.pack("<QQBI", looked_to, last_sent, is_final, held))

@@ -39,6 +39,29 @@ TEST_CASE("routed messages that expire while a late reader fetches them are a ga
     CHECK(reader.gaps.empty() == (lifetime == 60s));
 }
 
+// Every second message has expired before the reader asks, and the others take 18 s to fetch.
+TEST_CASE("a slow fetch has a gap only if messages expire during it", "[sim][programs]") {
+    const Duration lifetime = GENERATE(20s, 30s, 35s, 40s, 90s);
+    CAPTURE(lifetime);
+    constexpr std::size_t kCount = 100;
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < 2 * kCount; ++i) {
+        hosts.publish({0, "orders", i % 2 == 0 ? 2s : lifetime, 1, {}, 20'000});
+        network.run_for(10ms);
+    }
+    network.run_for(12s);
+    const std::size_t late = host_without(hosts, 2 * kCount - 1);
+    network.bottlenecks().set_access(late, {}, {kMbit});
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(70s);
+    CHECK(reader.gaps.empty() == (reader.seen.size() == kCount));
+    if (lifetime == 20s) CHECK(reader.seen.size() < kCount);
+    if (lifetime == 90s) CHECK(reader.seen.size() == kCount);
+}
+
 TEST_CASE("routed messages that had expired are no gap, also without their publisher",
           "[sim][programs]") {
     Hosts hosts(with_routes());

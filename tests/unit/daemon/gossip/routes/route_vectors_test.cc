@@ -106,7 +106,7 @@ TEST_CASE("golden: letters about routes", "[routes]") {
     const RouteLetter request =
         RouteRequest{stream, 9, {30'000, RouteRequest::kNoAge}, {{3, 4}, {7, 300}}};
     const RouteLetter reply =
-        RouteReply{stream, 9, {300, 20}, {{{2, 31'000}, {0, 0}}}, 262, 261, true};
+        RouteReply{stream, 9, {300, 20}, {{{2, 31'000}, {0, 0}}}, 262, 261, true, 280};
     for (const auto& [letter, name] : {std::pair(request, "request"), {reply, "reply"}}) {
         Bytes bytes = route_vector(name);
         CHECK(encode_route_letter(letter) == bytes);
