@@ -79,7 +79,7 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     const wire::BatchHeader& header = batch.header;
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
-                decode_follows(content.follows, wire::run_of(header.epoch))},
+                decode_follows(content.follows, wire::run_of(header.epoch)), batch.is_routed},
                std::move(entry), now);
 }
 

@@ -139,9 +139,9 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts
     const wire::NumberRange before{stream->passed + 1, place.seq - 1};
     if (lacks(key, before, counts_excused)) return true;
     // Of a route that nobody here reads no number is owed, but spare copies overtake each other.
-    // News on such a route has come by the flood, and its lower numbers mostly never come.
+    // Of a batch that has come by the flood, the lower numbers mostly never come.
     const Progress::Entry* const progress = streams_.progress().find(key);
-    if (counts_excused && place.is_history && progress != nullptr &&
+    if (counts_excused && place.is_routed && progress != nullptr &&
         progress->unwanted_from < place.seq && has_unsettled(stream, before))
         return true;
     if (const std::uint64_t follows = find_followed(key, place); follows > stream->followed) {
@@ -170,7 +170,8 @@ void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry 
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const bool is_late = place.seq <= stream.passed;
     if (is_late) return ordered_.add(std::move(batch), now);
-    Held held{std::move(batch), place, now + kPatience};
+    const Instant until = std::clamp(batch.deadline - kReadTime, now, now + kPatience);
+    Held held{std::move(batch), place, now, until};
     const Duration youth = youth_of(stream, place);
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
         !paused_.contains(key.publisher) && !waits(key, place, true))
@@ -184,6 +185,7 @@ void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry 
     }
     Queue& queue = run->second.queues[key.epoch];
     by_time_.emplace(held.until, key, place.seq);
+    if (until < now + kPatience) expiring_.emplace(key, place.seq);
     queue.emplace(place.seq, std::move(held));
     if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
         give_up_before(key, queue.begin()->first, now);
@@ -205,7 +207,7 @@ PublisherOrder::Runs::iterator PublisherOrder::first_run_of(const crypto::NodeId
 template <typename Heads>
 auto PublisherOrder::first_among(Heads& heads, const auto& held_of) {
     auto first = std::ranges::min_element(heads, {}, [&](const auto& head) {
-        return std::pair(held_of(head).place.created_ms, held_of(head).until);
+        return std::pair(held_of(head).place.created_ms, held_of(head).arrived);
     });
     const auto precedes_first = [&](const auto& head) {
         const Placed one{head.first, &held_of(head).place};
@@ -235,7 +237,8 @@ std::vector<crypto::Uid> PublisherOrder::held() const {
         while (!heads.empty()) {
             const auto first = first_among(
                 heads, [](const auto& head) -> const Held& { return head.second->second; });
-            uids.push_back(first->second->second.batch.uid);
+            if (const Held& next = first->second->second; !next.is_passed)
+                uids.push_back(next.batch.uid);
             if (++first->second == run.queues.at(first->first).end()) heads.erase(first);
         }
     }
@@ -243,7 +246,7 @@ std::vector<crypto::Uid> PublisherOrder::held() const {
 }
 
 void PublisherOrder::pass_on(Stream* stream, Held held, Instant now) {
-    ordered_.add(std::move(held.batch), now);
+    if (!held.is_passed) ordered_.add(std::move(held.batch), now);
     if (stream == nullptr) return;
     stream->passed = std::max(stream->passed, held.place.seq);
     stream->followed = find_followed(stream->key, held.place);
@@ -255,6 +258,7 @@ void PublisherOrder::release_next(Runs::iterator run, Instant now) {
     auto next = queue.extract(queue.begin());
     if (queue.empty()) run->second.queues.erase(key.epoch);
     by_time_.erase({next.mapped().until, key, next.key()});
+    expiring_.erase({key, next.key()});
     pass_on(streams_.find(key), std::move(next.mapped()), now);
     if (!run->second.queues.empty()) return;
     settling_.erase({run->second.settles_at, run->first});
@@ -270,6 +274,21 @@ void PublisherOrder::release_ready(const crypto::NodeId& publisher, Instant now)
         const bool is_settling = now < run->second.settles_at;
         if ((is_settling && run->second.is_young) || waits(key, place, is_settling)) return;
         release_next(run, now);
+    }
+}
+
+// Also the lower numbers that expire soon, so that these keep their order among themselves.
+void PublisherOrder::pass_expiring(const StreamKey& key, std::uint64_t seq, Instant now) {
+    core_.count(Counter::order_given_up);
+    Queue& queue = held_.at(run_of(key)).queues.at(key.epoch);
+    const auto end = expiring_.upper_bound({key, seq});
+    for (auto next = expiring_.lower_bound({key, 0}); next != end; next = expiring_.erase(next)) {
+        Held& held = queue.at(next->second);
+        ordered_.add(held.batch, now);
+        held.is_passed = true;
+        by_time_.erase({held.until, key, next->second});
+        held.until = held.arrived + kPatience;
+        by_time_.emplace(held.until, key, next->second);
     }
 }
 
@@ -289,7 +308,10 @@ void PublisherOrder::handle_timeout(Instant now) {
         release_ready(settling_.extract(settling_.begin()).value().second.publisher, now);
     while (!by_time_.empty() && std::get<Instant>(*by_time_.begin()) <= now) {
         const auto [until, key, seq] = *by_time_.begin();
-        give_up_before(key, seq, now);
+        if (expiring_.contains({key, seq}))
+            pass_expiring(key, seq, now);
+        else
+            give_up_before(key, seq, now);
         release_ready(key.publisher, now);
     }
     if (!std::exchange(has_skipped_, false)) return;
@@ -320,6 +342,8 @@ void PublisherOrder::check_invariants() const {
         }
     }
     INSIST(count == by_time_.size());
+    for (const auto& [key, seq] : expiring_)
+        INSIST(!held_.at(run_of(key)).queues.at(key.epoch).at(seq).is_passed);
 }
 
 }  // namespace hearsay::gossip

@@ -35,7 +35,8 @@ std::vector<Followed> decode_follows(ByteView part, std::uint64_t run);
 //
 // What comes after it was no longer waited for is passed on when it comes: order is given up before
 // messages are. Numbers from before this host's time may be old or on their way: kFirstPatience is
-// enough for those that have been overtaken.
+// enough for those that have been overtaken. A batch that would expire while it is held is passed
+// on ahead of the others, which go on waiting: their readers may not read its topic at all.
 //
 // Bounds: kHeldMax batches are held of a stream and kHeldInAllMax of all, names only; beyond, the
 // publisher of the newcomer no longer waits for what it lacks first. Whoever leaves gaps to fill
@@ -47,6 +48,8 @@ public:
     // If the last batches of a run are lost, neighbours tell of them within a second. So a new run
     // waits until it is this old.
     static constexpr Duration kRestartPatience = std::chrono::milliseconds(1500);
+    // A batch is passed on at least this long before it leaves the store.
+    static constexpr Duration kReadTime = std::chrono::milliseconds(250);
     static constexpr std::size_t kHeldMax = 16'384;  // history is fetched one stream at a time
     static constexpr std::size_t kHeldInAllMax = 4 * kHeldMax;
 
@@ -57,6 +60,7 @@ public:
         std::uint64_t created_ms = 0;
         bool is_history = false;
         std::vector<Followed> follows{};
+        bool is_routed = false;  // it has not come by the flood
     };
 
     PublisherOrder(Core& core, Streams& streams, DeliveryLog& ordered)
@@ -81,7 +85,9 @@ private:
     struct Held {
         DeliveryLog::Entry batch;
         Place place;
-        Instant until;
+        Instant arrived;
+        Instant until;           // the end of its patience, or just before it expires
+        bool is_passed = false;  // ahead of the others; it stays to keep its place among them
     };
     using Queue = std::map<std::uint64_t, Held>;
     struct Run {
@@ -108,6 +114,7 @@ private:
     void pass_on(Stream* stream, Held held, Instant now);
     void release_next(Runs::iterator run, Instant now);
     void release_ready(const crypto::NodeId& publisher, Instant now);
+    void pass_expiring(const StreamKey& key, std::uint64_t seq, Instant now);
     void give_up_before(const StreamKey& key, std::uint64_t seq, Instant now);
 
     Core& core_;
@@ -115,6 +122,8 @@ private:
     DeliveryLog& ordered_;
     Runs held_;
     std::set<std::tuple<Instant, StreamKey, std::uint64_t>> by_time_;
+    // Those that are not passed on yet, and expire before their patience ends.
+    std::set<std::pair<StreamKey, std::uint64_t>> expiring_;
     std::set<std::pair<Instant, StreamKey>> settling_;  // the runs whose time has yet to come
     std::multiset<crypto::NodeId> paused_;
     bool has_skipped_ = false;

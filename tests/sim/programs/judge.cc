@@ -132,8 +132,9 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
         object("repeat", gets() + " again");
 }
 
-// Order is given up after five seconds, and a crash forgets it. Kept messages have none, nor has
-// what is fetched for a reader that was away, on an automatic leaf or from a route.
+// Order is given up after five seconds, or for a message that would expire before, and a crash
+// forgets it. Kept messages have none, nor has what is fetched for a reader that was away, on an
+// automatic leaf or from a route.
 void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
     const auto was_fetched = [&](Instant resumed) {
@@ -144,6 +145,10 @@ void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
         message.spared.contains(reader.host) ||
         (message.is_routed && std::ranges::any_of(reader.resumed, was_fetched)))
         return;
+    // A stop resets the counter.
+    const bool may_have_given_up =
+        touches(history_.hosts[reader.host].down, message.published, network_.time()) ||
+        network_.engine(reader.host).counters()[gossip::Counter::order_given_up] > 0;
     for (auto later = reader.seen.upper_bound(number); later != reader.seen.end(); ++later) {
         const MessageHistory& other = history_.messages[later->first];
         if (other.publisher != message.publisher || other.connection != message.connection ||
@@ -151,7 +156,8 @@ void Judge::check_order(const ReaderHistory& reader, std::size_t number) {
             continue;
         const Instant arrived = message.delivered.at(reader.host).from;
         const bool was_late = arrived - other.delivered.at(reader.host).from >= 5s;
-        if (was_late || touches(history_.hosts[reader.host].down, message.published, arrived) ||
+        if (was_late || (other.lifetime <= 5s && may_have_given_up) ||
+            touches(history_.hosts[reader.host].down, message.published, arrived) ||
             touches(history_.hosts[reader.host].crashed, message.published, network_.time()) ||
             touches(history_.hosts[message.publisher].crashed, message.published, arrived) ||
             touches(history_.cuts, message.published, network_.time()))

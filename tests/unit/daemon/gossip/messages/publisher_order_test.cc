@@ -21,6 +21,7 @@ struct Scene {
     Streams streams{ground.core, 64};
     DeliveryLog ordered{store};
     PublisherOrder order{ground.core, streams, ordered};
+    Duration lifetime = 1h;  // of the next batches
 
     StreamKey key(unsigned publisher) const { return {ground::node_of(publisher), 1}; }
     Stream& stream(unsigned publisher) { return streams.get(key(publisher), kStart); }
@@ -33,6 +34,7 @@ struct Scene {
         Stream& stream = streams.get(key, kStart);
         stream.settled.settle(place.seq);
         DeliveryLog::Entry entry;
+        entry.deadline = kStart + at + lifetime;
         entry.uid.bytes[0] = static_cast<std::uint8_t>(publisher);
         for (std::size_t i = 0; i < 8; ++i)
             entry.uid.bytes[8 + i] = static_cast<std::uint8_t>(label >> (8 * i));
@@ -102,6 +104,42 @@ TEST_CASE("patience ends, is counted, and what comes later still is passed on", 
     CHECK(scene.passed(1) == Seqs{1, 3, 2, 4, 5});
     scene.deliver(1, 6, 5700ms);  // what was given up once delays nothing any more
     CHECK(scene.passed(1) == Seqs{1, 3, 2, 4, 5, 6});
+}
+
+// Method: the even numbers live shortly, and all arrive shuffled behind a hole.
+TEST_CASE("what would expire in the wait goes ahead, and the rest keeps its order", "[in_order]") {
+    const Duration brief = GENERATE(1s, 2s, 4s, 5s);
+    const bool is_repaired = GENERATE(false, true);
+    Seqs arrivals{3, 4, 5, 6};
+    do {
+        Scene scene;
+        scene.deliver(1, 1);
+        Duration at{};
+        for (const std::uint64_t seq : arrivals) {
+            scene.lifetime = seq % 2 == 0 ? brief : 1h;
+            scene.deliver(1, seq, at += 10ms);
+        }
+        scene.order.handle_timeout(kStart + brief - 100ms);
+        scene.order.check_invariants();
+        REQUIRE(scene.passed(1) == Seqs{1, 4, 6});
+        CHECK(scene.order.held().size() == 2);
+        if (is_repaired) scene.deliver(1, 2, 4950ms);
+        scene.order.handle_timeout(kStart + 6s);
+        REQUIRE(scene.passed(1) == (is_repaired ? Seqs{1, 4, 6, 2, 3, 5} : Seqs{1, 4, 6, 3, 5}));
+        CHECK(scene.order.size() == 0);
+    } while (std::ranges::next_permutation(arrivals).found);
+}
+
+TEST_CASE("on a route that nobody reads only spare copies wait for lower numbers", "[in_order]") {
+    const bool is_routed = GENERATE(false, true);
+    Scene scene;
+    const StreamKey route{ground::node_of(5), 1 | std::uint64_t{1} << wire::kRouteShift};
+    scene.streams.progress().note_verified(route, 1, kStart, kStart);
+    scene.streams.progress().set_unwanted_from(route, 1, kStart);
+    for (const std::uint64_t seq : Seqs{2, 1})
+        scene.deliver(route, {.seq = seq, .created_ms = 1'000'000, .is_routed = is_routed}, 5, seq,
+                      0s);
+    CHECK(scene.passed(5) == (is_routed ? Seqs{1, 2} : Seqs{2, 1}));
 }
 
 TEST_CASE("of a stream first heard of in its middle only those just overtaken are waited for",

@@ -63,6 +63,24 @@ ReplayStart since(Duration duration) { return {std::nullopt, duration, false}; }
 
 }  // namespace
 
+TEST_CASE("a batch that waits for its order is read before it expires", "[replay]") {
+    Scene scene;
+    scene.bring(scene.five, 1, "a", after(0s));
+    scene.intake.handle_timeout(after(2s).monotonic);
+    Cursor early = scene.begin({.in_order = true}, after(2s));
+    scene.bring(scene.five.message(3, "c", {.lifetime_ms = 4000}), after(2s));
+    Cursor late = scene.begin({.in_order = true}, after(5s));
+    Texts of_early;
+    Texts of_late;
+    for (Duration at = 5s; at <= 8s; at += 100ms) {
+        scene.intake.handle_timeout(after(at).monotonic);
+        std::ranges::move(scene.read(early), std::back_inserter(of_early));
+        std::ranges::move(scene.read(late), std::back_inserter(of_late));
+    }
+    CHECK(of_early == Texts{"c"});
+    CHECK(of_late == Texts{"c"});
+}
+
 TEST_CASE("what was delivered is read from a time, from a message, or from now on", "[replay]") {
     Scene scene;
     const Batch batch = scene.five.messages(1, {"a", "b", "c"});
