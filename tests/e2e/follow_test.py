@@ -13,10 +13,13 @@ import time
 import unittest
 
 from support.api import Refused
-from support.harness import Case
+from support.harness import HEARSAY, Case
 from support.python_client import hearsay
 from support.restarts import RESTARTS, Publisher
 from support.waiting import eventually
+
+signals_while_writing = unittest.skipIf("libtsan" in subprocess.check_output(["ldd", HEARSAY], text=True),
+                                        "ThreadSanitizer runs no signal handler while a write blocks")
 
 
 class Follower:
@@ -114,6 +117,7 @@ class Follow(ReaderCase):
         rest = a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", str(20_000 - shown.count(b"\n")))
         self.assertTrue(shown.decode() + rest.stdout == lines, f"{shown[-30:]}, then {rest.stdout[:30]!r}")
 
+    @signals_while_writing
     def test_a_signal_ends_a_reader_whose_output_is_not_read(self):
         a, lines = self.backlog(3, "{}" + "x" * 50_000)
         with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,
@@ -124,6 +128,7 @@ class Follow(ReaderCase):
             eventually(lambda: reader.poll() == -signal.SIGTERM, "its end")
         self.assertTrue(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "3").stdout == lines)
 
+    @signals_while_writing
     def test_a_reader_that_ends_at_a_full_pipe_has_cut_no_line(self):
         a, _ = self.backlog(2000, "message {}")
         with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,

@@ -28,7 +28,7 @@ class Keeping(JobsCase):
         publish(hosts[0], range(100))
         first = self.worker(hosts[1])
         self.assert_done([first], range(100))
-        first.stop()
+        self.stop_when_confirmed(first)
         for turn, host in enumerate(hosts, 1):
             publish(host, range(100 * turn, 100 * turn + 100))
             self.restart(host)
@@ -42,6 +42,7 @@ class Keeping(JobsCase):
         for turn, host in enumerate((a, b)):
             publish(host, range(500 * turn, 500 * turn + 500), size=1000)
             host.stop(signal.SIGKILL)
+            self.await_count([c], waiting=500 * turn + 500)  # a queue may lose only one disk at a time
         self.assert_done([self.worker(d)], range(1000))
 
     def test_every_host_is_replaced_and_jobs_move_on(self):
@@ -49,7 +50,7 @@ class Keeping(JobsCase):
         publish(old, range(300))
         worker = self.worker(old)
         self.assert_done([worker], range(300))
-        worker.stop()
+        self.stop_when_confirmed(worker)
         publish(old, range(300, 400))
         new = [self.join(name, keeper) for name in ("new1", "new2")]
         for host in (old, keeper):
@@ -99,7 +100,7 @@ class Keeping(JobsCase):
         shutil.copytree(b.state / "jobs", b.folder / "backup")
         worker = self.worker(a)
         self.assert_done([worker], range(100))
-        worker.stop()
+        self.stop_when_confirmed(worker)
         publish(a, [100])
         shutil.rmtree(b.state / "jobs")
         (b.folder / "backup").rename(b.state / "jobs")
@@ -162,8 +163,7 @@ class OneHost(JobsCase):
         self.assert_done([worker], range(3000))
         head = worker.starts[0].head
         self.assertEqual((head["queue"], head["attempt"], head["repeat"]), ("work", 1, False))
-        worker.stop()
-        self.await_count([a], waiting=0)
+        self.stop_when_confirmed(worker)
         a.call("queue.create", queue="work", max_jobs=10)
         publish(a, range(10))
         self.assertRaisesRegex(Refused, "queue_full", publish, a, [10])
@@ -239,7 +239,7 @@ class Failing(JobsCase):
         self.assertEqual(c.call("queue.retry", queue="work")["count"], 8)
         self.assert_done([worker], range(1, 10))
         self.assertRaisesRegex(Refused, "queue_in_use", c.call, "queue.delete", queue="work")
-        worker.stop()
+        self.stop_when_confirmed(worker)
         publish(c, range(5000))
         self.await_count([a, b], waiting=5000)
         self.assertEqual(c.call("queue.purge", queue="work")["count"], 5000)

@@ -61,6 +61,7 @@ class Years(Case):
                 pod.process.terminate()
             for pod in pods:
                 pod.process.wait(PATIENCE)
+        eventually(lambda: alive(server) == {"server"}, "the last pods to be gone")
         fresh = self.daemon("fresh").start()
         with fresh.api() as api:
             api.call("events")
