@@ -154,6 +154,11 @@ class JobsCase(Case):
         done = done_by(*workers)
         self.assertEqual(done if once else sorted(set(done)), list(numbers))
 
+    def stop_when_confirmed(self, worker):
+        """A Worker does not wait for replies, and the daemon drops the unread requests of a closed connection."""
+        self.await_count([worker.host], waiting=0)
+        worker.stop()
+
     def restart(self, *hosts, number=signal.SIGTERM):
         for host in hosts:
             host.process.send_signal(number)
