@@ -15,7 +15,7 @@ deb=$(find build/deb -name 'hearsay_*.deb' 2>/dev/null | head -n 1)
 release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 image=hearsay:$(cat config/version.txt)
 
-# The daemon's user owns its folders, as systemd would see to.
+# The daemon's user owns its folders, as systemd would see to. Not every runtime supplies a PATH.
 # shellcheck disable=SC2016
 mmdebstrap --quiet --variant=minbase --include="systemd-standalone-sysusers,./$deb" \
     --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
@@ -28,7 +28,7 @@ mmdebstrap --quiet --variant=minbase --include="systemd-standalone-sysusers,./$d
     --skip=cleanup/run "$release" - |
     "$engine" import --change 'USER 998:999' --change 'EXPOSE 4327/udp' --change 'VOLUME /var/lib/hearsay' \
         --change 'ENTRYPOINT ["/usr/sbin/hearsayd"]' --change 'CMD ["--config","/etc/hearsay/hearsay.toml"]' \
-        - "$image"
+        --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' - "$image"
 "$engine" tag "$image" hearsay:latest
 # podman writes over no archive, and the last one stays until the next is whole.
 rm -f build/hearsay-image.tar.new
