@@ -15,14 +15,17 @@ import time
 import unittest
 import unittest.mock
 
-import celery
-import kombu
-
+from support import machine
 from support.documents import ROOT, printed
 from support.harness import HEARSAYD
 from support.python_client import hearsay
-from support.celery_app import WORKER
 from support.waiting import PATIENCE, SLACK, eventually
+
+with contextlib.suppress(ImportError):  # main() then skips the cases
+    import celery
+    import kombu
+
+    from support.celery_app import WORKER
 
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
@@ -45,8 +48,8 @@ class Case(unittest.TestCase):
         self.app = self.enterContext(celery.Celery(broker=self.url, backend="rpc://"))
         (self.folder / "notes").touch()
 
-    def start_worker(self, host, name, command=WORKER):
-        command = [*command, "--hostname", f"{name}@test", "--include", "libraries.celery_tasks"]
+    def start_worker(self, host, name, command=None):
+        command = [*(command or WORKER), "--hostname", f"{name}@test", "--include", "libraries.celery_tasks"]
         worker = subprocess.Popen(command, start_new_session=True, cwd=self.folder, env={
             **os.environ, "HEARSAY_SOCKET": host.path, "NOTES": str(self.folder / "notes"), "C_FORCE_ROOT": "1",
             "PYTHONPATH": f"{ROOT}/client/python:{ROOT}/tests"})
@@ -319,4 +322,4 @@ class ThreeHosts(Case):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    machine.main(machine.module("celery"))
