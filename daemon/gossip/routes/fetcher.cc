@@ -357,12 +357,16 @@ void RouteFetcher::take_stock(Search& search, const RouteReply& reply, Instant n
         return;
     const wire::NumberRange numbers{reply.dated[0].number + 1, reply.head.number};
     std::uint64_t lacking = reply.held;
-    // A copy that is about to expire here may be gone there, and then is not among those held.
+    // Only those that the source surely has too. The deadline of a late copy is later than there.
+    const auto outlives_count = [&](const StoredBatch& batch) {
+        const auto lifetime = std::chrono::milliseconds(batch.header.lifetime_ms);
+        return batch.is_age_known && batch.published_at + lifetime > now + kExpiryMargin;
+    };
     if (const Stream* const stream = parts_.streams.find(reply.stream))
         for (auto slot = stream->slots.lower_bound(numbers.first);
              slot != stream->slots.end() && slot->first <= numbers.last && lacking > 0; ++slot)
             if (stream->settled.is_settled(slot->first) &&
-                parts_.store.at(slot->second).deadline > now + kExpiryMargin)
+                outlives_count(parts_.store.at(slot->second)))
                 --lacking;
     search.stock = {numbers, count_arrivals(reply.stream, numbers) + lacking};
 }

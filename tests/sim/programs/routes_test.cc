@@ -62,6 +62,34 @@ TEST_CASE("a slow fetch has a gap only if messages expire during it", "[sim][pro
     if (lifetime == 90s) CHECK(reader.seen.size() == kCount);
 }
 
+// The first reader fetches the newest just before they expire, so their copies outlive the
+// source's. They must not make up for older ones that expire while the second reader fetches them.
+TEST_CASE("copies that have expired at the source hide no loss", "[sim][programs]") {
+    const Duration lifetime = GENERATE(24s, 28s, 90s);
+    CAPTURE(lifetime);
+    constexpr std::size_t kCount = 100;
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < kCount; ++i) hosts.publish({0, "orders", lifetime, 1, {}, 20'000});
+    network.run_for(10s);
+    for (std::size_t i = 0; i < kCount; ++i) {
+        hosts.publish({0, "orders", 5s});
+        network.run_for(10ms);
+    }
+    network.run_for(2500ms);
+    const std::size_t late = host_without(hosts, 2 * kCount - 1);
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 5s});
+    network.run_for(3s);
+    network.bottlenecks().set_access(late, {}, {kMbit});
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(70s);
+    const auto older = std::distance(reader.seen.begin(), reader.seen.lower_bound(kCount));
+    CHECK((older == kCount) == (lifetime == 90s));
+    CHECK(reader.gaps.empty() == (lifetime == 90s));
+}
+
 TEST_CASE("routed messages that had expired are no gap, also without their publisher",
           "[sim][programs]") {
     Hosts hosts(with_routes());
