@@ -148,7 +148,7 @@ private:
                                program_.number(),
                                program_.number(),
                                program_.coin(),
-                               any_u32()};
+                               program_.number()};
         if (decode_route_letter(encode_route_letter(reply)))
             stage_.fetcher.handle_reply(node_of(2), reply, now());
     }

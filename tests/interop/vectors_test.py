@@ -210,7 +210,8 @@ def route_vectors():
             "letter.one": routes.letter_to(holder),
             "letter.all": routes.letter_to(None),
             "request": routes.request(publisher.id, epoch, 9, (30000, routes.NO_AGE), [(3, 4), (7, 300)]),
-            "reply": routes.reply(publisher.id, epoch, 9, [(300, 20), (2, 31000), (0, 0)], 262, 261, True, 280)}
+            "reply": routes.reply(publisher.id, epoch, 9, [(300, 20), (2, 31000), (0, 0)], 262, 261, True,
+                                  routes.digest(range(21, 301)))}
 
 
 class Routes(unittest.TestCase):

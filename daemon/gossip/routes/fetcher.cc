@@ -16,6 +16,16 @@ std::uint32_t age_to_ask(Instant time, Instant now) {
     return static_cast<std::uint32_t>(whole_ms(std::max(now - time, Duration{})));
 }
 
+std::uint64_t digest_settled(const StreamWindow& window, wire::NumberRange numbers) {
+    const std::uint64_t last = std::min(numbers.last, window.top());
+    if (last < numbers.first) return 0;
+    std::uint64_t digest = digest_of({numbers.first, last});
+    for (auto run = window.next_missing(numbers.first - 1); run && run->first <= last;
+         run = window.next_missing(run->last))
+        digest ^= digest_of({run->first, std::min(run->last, last)});
+    return digest;
+}
+
 }  // namespace
 
 void RouteFetcher::begin() {
@@ -326,8 +336,7 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     active_.erase(key);
     if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, round.last);
     const bool has_expired = !round.is_incomplete && round.is_final && round.knows_source;
-    const auto& stock = search.stock;
-    const bool has_stock = stock && count_arrivals(key, stock->numbers) >= stock->arrivals;
+    const bool has_stock = search.stock && has_all_of(key, *search.stock);
     // On a slow link some may have expired only while they were being fetched.
     if (const auto asked = search.looks_back_since;
         asked && !has_stock && (!has_expired || now - *asked > 2 * kExpiryMargin))
@@ -337,17 +346,11 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
 }
 
 // Holes that the window has given up read as settled, but have not arrived.
-std::uint64_t RouteFetcher::count_arrivals(const StreamKey& key, wire::NumberRange numbers) const {
+bool RouteFetcher::has_all_of(const StreamKey& key, const Stock& stock) const {
     const Stream* const stream = parts_.streams.find(key);
-    if (stream == nullptr) return 0;
-    const StreamWindow& window = stream->settled;
-    const std::uint64_t last = std::min(numbers.last, window.top());
-    if (last < numbers.first) return 0;
-    std::uint64_t count = last - numbers.first + 1;
-    for (auto run = window.next_missing(numbers.first - 1); run && run->first <= last;
-         run = window.next_missing(run->last))
-        count -= std::min(run->last, last) - run->first + 1;
-    return count - std::min(count, window.given_up());
+    if (stream == nullptr) return stock.digest == 0;
+    return stream->settled.given_up() == stock.given_up &&
+           digest_settled(stream->settled, stock.numbers) == stock.digest;
 }
 
 void RouteFetcher::take_stock(Search& search, const RouteReply& reply, Instant now) const {
@@ -355,20 +358,20 @@ void RouteFetcher::take_stock(Search& search, const RouteReply& reply, Instant n
         now - *search.looks_back_since > 2 * kExpiryMargin ||
         reply.dated[0].number >= reply.head.number)
         return;
-    const wire::NumberRange numbers{reply.dated[0].number + 1, reply.head.number};
-    std::uint64_t lacking = reply.held;
-    // Only those that the source surely has too. The deadline of a late copy is later than there.
-    const auto outlives_count = [&](const StoredBatch& batch) {
+    Stock& stock =
+        search.stock.emplace(Stock{{reply.dated[0].number + 1, reply.head.number}, reply.held});
+    const Stream* const stream = parts_.streams.find(reply.stream);
+    if (stream == nullptr) return;
+    stock.digest ^= digest_settled(stream->settled, stock.numbers);
+    stock.given_up = stream->settled.given_up();
+    // Copies that the source has too will not come. A wrong guess gives a gap, and hides none.
+    for (auto slot = stream->slots.lower_bound(stock.numbers.first);
+         slot != stream->slots.end() && slot->first <= stock.numbers.last; ++slot) {
+        const StoredBatch& batch = parts_.store.at(slot->second);
         const auto lifetime = std::chrono::milliseconds(batch.header.lifetime_ms);
-        return batch.is_age_known && batch.published_at + lifetime > now + kExpiryMargin;
-    };
-    if (const Stream* const stream = parts_.streams.find(reply.stream))
-        for (auto slot = stream->slots.lower_bound(numbers.first);
-             slot != stream->slots.end() && slot->first <= numbers.last && lacking > 0; ++slot)
-            if (stream->settled.is_settled(slot->first) &&
-                outlives_count(parts_.store.at(slot->second)))
-                --lacking;
-    search.stock = {numbers, count_arrivals(reply.stream, numbers) + lacking};
+        if (stream->settled.is_settled(slot->first) && batch.published_by() + lifetime > now)
+            stock.digest ^= digest_of({slot->first, slot->first});
+    }
 }
 
 // The host was not owed what is older than its readers, so Gaps says nothing of that. But the

@@ -69,10 +69,12 @@ private:
         bool has_asked_all = false;
     };
     // What a source with all living batches had when a reader asked for the past. Where lifetimes
-    // differ, only a count tells those that expire during the fetch from those that had before.
+    // differ, only this tells those that expire during the fetch from those that had before. A
+    // count would not do: a batch that the source no longer had could make up for a lost one.
     struct Stock {
         wire::NumberRange numbers;
-        std::uint64_t arrivals = 0;  // what count_arrivals() gives once all of them are here
+        std::uint64_t digest = 0;    // what digest_settled() gives once exactly those have come
+        std::uint64_t given_up = 0;  // StreamWindow::given_up()
     };
     struct Search {
         Demand demand{};
@@ -124,7 +126,7 @@ private:
     bool advance(const StreamKey& key, Search& search, Now now);
     bool ask_source(const StreamKey& key, Search& search, Now now);
     void end_round(const StreamKey& key, Search& search, Instant now);
-    std::uint64_t count_arrivals(const StreamKey& key, wire::NumberRange numbers) const;
+    bool has_all_of(const StreamKey& key, const Stock& stock) const;
     void take_stock(Search& search, const RouteReply& reply, Instant now) const;
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
     void stop_looking_back(const StreamKey& key, Search& search);

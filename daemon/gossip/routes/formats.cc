@@ -124,6 +124,16 @@ std::optional<RouteStatement> decode_route(std::string_view text) {
     return is_valid ? std::optional(std::move(route)) : std::nullopt;
 }
 
+std::uint64_t scrambled(std::uint64_t bits) {
+    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
+    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
+    return bits ^ bits >> 31;
+}
+
+std::uint64_t digest_of(wire::NumberRange numbers) {
+    return scrambled(numbers.first - 1) ^ scrambled(numbers.last);
+}
+
 Bytes encode_route_letter(const RouteLetter& letter) {
     Bytes bytes;
     ByteWriter writer(bytes);
@@ -150,7 +160,7 @@ Bytes encode_route_letter(const RouteLetter& letter) {
     writer.u64(reply.looked_to);
     writer.u64(reply.last_sent);
     writer.u8(reply.is_final ? 1 : 0);
-    writer.u32(reply.held);
+    writer.u64(reply.held);
     return bytes;
 }
 
@@ -169,7 +179,7 @@ std::optional<RouteLetter> decode_route_letter(ByteView bytes) {
                                reader.u64(),
                                reader.u64(),
                                reader.u8() != 0,
-                               reader.u32()};
+                               reader.u64()};
         const bool is_valid = reader.ok() && reply.head.number <= Progress::kNumberMax &&
                               reply.looked_to <= Progress::kNumberMax;
         return is_valid ? std::optional<RouteLetter>(reply) : std::nullopt;

@@ -74,6 +74,12 @@ struct RouteRequest {
     bool operator==(const RouteRequest&) const = default;
 };
 
+// The finalizer of SplitMix64. Ranks and digests only have to be the same on all hosts, and to
+// spread.
+std::uint64_t scrambled(std::uint64_t bits);
+// The digest of a set of numbers is the xor of those of its ranges, however it is cut into them.
+std::uint64_t digest_of(wire::NumberRange numbers);
+
 struct RouteReply {
     // The numbers up to this one were published at least so long ago.
     struct Dated {
@@ -89,7 +95,7 @@ struct RouteReply {
     std::uint64_t looked_to = 0;  // what it has of the wanted numbers up to here is on its way
     std::uint64_t last_sent = 0;
     bool is_final = false;   // what it does not have has expired
-    std::uint32_t held = 0;  // how many batches it has above dated[0], if that was asked for
+    std::uint64_t held = 0;  // the digest of the numbers that it has above dated[0], if asked for
     bool operator==(const RouteReply&) const = default;
 };
 

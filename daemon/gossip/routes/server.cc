@@ -90,8 +90,9 @@ void RouteServer::handle_request(const crypto::NodeId& from, const RouteRequest&
                 request.stream, std::chrono::milliseconds(request.ages_ms[i]), now.monotonic);
     if (const Stream* const stream = parts_.streams.find(request.stream);
         stream != nullptr && request.wanted.empty())
-        reply.held = static_cast<std::uint32_t>(
-            std::distance(stream->slots.upper_bound(reply.dated[0].number), stream->slots.end()));
+        for (auto slot = stream->slots.upper_bound(reply.dated[0].number);
+             slot != stream->slots.end(); ++slot)
+            reply.held ^= digest_of({slot->first, slot->first});
     if (!request.wanted.empty()) {
         reply.looked_to = request.wanted.back().last;
         const std::set<crypto::Uid> under_way = carrier_.under_way(from);

@@ -8,13 +8,6 @@ namespace {
 
 constexpr Duration kRouteSweepPause = std::chrono::seconds(1);
 
-// The finalizer of SplitMix64. Ranks only have to be the same on all hosts, and to spread.
-std::uint64_t scrambled(std::uint64_t bits) {
-    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-    return bits ^ bits >> 31;
-}
-
 }  // namespace
 
 void RouteTable::begin(Now now) {

@@ -50,7 +50,20 @@ def request(publisher, epoch, number, ages_ms, ranges):
             + b"".join(struct.pack("<QQ", *each) for each in ranges))
 
 
+def mix(x):
+    x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9 % 2**64
+    x = (x ^ x >> 27) * 0x94d049bb133111eb % 2**64
+    return x ^ x >> 31
+
+
+def digest(numbers):
+    result = 0
+    for number in numbers:
+        result ^= mix(number - 1) ^ mix(number)
+    return result
+
+
 def reply(publisher, epoch, number, head_and_dated, looked_to, last_sent, is_final, held):
     return (b"\2" + publisher + struct.pack("<QI", epoch, number)
             + b"".join(struct.pack("<QI", *each) for each in head_and_dated)
-            + struct.pack("<QQBI", looked_to, last_sent, is_final, held))
+            + struct.pack("<QQBQ", looked_to, last_sent, is_final, held))

@@ -41,7 +41,7 @@ TEST_CASE("routed messages that expire while a late reader fetches them are a ga
 
 // Every second message has expired before the reader asks, and the others take 18 s to fetch.
 TEST_CASE("a slow fetch has a gap only if messages expire during it", "[sim][programs]") {
-    const Duration lifetime = GENERATE(20s, 30s, 35s, 40s, 90s);
+    const Duration lifetime = GENERATE(20s, 30s, 35s, 40s, 60s, 90s);
     CAPTURE(lifetime);
     constexpr std::size_t kCount = 100;
     Hosts hosts(with_routes());
@@ -59,7 +59,7 @@ TEST_CASE("a slow fetch has a gap only if messages expire during it", "[sim][pro
     network.run_for(70s);
     CHECK(reader.gaps.empty() == (reader.seen.size() == kCount));
     if (lifetime == 20s) CHECK(reader.seen.size() < kCount);
-    if (lifetime == 90s) CHECK(reader.seen.size() == kCount);
+    if (lifetime >= 60s) CHECK(reader.seen.size() == kCount);
 }
 
 // The first reader fetches the newest just before they expire, so their copies outlive the
@@ -88,6 +88,32 @@ TEST_CASE("copies that have expired at the source hide no loss", "[sim][programs
     const auto older = std::distance(reader.seen.begin(), reader.seen.lower_bound(kCount));
     CHECK((older == kCount) == (lifetime == 90s));
     CHECK(reader.gaps.empty() == (lifetime == 90s));
+}
+
+// A large message takes seconds to come, so it seems that much younger than it is. Only one of the
+// older ones expires while the second reader fetches them.
+TEST_CASE("a copy that was long on its way hides no loss", "[sim][programs]") {
+    const Duration second_reader_after = GENERATE(7s, 8s, 9s);
+    CAPTURE(second_reader_after);
+    constexpr std::size_t kCount = 80;
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (std::size_t i = 1; i < kCount; ++i) hosts.publish({0, "orders", 60s, 1, {}, 20'000});
+    network.run_for(1s);
+    hosts.publish({0, "orders", 26s});
+    network.run_for(9s);
+    hosts.publish({0, "orders", 10s, 1, {}, 400'000});
+    network.run_for(2500ms);
+    const std::size_t late = host_without(hosts, kCount);
+    network.bottlenecks().set_access(late, {}, {kMbit});
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 5s});
+    network.run_for(second_reader_after);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, late, {"orders"}, false, 300s})
+            .reader();
+    network.run_for(70s);
+    REQUIRE_FALSE(reader.seen.contains(kCount - 1));
+    CHECK_FALSE(reader.gaps.empty());
 }
 
 TEST_CASE("routed messages that had expired are no gap, also without their publisher",

@@ -105,8 +105,8 @@ TEST_CASE("golden: letters about routes", "[routes]") {
         stream_of(read_portable_batch(ByteView(batch).subspan(4), {}, nullptr).value().header);
     const RouteLetter request =
         RouteRequest{stream, 9, {30'000, RouteRequest::kNoAge}, {{3, 4}, {7, 300}}};
-    const RouteLetter reply =
-        RouteReply{stream, 9, {300, 20}, {{{2, 31'000}, {0, 0}}}, 262, 261, true, 280};
+    const RouteLetter reply = RouteReply{stream, 9,   {300, 20}, {{{2, 31'000}, {0, 0}}},
+                                         262,    261, true,      digest_of({21, 300})};
     for (const auto& [letter, name] : {std::pair(request, "request"), {reply, "reply"}}) {
         Bytes bytes = route_vector(name);
         CHECK(encode_route_letter(letter) == bytes);
