@@ -5,6 +5,7 @@ import tempfile
 
 from full_host import FullHost, network
 from release import Build
+from support.ports import reserve_port
 from support.waiting import eventually
 
 
@@ -18,12 +19,14 @@ def upgrade(host, build):
     host.start()
 
 
-def reinstall(host, keeper, has_same_address):
-    port = host.daemon.port() if has_same_address else 0
+def reinstall(host, keeper):
     host.stop()
     keeper.wait_for(host, "left")
     shutil.rmtree(host.daemon.state)
-    host.daemon.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')
+    join(host, keeper)
+
+
+def join(host, keeper):
     host.start().call("network.join", token=keeper.call("network.token")["token"], seeds=[keeper.daemon.address()])
     wait_until_alive(host, keeper)
 
@@ -41,9 +44,11 @@ def assert_delivered(sender, host, *options):
 
 
 def check_reinstalled(old, new, has_same_address):
-    with tempfile.TemporaryDirectory() as place, network(place, keeper=old, web1=old) as (keeper, web1):
+    with tempfile.TemporaryDirectory() as place, network(place, keeper=old) as (keeper,), \
+            FullHost(old, place, "web1", reserve_port() if has_same_address else 0) as web1:
+        join(web1, keeper)
         keeper.run("network", "role", "web", "web1")
-        reinstall(web1, keeper, has_same_address)
+        reinstall(web1, keeper)
         assert_delivered(keeper, web1)
         upgrade(keeper, new)
         web1.call("connect", address=keeper.daemon.address())

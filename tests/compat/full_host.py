@@ -13,10 +13,10 @@ from support.waiting import eventually
 class FullHost(contextlib.ExitStack):
     """Ends all its processes on exit."""
 
-    def __init__(self, build, folder, name):
+    def __init__(self, build, folder, name, listen_port=0):
         super().__init__()
         self.build, self.name = build, name
-        self.daemon = harness.Daemon(folder, name)
+        self.daemon = harness.Daemon(folder, name, listen_port=listen_port)
         self.folder, self.call = self.daemon.folder, self.daemon.call
         self.socket = self.folder / "api"
         self.processes = []

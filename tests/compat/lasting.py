@@ -11,6 +11,7 @@ from release import Build
 from support import harness
 from support.harness import alive
 from support.lab import Lab
+from support.ports import reserve_port
 from support.topologies import wait_until_all_know_all
 from support.two_lans import require_that_restarts_fail_nobody, start_two_lans
 from support.waiting import eventually
@@ -85,13 +86,12 @@ def servers_of_short_lived_hosts(folder: str, old: Build, new: Build, count: int
 
 
 def seed_that_leads_back(folder: str, old: Build, new: Build) -> None:
-    with network(folder, server=old) as (server,), FullHost(old, folder, "caller") as caller:
+    port = reserve_port()
+    with network(folder, server=old) as (server,), FullHost(old, folder, "caller", port) as caller:
         caller.start().call("network.join", token=server.call("network.token")["token"])
-        port = caller.daemon.port()
         for build in (old, new):
             with contextlib.closing(Balancer(port, server.daemon.port() if build is new else port)) as balancer:
-                caller.daemon.write_config(f'[discovery]\nbeacon = false\nseeds = ["{balancer.address}"]\n',
-                                           listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')
+                caller.daemon.write_config(f'[discovery]\nbeacon = false\nseeds = ["{balancer.address}"]\n')
                 upgrade_host(caller, build)
                 eventually(lambda: caller.call("status")["counters"]["refused_self"] > 0, "the seed to lead back")
                 if build is new:

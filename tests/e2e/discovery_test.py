@@ -58,13 +58,13 @@ class Discovery(Case):
         eventually(lambda: alive(b) == {"alpha", "beta"}, "the link")
 
     def test_a_seed_of_the_configuration_that_starts_later(self):
+        self.keeps_ports = True
         a, b = self.daemon("alpha").start(), self.daemon("beta")
         token, port = a.call("network.create", name="office")["token"], a.port()
         a.stop()
         b.write_config(f'[discovery]\nbeacon = false\nseeds = ["127.0.0.1:{port}"]\n')
         b.start().call("network.join", token=token)
         self.assertEqual(alive(b), {"beta"})
-        a.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')
         a.start()
         eventually(lambda: alive(a) == alive(b) == {"alpha", "beta"}, "the seed to be dialled")
 

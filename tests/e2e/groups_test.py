@@ -77,6 +77,8 @@ def listed(daemon):
 
 
 class Groups(Case):
+    keeps_ports = True
+
     def worker(self, daemon, **options):
         worker = Worker(daemon, **options)
         self.addCleanup(worker.api.sock.close)
@@ -101,7 +103,6 @@ class Groups(Case):
         eventually(lambda: listed(daemon).get(key) == count, f"{count} {key} on {daemon.name}")
 
     def restart(self, daemon, number=signal.SIGTERM):
-        daemon.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {daemon.port()}\n')
         daemon.stop(number)
         daemon.start()
 

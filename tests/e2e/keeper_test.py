@@ -30,6 +30,7 @@ class Keeper(Case):
                            keeper.address())
 
     def test_a_ban_holds_over_restarts_until_it_is_taken_back(self):
+        self.keeps_ports = True
         a, b, c = self.network_of("alpha", "beta", "gamma")
         said = self.run_ok(a, "network", "ban", "gamma").stderr
         self.assertIn("gamma is banned", said)
@@ -41,11 +42,9 @@ class Keeper(Case):
         with self.assertRaises(Refused) as refused:
             c.call("publish", b"x", topic="t")
         self.assertEqual(refused.exception.code, "not_in")
-        ports = {daemon: daemon.port() for daemon in (a, b, c)}
         for daemon in (a, b, c):
             daemon.stop()
-        for daemon, port in ports.items():
-            daemon.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')
+        for daemon in (a, b, c):
             daemon.start()
         eventually(lambda: a.call("status")["links"] == 1, "alpha and beta to meet")
         self.assertEqual(self.standing(b, "gamma"), "out")

@@ -54,13 +54,11 @@ class Lifecycle(Case):
         self.assertGreater(after["self"]["epoch"], before["self"]["epoch"])
 
     def test_after_a_restart_members_are_found_without_any_seed(self):
+        self.keeps_ports = True
         a, b = self.network_of("alpha", "beta")
-        # The port must not change with the restart for the others to find it.
-        a_port, b_port = a.port(), b.port()
         a.stop(), b.stop()
         (b.state / "seeds").unlink()
-        for daemon, port in ((a, a_port), (b, b_port)):
-            daemon.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')
+        for daemon in (a, b):
             daemon.start()
         for daemon in (a, b):
             eventually(lambda d=daemon: alive(d) == {"alpha", "beta"}, "the members remembered")

@@ -43,16 +43,17 @@ class Names(RunCase):
         self.assertEqual(self.sealed_for("db1"), [key_of(db1)])
 
     def test_a_namesake_gets_nothing_until_the_name_is_moved(self):
+        self.keeps_ports = True
         web1, = self.hosts("web1")
-        owner, port = key_of(web1), web1.port()
+        owner = key_of(web1)
         self.a.call("network.accept", member="web1")
         self.switch_off(web1)
         for name in ("web1", "WEB1"):
             other = self.join_as(name)
             self.assertEqual((self.selected(name), self.selected("web*")), ([owner], [owner]))
             other.stop()
-        other.name = "web1"
-        other.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')  # even at its address
+        other.name, other.listen_port = "web1", web1.listen_port  # even at its address
+        other.write_config()
         other.start().call("connect", address=self.a.address())
         eventually(lambda: {"id": key_of(other), "state": "alive"} in (
             {key: one[key] for key in ("id", "state")} for one in self.a.call("members")["members"]), "it to be back")

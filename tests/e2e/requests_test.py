@@ -149,8 +149,8 @@ class Requests(Case):
         self.assertTrue(responder.is_silent(0.05))
 
     def test_a_crash_of_the_responders_daemon_runs_nothing_twice(self):
+        self.keeps_ports = True
         a, b, c = self.network_of("a", "b", "c")
-        b.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {b.port()}\n')
         asker, responder = self.connection(a), self.responder(b, a)
         asked = {asker.call("ask", b"", topic="price", timeout=4, **keys)["question"]
                  for keys in [{"one": True}, {"to": ["b"]}, {"except": ["a", "c"]}, {}] * 3}

@@ -100,14 +100,14 @@ class Years(Case):
 
     def test_a_seed_that_once_leads_back_is_asked_again(self):
         (server,) = self.network_of("server")
+        self.keeps_ports = True
         caller = self.daemon("caller").start()
         token = server.call("network.token")["token"]
         caller.call("network.join", token=token)
         balancer = Balancer(caller.port(), server.port())
         self.addCleanup(balancer.close)
         caller.stop()
-        caller.write_config(f'[discovery]\nbeacon = false\nseeds = ["{balancer.address}"]\n',
-                            listen=f'addresses = ["127.0.0.1"]\nport = {balancer.ports[0]}\n')
+        caller.write_config(f'[discovery]\nbeacon = false\nseeds = ["{balancer.address}"]\n')
         caller.start()
         eventually(lambda: alive(caller) == {"server", "caller"}, "the second try")
         self.assertGreater(caller.call("status")["counters"]["refused_self"], 0)

@@ -1,6 +1,7 @@
 """Hosts on loopback, for unittest.
 
-Each listens on 127.0.0.1 at a port of its own choice and sends no beacons, so nothing leaves this machine.
+Each listens on 127.0.0.1 and sends no beacons, so nothing leaves this machine. It gets a new port at every start,
+unless the test reserves one.
 """
 import shutil
 import signal
@@ -10,6 +11,7 @@ import unittest
 
 from support.api import Api
 from support.host import COMMAND, DAEMON, Host
+from support.ports import reserve_port
 from support.waiting import PATIENCE, eventually
 
 HEARSAYD, HEARSAY = str(DAEMON), str(COMMAND)  # tests/compat puts the programs of a release here
@@ -18,12 +20,14 @@ HEARSAYD, HEARSAY = str(DAEMON), str(COMMAND)  # tests/compat puts the programs 
 class Daemon(Host):
     """A Host in no network yet, whose configuration is given as text."""
 
-    def __init__(self, folder, name, config=""):
+    def __init__(self, folder, name, config="", listen_port=0):
         super().__init__(name, folder, None)
+        self.listen_port = listen_port
         self.state.rmdir()  # the daemon is to make it
         self.write_config(config)
 
-    def write_config(self, more="", listen='addresses = ["127.0.0.1"]\nport = 0\n'):
+    def write_config(self, more="", listen=None):
+        listen = listen or f'addresses = ["127.0.0.1"]\nport = {self.listen_port}\n'
         self.config_file.write_text(
             f'[node]\nname = "{self.name}"\nstate_dir = "{self.state}"\n'
             f"[listen]\n{listen}receive_buffer = \"128KiB\"\nsend_buffer = \"128KiB\"\n"
@@ -64,6 +68,8 @@ class Daemon(Host):
 class Case(unittest.TestCase):
     """A test with a folder; its daemons are ended whatever happens, their logs shown if it fails."""
 
+    keeps_ports = False  # whether the daemons made from now on come back at their old address after a restart
+
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="hearsay-e2e-")
         self.daemons = []
@@ -79,7 +85,7 @@ class Case(unittest.TestCase):
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def daemon(self, name, config=""):
-        daemon = Daemon(self.folder, name, config)
+        daemon = Daemon(self.folder, name, config, reserve_port() if self.keeps_ports else 0)
         self.daemons.append(daemon)
         return daemon
 

@@ -125,9 +125,8 @@ class JobsCase(Case):
 
     def queue_network(self, *names, config="", **options):
         """The hosts keep their ports, so they find each other again after a restart."""
+        self.keeps_ports = True
         hosts = self.network_of(*names, config=config)
-        for host in hosts:
-            host.write_config(config, listen=f'addresses = ["127.0.0.1"]\nport = {host.port()}\n')
         hosts[0].call("queue.create", queue="work", topics=["jobs/*"], **options)
         self.await_holders(hosts, len(options.get("holders", hosts[:3])))
         return hosts

@@ -88,8 +88,8 @@ class LostHosts:
         return key
 
     def test_a_host_reinstalled_at_its_address_answers_under_its_new_key_alone(self):
+        self.keeps_ports = True
         beta, = self.hosts("beta")
-        beta.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {beta.port()}\n')
         self.switch_off(beta)
         self.assertEqual(self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT")),
                          (1, {"beta": "later"}))
