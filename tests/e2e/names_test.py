@@ -73,6 +73,8 @@ class Names(RunCase):
         self.assertEqual((self.selected("web1"), self.sealed_for("web1")), ([key_of(other)],) * 2)
         successor = key_of(other)
         other.stop()
+        web1.listen_port = 0
+        web1.write_config()
         web1.start().call("connect", address=self.a.address())
         eventually(lambda: web1.call("status")["links"], "the former owner to be back")
         self.assertEqual(self.selected("web1"), [successor])

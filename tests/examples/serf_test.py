@@ -5,27 +5,18 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import tomllib
 import unittest
 
 from support.documents import ROOT, printed
+from support.ports import reserve_port
 from support.typed import Typed
 from support.waiting import eventually
 
 
 # Says what Serf gave it.
 HANDLER = '#!/bin/sh\necho "$SERF_EVENT $SERF_USER_EVENT: $(cat)"\n'
-
-
-def free_ports(count):
-    """Nobody else has them now."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
 
 
 class Serf(Typed):
@@ -104,7 +95,7 @@ class Both(Typed):
         if shutil.which("serf") is None:
             self.skipTest("there is no serf")
         self.alpha, self.beta = self.network_of("alpha", "beta")
-        gossip, rpc = free_ports(2)
+        gossip, rpc = reserve_port(), reserve_port()
         self.rpc = f"-rpc-addr=127.0.0.1:{rpc}"
         self.agent = f"serf agent -node=a -bind=127.0.0.1:{gossip} {self.rpc}"
 

@@ -1,4 +1,4 @@
-"""UDP ports for daemons that must come back at the same address."""
+"""Ports for programs that must come back at the same address, or that cannot choose one themselves."""
 import errno
 import pathlib
 import socket
@@ -10,16 +10,17 @@ locks = []
 def reserve_port():
     """A free port that no other test gets before this process ends.
 
-    The kernel may give a port of its ephemeral range to any socket as soon as the daemon has closed it, so this one
-    lies outside that range. The lock is an abstract Unix socket: like the port, it belongs to the network namespace.
+    The kernel may give a port of its ephemeral range to any socket while it is unused, so those come last.
+    The lock is an abstract Unix socket: like the port, it belongs to the network namespace.
     """
     low, high = map(int, pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split())
-    for port in (*range(FIRST, low), *range(high + 1, 65536)):
+    for port in sorted(range(FIRST, 65536), key=lambda one: low <= one <= high):
         lock = socket.socket(socket.AF_UNIX)
         try:
             lock.bind(f"\0hearsay-test-port-{port}")
-            with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-                probe.bind(("127.0.0.1", port))
+            for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
+                with socket.socket(socket.AF_INET, kind) as probe:
+                    probe.bind(("127.0.0.1", port))
         except OSError as error:
             lock.close()
             if error.errno != errno.EADDRINUSE:
@@ -27,4 +28,4 @@ def reserve_port():
         else:
             locks.append(lock)
             return port
-    raise RuntimeError(f"no free port outside the ephemeral range {low} to {high}")
+    raise RuntimeError("no port is free")

@@ -1,12 +1,12 @@
 """A Prometheus server on loopback."""
 import json
 import pathlib
-import socket
 import subprocess
 import urllib.parse
 import urllib.request
 
 from support import machine
+from support.ports import reserve_port
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "packaging/monitoring"
 RULES = SHIPPED / "prometheus-rules.yml"
@@ -15,8 +15,7 @@ RULES = SHIPPED / "prometheus-rules.yml"
 class Prometheus:
     def __init__(self, folder, targets, **job):
         machine.require("prometheus")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.port = free.getsockname()[1]
+        self.port = reserve_port()
         config = folder / "prometheus.yml"
         config.write_text(json.dumps({  # JSON is YAML
             "global": {"scrape_interval": "1s", "scrape_timeout": "1s", "evaluation_interval": "1s"},

@@ -7,6 +7,7 @@ from support import machine
 from support.browser import Keys
 from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
+from support.ports import reserve_port
 from support.waiting import eventually
 
 WIDTHS = (1280, 390)
@@ -85,7 +86,7 @@ class Page(Console):
 
     def test_what_goes_away_comes_back_by_itself(self):
         a, _ = self.network_of("alpha", "beta")
-        web = self.web(a)
+        web = self.web(a, listen=f"127.0.0.1:{reserve_port()}")
         self.browser.open(web.url + "#hosts", 1280)
         self.soon(lambda: self.verdict() == "well", "the page")
         web.stop()
