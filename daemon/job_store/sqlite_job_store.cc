@@ -156,32 +156,47 @@ std::uint64_t& SqliteJobStore::count_of(bool has_place, std::uint64_t due_ms) {
     return has_place ? totals_.waiting : due_ms == kNever ? totals_.failed : totals_.delayed;
 }
 
+// A batch may come again with other jobs, since holders hear of a new pattern at different times.
+// It then gets a new number, so that it is offered to the other holders again.
 JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     const BatchHead& head = batch.head;
     if (has(head)) return Added::is_known;
-    if (!has_room_()) return Added::no_room;
+    const std::optional<Batch> earlier = find(head);
+    if (earlier && earlier->uid != batch.uid) return Added::is_known;
     const std::uint64_t base = head.seq << kJobIndexBits;
     const bool is_partly_done = database_.number(
                                     "SELECT last FROM done WHERE stream = ? AND first < ? "
                                     "ORDER BY first DESC LIMIT 1",
                                     head.stream, base + head.count) >= base;
-    const Batch added{totals_.last_batch + 1, head, batch.uid, batch.bytes.size(),
-                      batch.created_ms};
+    const auto is_known = [&](const StoredJob& job) {
+        return (is_partly_done && is_done(head.stream, base + job.index, base + job.index)) ||
+               (earlier && database_.number("SELECT 1 FROM jobs WHERE batch = ? AND idx = ?",
+                                            earlier->number, job.index));
+    };
+    if (earlier && std::ranges::all_of(batch.jobs, is_known)) return Added::is_known;
+    if (!has_room_()) return Added::no_room;
+    const std::uint64_t number = totals_.last_batch + 1;
     bool has_jobs = false;
     for (const StoredJob& job : batch.jobs) {
-        if ((is_partly_done && is_done(head.stream, base + job.index, base + job.index)) ||
-            (job.key && is_duplicate(batch, job)))
-            continue;
-        insert(added.number, job);
+        if (is_known(job) || (job.key && is_duplicate(batch, job))) continue;
+        insert(number, job);
         has_jobs = true;
     }
     if (!has_jobs) return Added::is_new;
-    database_.run("INSERT INTO batches VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", ++totals_.last_batch,
-                  head.stream, head.seq, head.after, head.count, batch.uid.view(), added.size,
-                  batch.publisher.view(), batch.created_ms);
-    database_.run("INSERT INTO bodies VALUES (?, ?, ?)", added.number, checksum_of(batch.bytes),
+    totals_.last_batch = number;
+    if (earlier) {
+        database_.run("UPDATE batches SET number = ? WHERE number = ?", number, earlier->number);
+        database_.run("UPDATE bodies SET batch = ? WHERE batch = ?", number, earlier->number);
+        database_.run("UPDATE jobs SET batch = ? WHERE batch = ?", number, earlier->number);
+        return Added::is_new;
+    }
+    const std::uint64_t size = batch.bytes.size();
+    database_.run("INSERT INTO batches VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", number, head.stream,
+                  head.seq, head.after, head.count, batch.uid.view(), size, batch.publisher.view(),
+                  batch.created_ms);
+    database_.run("INSERT INTO bodies VALUES (?, ?, ?)", number, checksum_of(batch.bytes),
                   ByteView(batch.bytes));
-    totals_.bytes += added.size;
+    totals_.bytes += size;
     return Added::is_new;
 }
 
@@ -204,7 +219,7 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
         const bool is_offered = !twin.is_null(1) && twin.number(1) <= read_to_;
         twins = batch_in(twin, 3);
         index = static_cast<std::uint32_t>(twin.number(0));
-        if (is_offered || std::tuple(twin.number(2), twins.head.stream, twins.head.seq) <
+        if (is_offered || std::tuple(twin.number(2), twins.head.stream, twins.head.seq) <=
                               std::tuple(batch.created_ms, batch.head.stream, batch.head.seq))
             return true;
     }
@@ -368,14 +383,27 @@ void SqliteJobStore::note_done(const BatchHead& head, std::uint32_t first, std::
 bool SqliteJobStore::has(const BatchHead& head) {
     const std::uint64_t base = head.seq << kJobIndexBits;
     const auto batch = find(head);
-    if (batch && batch->head.after <= head.after) return true;
+    if (batch && batch->head.after <= head.after) return is_complete(*batch);
     // A holder that has taken a batch from the flood learns only now what came before it.
     const std::uint64_t first = (head.after + 1) << kJobIndexBits;
     if (first < base && is_done(head.stream, base, base) && !is_done(head.stream, first, base))
         note_done({head.stream, first, base, now_ms_});
     if (!batch) return is_done(head.stream, base, base + head.count - 1);
     database_.run("UPDATE batches SET after = ? WHERE number = ?", head.after, batch->number);
-    return true;
+    return is_complete(*batch);
+}
+
+bool SqliteJobStore::is_complete(const Batch& batch) {
+    const std::uint64_t base = batch.head.seq << kJobIndexBits;
+    std::uint64_t next = 0;
+    const auto is_done_below = [&](std::uint64_t index) {
+        return next >= index || is_done(batch.head.stream, base + next, base + index - 1);
+    };
+    for (SqliteRows job =
+             database_.query("SELECT idx FROM jobs WHERE batch = ? ORDER BY idx", batch.number);
+         job.next(); next = job.number(0) + 1)
+        if (!is_done_below(job.number(0))) return false;
+    return is_done_below(batch.head.count);
 }
 
 std::optional<std::uint64_t> SqliteJobStore::key_used_at(const crypto::Uid& key) {

@@ -94,6 +94,8 @@ private:
     void set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                    const JobFailure* failure);
 
+    // Whether each of its messages is a job that is open here or done.
+    bool is_complete(const Batch& batch);
     bool is_done(std::uint64_t stream, std::uint64_t first, std::uint64_t last);
     void note_done(JobChanges::Done done);
     void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);

@@ -147,9 +147,10 @@ public:
     // The first call of each piece of work.
     virtual void set_time(WallTime now) = 0;
 
-    // Leaves out the jobs that are done, and those whose key has been used.
+    // Leaves out the jobs that are here or done, and those whose key has been used.
     virtual Added add(const JobBatch& batch) = 0;
-    // Whether the batch is here, or all of it is done.
+    // Whether each message of the batch is here as a job, or done. Of any other message, another
+    // holder may know that it is a job.
     virtual bool has(const BatchHead& head) = 0;
     virtual std::optional<JobBatch> load(const BatchHead& head) = 0;
     // Those with a number above `after` and up to `until`, with their numbers.

@@ -36,14 +36,20 @@ struct MemoryStore : SqliteJobStore {
         for (const ListedJob& job : list({.limit = 100'000})) all[job.id] = job.state.version;
         return all;
     }
+    // Like a replicator, it offers each number once and fetches only what it lacks.
     void learn_from(MemoryStore& other) {
-        for (const auto& [number, head] : other.heads(0, kNever, 100'000)) {
+        std::uint64_t& offered = offered_by[&other];
+        for (const auto& [number, head] : other.heads(offered, kNever, 100'000)) {
+            offered = number;
+            if (has(head)) continue;
             JobBatch batch = other.load(head).value();
             batch.uid = batch_of(head.seq, 1).uid;
             add(batch);
         }
         for (JobChanges page; !page.is_last; merge(page)) page = other.changes(page.end);
     }
+
+    std::map<const MemoryStore*, std::uint64_t> offered_by;
 };
 
 TEST_CASE("job stores agree in the end, in whatever order they hear of jobs and their fates") {
@@ -79,6 +85,47 @@ TEST_CASE("job stores agree in the end, in whatever order they hear of jobs and 
     }
     for (const std::size_t to : {1U, 2U, 0U, 1U}) stores.at(to).learn_from(stores.at((to + 2) % 3));
     for (MemoryStore& store : stores) CHECK(store.jobs() == open);
+}
+
+// Holders that know different patterns find different jobs in one mixed batch.
+TEST_CASE("job stores end up with every job that any of them has found in a batch") {
+    crypto::Random random(gossip::ground::secret_of(GENERATE(range<std::uint8_t>(1, 40))));
+    std::array<MemoryStore, 2> stores;
+    std::set<JobId> finished;
+    std::map<JobId, std::uint32_t> open;
+    for (int step = 0; step < 30; ++step) {
+        MemoryStore& store = stores.at(random.below(2));
+        JobBatch batch = batch_of(1 + random.below(3), 6);
+        std::erase_if(batch.jobs, [&](const StoredJob&) { return random.below(4) != 0; });
+        store.add(batch);
+        for (const StoredJob& job : batch.jobs) {
+            const JobId id{batch.uid, job.index};
+            if (finished.contains(id)) continue;
+            REQUIRE(store.jobs().contains(id));
+            open[id] = 0;
+            if (random.below(4) != 0) continue;
+            store.apply(done(batch, job.index));
+            finished.insert(id);
+            open.erase(id);
+        }
+        if (random.below(3) == 0) store.learn_from(stores.at(random.below(2)));
+    }
+    for (const std::size_t to : {0U, 1U}) stores.at(to).learn_from(stores.at(1 - to));
+    for (MemoryStore& store : stores) {
+        CHECK(store.jobs() == open);
+        CHECK(store.status().counts.bytes == 100 * store.heads(0, kNever, 100).size());
+    }
+}
+
+TEST_CASE("a batch that comes again keeps the same one of its own twins") {
+    JobBatch batch = batch_of(1, 2);
+    for (StoredJob& twin : batch.jobs) twin.key = crypto::uid_of(bytes_of("order 17"));
+    MemoryStore store;
+    store.add(batch);
+    const auto kept = store.jobs();
+    CHECK(kept.size() == 1);
+    store.add(batch);
+    CHECK(store.jobs() == kept);
 }
 
 TEST_CASE("a publisher's done jobs are one range, also around batches without jobs") {
