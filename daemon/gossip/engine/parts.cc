@@ -544,12 +544,20 @@ void Engine::Parts::run_publishes(Now now) {
     event.kind = EventKind::accepted;
     event.member = core.self_id;
     event.id = intake.publish(*batch, now);
-    router.send(*store.find(event.id.uid), now.monotonic);
+    StoredBatch& stored = *store.find(event.id.uid);
+    if (stored.own_messages > 0) {
+        event.epoch = stored.header.epoch;
+        event.seq = stored.header.seq;
+        event.name = batch->topic;
+    }
+    router.send(stored, now.monotonic);
     if (batch->has_jobs) event.batch = deliverer.export_batch(event.id.uid).value_or(Bytes());
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
         core.outbox.tell(event);
         event.batch.clear();
+        event.name.clear();
+        event.epoch = event.seq = 0;
         ++event.id.index;
     }
 }

@@ -136,6 +136,9 @@ struct Event {
     MessageId id;                  // accepted
     bool is_direct = false;        // accepted: it goes on direct links, which lose nothing
     Bytes batch;                   // accepted, of the first in a batch of jobs: portable_batch.h
+    // accepted, of the first in any batch of messages: its header's. `name` is its first topic.
+    std::uint64_t epoch = 0;
+    std::uint64_t seq = 0;
     std::string name;              // of the member, as it calls itself: member_*, equivocation
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer

@@ -19,14 +19,8 @@ void OwnJobs::count(Waiting& waiting) {
 }
 
 void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now) {
-    BatchHead& head = batch.head;
-    // Only if its first message is a job are all batches of its stream known to come here.
-    if (batch.jobs.front().index == 0) {
-        std::uint64_t& last_seq = last_seq_.try_emplace(head.stream, head.after).first->second;
-        head.after = std::min(head.after, std::exchange(last_seq, head.seq));
-    }
     const std::size_t size = batch.bytes.size();
-    waiting_.push_back({head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
+    waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
     for (const Holders::Holder& holder : holders_.all)
         if (is_addressed && holder.is_other()) send_(holder.id, SyncPage{.batches = {batch}});
     database_.create();

@@ -61,7 +61,6 @@ private:
     const Holders& holders_;
     SendToHost send_;
     std::deque<Waiting> waiting_;
-    std::map<std::uint64_t, std::uint64_t> last_seq_;  // of its jobs, by stream
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;
 };

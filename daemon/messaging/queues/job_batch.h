@@ -7,8 +7,7 @@ namespace hearsay::host {
 
 // A stream has the batches of one run of a publisher that begin with the same topic. Messages,
 // addressed ones and durable ones are numbered apart, so each has its own. The topic is there so
-// that what a publisher says of its stream holds also if it has not yet heard of a pattern of the
-// queue.
+// that batches on other topics seldom keep the ranges of done jobs from joining up.
 inline constexpr unsigned kStreamTopicBits = 12;
 std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept,
                             std::string_view topic);

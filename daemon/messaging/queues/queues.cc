@@ -112,6 +112,7 @@ void DurableQueues::follow_network() {
     }
     living_.clear();
     entries_.clear();
+    last_seq_.clear();
     network_ = network;
     if (const auto known = other_networks_.extract(network))
         for (const auto& [name, record] : known.mapped()) set_record(name, entry_of(name), record);
@@ -476,8 +477,16 @@ void DurableQueues::expect_job(std::string_view topic, std::size_t size) {
         if (jobs_since(entry->record, topic)) entry->queue->own_jobs().expect(size);
 }
 
+// A batch without jobs counts as well: holders that know more patterns may find jobs in it.
 void DurableQueues::handle_accepted(const gossip::Event& accepted) {
-    if (!accepted.batch.empty()) accepted_.push_back({accepted.id.uid, accepted.batch});
+    const bool has_jobs = !accepted.batch.empty();
+    if (accepted.seq == 0 || (!has_jobs && last_seq_.empty())) return;
+    const std::uint64_t stream =
+        job_stream_of(accepted.member, accepted.epoch, false, accepted.name);
+    if (!has_jobs && !last_seq_.contains(stream)) return;
+    std::uint64_t& last_seq = last_seq_.try_emplace(stream, accepted.seq).first->second;
+    const std::uint64_t after = std::min(accepted.seq - 1, std::exchange(last_seq, accepted.seq));
+    if (has_jobs) accepted_.push_back({accepted.id.uid, accepted.batch, after});
 }
 
 void DurableQueues::when_stored(const crypto::Uid& batch,
@@ -509,6 +518,7 @@ void DurableQueues::store(Accepted accepted) {
             return jobs_since(entry->record, message.topic).has_value();
         });
         if (!batch) continue;
+        batch->head.after = accepted.after;
         ++progress->open;
         progress->stored.queues.push_back(entry->queue->name());
         progress->stored.has_company = entry->queue->has_company();

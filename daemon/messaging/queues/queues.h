@@ -106,6 +106,7 @@ private:
     struct Accepted {
         crypto::Uid uid;
         Bytes batch;
+        std::uint64_t after = 0;  // see BatchHead
         std::vector<std::function<void(const StoredJobs&)>> on_stored{};
     };
 
@@ -131,6 +132,8 @@ private:
     // Of the networks that this host is not in now. Their databases stay too.
     std::map<crypto::NetworkId, std::map<std::string, api::QueueRecord>> other_networks_;
     std::vector<Accepted> accepted_;
+    // The last batch of each stream of this host that has had a job.
+    std::map<std::uint64_t, std::uint64_t> last_seq_;
 
     bool is_stale_ = true;  // values or members have changed
     std::optional<Instant> refresh_at_;

@@ -1,4 +1,5 @@
 // Single situations of a durable queue that need minutes or a partition, with their right values.
+#include "daemon/messaging/queues/job_batch.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/queues/queue_hosts.h"
@@ -184,13 +185,51 @@ TEST_CASE("a publisher that has not heard of a pattern calls none of its jobs do
     network.run_for(10s);
     hosts.publish(2, {});
     network.run_for(1s);
-    network.publish(2, "new/a", bytes_of("no job here"));
+    const bool shares_stream = GENERATE(false, true);
+    const auto stream_of = [](std::string_view topic) {
+        return host::job_stream_of({}, 0, false, topic);
+    };
+    std::string topic = "new/a";
+    for (int i = 0; shares_stream && stream_of(topic) != stream_of(QueueHosts::kTopic); ++i)
+        topic = "new/" + std::to_string(i);
+    network.publish(2, topic, bytes_of("no job here"));
     network.run_for(1s);
     hosts.publish(2, {});
     network.run_for(1s);
     network.heal();
     network.run_for(30s);
     for (std::size_t host = 0; host < 3; ++host) CHECK(hosts.stored(host).waiting == 1);
+}
+
+TEST_CASE("holders that hear of a pattern late find its jobs in batches that they have", "[sim]") {
+    QueueHosts hosts(ethernet(4, base_seed()));
+    Network& network = hosts.network();
+    const std::size_t unaware = 3;
+    network.run_for(30s);
+    network.partition({{0, 1, 2}, {unaware}});
+    hosts.create(0);
+    network.run_for(10s);
+    REQUIRE(hosts.holders(0).size() == 3);
+    network.partition({{0}, {1, 2}, {unaware}});
+    hosts.create(0, {QueueHosts::kQueue, {"new/*"}});
+    network.run_for(1s);
+    for (int i = 0; i < 10; ++i)
+        for (const char* const topic : {"jobs/a", "new/a"})
+            network.publish(unaware, topic, bytes_of(topic + std::to_string(i)));
+    network.run_for(1s);
+    network.partition({{0}, {1, 2, unaware}});
+    REQUIRE(network.run_until(
+        [&] { return hosts.stored(1).waiting == 10 && hosts.stored(2).waiting == 10; }, 30s));
+    // After two minutes the messages have expired, and only the other holders can bring the other
+    // jobs.
+    const bool stays_away = GENERATE(false, true);
+    if (stays_away) {
+        network.partition({{0, 1, unaware}, {2}});
+        network.run_for(2min);
+    }
+    network.heal();
+    network.run_for(30s);
+    for (std::size_t host = 0; host < 3; ++host) CHECK(hosts.stored(host).waiting == 20);
 }
 
 }  // namespace
