@@ -1,5 +1,7 @@
 #include "daemon/job_store/sqlite_job_store.h"
 
+#include <map>
+
 #include "crypto/short_hash.h"
 #include "daemon/gossip/told/kept.h"
 #include "daemon/messaging/port/unset_clock.h"

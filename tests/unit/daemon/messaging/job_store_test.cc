@@ -1,4 +1,5 @@
 #include <filesystem>
+#include <set>
 
 #include "daemon/job_store/job_files.h"
 #include "tests/catch.h"
