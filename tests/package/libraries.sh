@@ -7,6 +7,7 @@ packages=$1 arch=$2 unpacked=$(mktemp -d)
 trap 'rm -r "$unpacked"' EXIT
 
 needed=(python3-pip python3-setuptools python3-wheel "libpython3-stdlib:$arch" "libexpat1:$arch")
+[ "$arch" != "$(dpkg --print-architecture)" ] || needed+=(python3-kombu)
 if ! dpkg --status "${needed[@]}" &>/dev/null; then
     apt-get -qq update
     DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends "${needed[@]}" >/dev/null
