@@ -354,8 +354,8 @@ void Publisher::answer_if_complete(const ApiPublish& publish) {
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = now_().monotonic;
     questions_.asked().begin(*publish.ids[0], publish.topic, client_, publish.meant, now,
-                             {now + *publish.timeout, !publish.named.empty(), !publish.is_direct,
-                              publish.ends_with_connection});
+                             {publish.began, now + *publish.timeout, !publish.named.empty(),
+                              !publish.is_direct, publish.ends_with_connection});
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.

@@ -44,8 +44,12 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
     if (!question.terms.on_outcome) ++counts_[&asker];
     deadlines_.emplace(question.terms.until, id);
     if (question.terms.needs_reminders) reminders_.emplace(question.remind_at, id);
+    std::vector<crypto::NodeId> gone;
+    for (const auto& [host, facts] : question.awaited)
+        if (recent_ends_.has_ended_since(host, question.terms.selected_at)) gone.push_back(host);
     const auto added = questions_.emplace(id, std::move(question)).first;
     if (added->second.awaited.empty()) finish(added, now);
+    for (const crypto::NodeId& host : gone) settle(questions_.find(id), host, {"gone"}, now);
 }
 
 AskedQuestions::Question AskedQuestions::extract(Questions::iterator question) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "daemon/messaging/port/program.h"
+#include "daemon/messaging/requests/recent_ends.h"
 
 namespace hearsay::host {
 
@@ -27,6 +28,7 @@ public:
         bool is_retryable = false;
     };
     struct Terms {
+        Instant selected_at;  // when its hosts were chosen, which is before it was sent
         Instant until;
         bool is_named = false;  // its letter names each host: see PublishOptions::recipients
         bool needs_reminders = true;
@@ -47,7 +49,8 @@ public:
     std::size_t count_of(const Program& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
-    // end, because programs take a "gone" answer or a missing host for a failure.
+    // end, because programs take a "gone" answer or a missing host for a failure. One that has
+    // ended since it was selected is "gone" at once.
     void begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
                std::vector<MeantHost> hosts, Instant now, Terms terms);
     bool is_asked_by(const gossip::MessageId& id, const Program& asker) const;
@@ -64,6 +67,7 @@ public:
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
+    RecentEnds& recent_ends() { return recent_ends_; }
 
     void handle_timeout(Instant now);
     bool has_notices() const { return !notices_.empty(); }
@@ -95,6 +99,7 @@ private:
 
     Questions questions_;
     std::map<const Program*, std::size_t> counts_;
+    RecentEnds recent_ends_;
     Times deadlines_;
     Times reminders_;
     Instant may_remind_at_{};

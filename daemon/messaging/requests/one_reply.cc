@@ -109,7 +109,7 @@ void OneReplyQuestions::try_next(Question& question) {
     ++question.attempts;
     ++open_at_[to.host.id];
     question.tried.hosts.insert(to.host.id);
-    question.open.push_back({attempt, to});
+    question.open.push_back({attempt, to, now});
     try_again_at(question, question.until);  // the flood may hold it back for longer
 }
 
@@ -129,7 +129,8 @@ void OneReplyQuestions::handle_sent(Question& question, Number attempt,
     if (request.may_retry && question.open.size() == 1)
         try_again_at(question, now + (question.until - now) / 2);
     asked_.begin(accepted.id, request.topic, *request.asker, {sent.to.host}, now,
-                 {.until = question.until,
+                 {.selected_at = sent.selected_at,
+                  .until = question.until,
                   .is_named = true,
                   .needs_reminders = !accepted.is_direct,
                   .on_outcome = [this, &question, attempt](const AskedQuestions::Outcome& outcome) {

@@ -59,6 +59,7 @@ private:
     struct Attempt {
         Number number = 0;
         Responders::Candidate to;
+        Instant selected_at;
         std::optional<gossip::MessageId> id = {};  // once it is sent
     };
     struct Failure {

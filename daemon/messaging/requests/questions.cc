@@ -34,7 +34,10 @@ bool Questions::take(const gossip::Delivery& delivery) {
     return true;
 }
 
-void Questions::handle_event(const gossip::Event& event) { responders_.handle_event(event); }
+void Questions::handle_event(const gossip::Event& event) {
+    asked_.recent_ends().handle_event(event, now_().monotonic);
+    responders_.handle_event(event);
+}
 
 void Questions::handle_cancellation(const gossip::Delivery& delivery) {
     gossip::MessageId id = delivery.letter->question;

@@ -106,11 +106,12 @@ void Asker::ask_all(Connection& connection, const host::SelectionWords& words) {
     std::vector<crypto::NodeId> named;
     if (!plan_.to.empty())
         std::ranges::transform(meant, std::back_inserter(named), &host::MeantHost::id);
-    const auto on_sent = [this, &connection, meant](const gossip::Event& accepted) {
+    const Instant selected_at = around_.network.time();
+    const auto on_sent = [this, &connection, meant, selected_at](const gossip::Event& accepted) {
         const Instant now = around_.network.time();
         connection.daemon().messaging().questions().asked().begin(
             accepted.id, kRequestTopic, connection, meant, now,
-            {now + plan_.timeout, !plan_.to.empty(), !accepted.is_direct});
+            {selected_at, now + plan_.timeout, !plan_.to.empty(), !accepted.is_direct});
         cancel_later(connection, accepted.id);
     };
     if (send(connection, letter, named, plan_.timeout, on_sent)) note_refusal();

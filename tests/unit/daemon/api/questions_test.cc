@@ -222,6 +222,84 @@ TEST_CASE("a host that was not asked neither answers nor gets the answer", "[que
     CHECK(fixture.target.published.back().letter->asker.bytes[0] == 9);
 }
 
+// Asks hosts that may end while the request waits to be sent.
+struct EndingHosts : QuestionFixture {
+    explicit EndingHosts(std::uint8_t count) {
+        for (std::uint8_t number = 1; number <= count; ++number) {
+            gossip::MemberSnapshot member;
+            member.id.bytes[0] = number;
+            member.reads_letters = true;
+            target.node_snapshot.members.push_back(member);
+        }
+    }
+    crypto::NodeId first() const { return target.node_snapshot.members[0].id; }
+    void tell(gossip::EventKind kind, const crypto::NodeId& host) {
+        gossip::Event event;
+        event.kind = kind;
+        event.member = host;
+        hub.handle_event(event);
+        now.monotonic += 1ms;
+    }
+    void request(bool is_for_one, bool may_retry = false) {
+        const Json line{{"op", "ask"},
+                        {"topic", "load"},
+                        {"size", 0},
+                        {"one", is_for_one},
+                        {"retry", may_retry}};
+        send(line.dump() + "\n");
+        hub.serve_letters();
+        REQUIRE(target.published.size() == 1);
+    }
+    std::vector<std::string> statuses() {
+        hub.serve_letters();
+        std::vector<std::string> found;
+        for (const auto& [line, payload] : events(conversation))
+            if (line.value("event", "") == "answer") found.push_back(line["status"]);
+        return found;
+    }
+};
+
+TEST_CASE("a host that has ended when the request is sent is gone at once", "[questions]") {
+    using enum gossip::EventKind;
+    struct Story {
+        std::vector<gossip::EventKind> events;
+        bool is_gone = false;
+    };
+    const std::vector<Story> stories{{{}, false},
+                                     {{member_failed}, true},
+                                     {{member_left}, true},
+                                     {{banned}, true},
+                                     {{member_failed, member_joined}, false},
+                                     {{member_left, member_joined}, false},
+                                     {{banned, admitted}, false},
+                                     {{banned, member_joined}, true},
+                                     {{banned, member_failed, admitted}, true},
+                                     {{member_left, member_joined, member_failed}, true}};
+    const bool is_for_one = GENERATE(false, true);
+    for (std::size_t number = 0; number < stories.size(); ++number) {
+        CAPTURE(is_for_one, number);
+        EndingHosts hosts(1);
+        hosts.tell(member_failed, hosts.first());  // before the selection, so it does not count
+        hosts.request(is_for_one);
+        for (const gossip::EventKind kind : stories[number].events) hosts.tell(kind, hosts.first());
+        hosts.accept(1);
+        CHECK(hosts.statuses() ==
+              std::vector<std::string>(stories[number].is_gone ? 1 : 0, "gone"));
+    }
+}
+
+TEST_CASE("a request is retried at once if its host ended before it was sent", "[questions]") {
+    EndingHosts hosts(2);
+    hosts.request(true, true);
+    const auto chosen = hosts.target.published[0].letter->to;
+    hosts.tell(gossip::EventKind::member_failed,
+               crypto::node_id_from_text(chosen.at(0)).value_or(crypto::NodeId{}));
+    hosts.accept(1);
+    CHECK(hosts.statuses().empty());
+    REQUIRE(hosts.target.published.size() == 2);
+    CHECK(hosts.target.published[1].letter->to != chosen);
+}
+
 TEST_CASE("whom it is linked with a daemon says itself, to all who may read", "[questions]") {
     QuestionFixture fixture;
     gossip::LinkSnapshot link;
