@@ -17,7 +17,7 @@ from unite import set_apart
 
 EXEMPT = "fa1f5ea"
 DIAGNOSTIC = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
-BATCH_SIZE = 12
+BATCH_SIZE = 24
 # The analyzer's default of 225,000 steps a function takes ten times as long, nearly all in the standard library.
 ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=15000"]
 
