@@ -3,6 +3,7 @@ import contextlib
 import shutil
 
 from support import machine
+from support.ports import reserve_port
 
 with contextlib.suppress(ImportError):  # Browser() then skips the case
     from selenium import webdriver
@@ -23,7 +24,9 @@ class Browser:
                      "--hide-scrollbars", "--no-proxy-server"):
             options.add_argument(word)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-        self.driver = webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
+        # Selenium's own choice of a port is free for any other test until the driver listens on it.
+        service = Service(shutil.which("chromedriver"), port=reserve_port())
+        self.driver = webdriver.Chrome(service=service, options=options)
         self.driver.set_page_load_timeout(20)
 
     def open(self, url, width, height=900, dark=False):
