@@ -29,6 +29,10 @@ foreach(NAME sim_tests sim_bandwidth)
   set_target_properties(${NAME} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 endforeach()
 
+# The limit only ends a hang. On a slow machine the longest simulation needs about 50 minutes of a core, and the
+# runner starts three on two cores.
+set(LONG_TIMEOUT 10800)
+
 # Networks that last: a program of its own, for the same reason.
 file(GLOB YEARS_SOURCES CONFIGURE_DEPENDS years/*.cc)
 add_executable(sim_years ${YEARS_SOURCES})
@@ -38,7 +42,7 @@ set_target_properties(sim_years PROPERTIES UNITY_BUILD ON)
 add_test(NAME sim_years COMMAND sim_years)
 set_tests_properties(sim_years PROPERTIES LABELS sim TIMEOUT 1800)
 add_test(NAME sim_years_long COMMAND sim_years "[two_years]")
-set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
+set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT ${LONG_TIMEOUT}
   ENVIRONMENT HEARSAY_SIM_PASSING=10000)
 
 # Programs on top of the engines. sim_programs is a program of their tests alone.
@@ -65,13 +69,16 @@ set_target_properties(sim_queues PROPERTIES UNITY_BUILD ON)
 add_test(NAME sim_queues COMMAND sim_queues)
 add_test(NAME sim_queues_long COMMAND sim_queues "[story],[many]")
 set_tests_properties(sim_queues PROPERTIES LABELS sim TIMEOUT 1800)
-set_tests_properties(sim_queues_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
+set_tests_properties(sim_queues_long PROPERTIES LABELS "sim;long" TIMEOUT ${LONG_TIMEOUT}
   ENVIRONMENT HEARSAY_SIM_SEEDS=500)
 
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
   add_test(NAME ${NAME} COMMAND sim_tests "${CASES}")
   set_tests_properties(${NAME} PROPERTIES LABELS "${LABELS}" TIMEOUT 1800)
+  if("long" IN_LIST LABELS)
+    set_tests_properties(${NAME} PROPERTIES TIMEOUT ${LONG_TIMEOUT})
+  endif()
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()
 
