@@ -69,4 +69,4 @@ endif()
 
 # Led by coverage and under sanitizers, for which all is built once more.
 add_test(NAME fuzz_long COMMAND "${PROJECT_SOURCE_DIR}/dev" fuzz --seconds 10)
-set_tests_properties(fuzz_long PROPERTIES LABELS "fuzz;long" TIMEOUT 3600)
+set_tests_properties(fuzz_long PROPERTIES LABELS "fuzz;long" TIMEOUT 10800)  # it builds the targets first
