@@ -287,7 +287,9 @@ class Run:
         return " ".join([job.name, *steps[-1:]])
 
     def expected(self, job: Job) -> float:
-        return self.usual.get(job.name, 15 if job.waits else 2)
+        """The longest tests start first, so a long one that nobody has timed must not be taken for a short one."""
+        guess = 120 if "long" in job.labels else 15 if job.waits else 2
+        return self.usual.get(job.name, guess)
 
     def seconds_left(self) -> float:
         def left(jobs: list[Job], at_once: int) -> float:

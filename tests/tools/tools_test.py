@@ -78,6 +78,11 @@ class Runner(InFolder):
         self.assertNotIn("left to later steps", self.said)
         self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 1 failed"))
 
+    def test_a_long_test_without_a_known_duration_starts_before_short_ones(self):
+        tests = {name: (label, f"echo {name} >>../order") for name, label in (("a", "e2e"), ("b", '"e2e;long"'))}
+        self.assertEqual(self.run_tests("--long", **tests), (0, "2 passed, 0 failed"))
+        self.assertEqual((self.folder / "order").read_text().split(), ["b", "a"])
+
     def test_only_tests_in_real_time_get_a_second_run_and_it_is_told(self):
         self.assertEqual(self.run_tests(a=("e2e", "! mkdir a"), b=("unit", "! mkdir b")),
                          (1, "0 passed, 1 failed, 1 flaky"))
