@@ -29,7 +29,7 @@ foreach(NAME sim_tests sim_bandwidth)
   set_target_properties(${NAME} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 endforeach()
 
-# The limit only ends a hang. On a slow machine the longest simulation needs about 50 minutes of a core, and the
+# The limit only ends a hang. On a slow machine the longest simulation needs 55 minutes of a core, and the
 # runner starts three on two cores.
 set(LONG_TIMEOUT 10800)
 
