@@ -17,7 +17,7 @@ from release import ROOT, Build, run, unpack
 
 sys.path.append(str(ROOT / "tests/tools"))
 
-from run import SIDE_BY_SIDE, Job, Run, known_tests
+from run import Job, Run, known_tests
 
 SUITES = ("e2e", "cluster", "libraries")
 SHIPPED = ("client", "config", "packaging", "package.json", "pyproject.toml")
@@ -126,7 +126,7 @@ class ReleasedRun(Run):
         return (self.jobs is None or len(self.running) < self.jobs) and super().may_start(job)
 
     def seconds_left(self) -> float:
-        return super().seconds_left() * max(SIDE_BY_SIDE / (self.jobs or SIDE_BY_SIDE), 1)
+        return super().seconds_left() * max(self.side_by_side / (self.jobs or self.side_by_side), 1)
 
     def look_at(self, process) -> None:
         job = self.running[process]

@@ -23,7 +23,8 @@ from sanitizer_reports import UNKNOWN_TEST, SanitizerReports
 
 SKIPPED = 77
 CORES = len(os.sched_getaffinity(0))
-SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
+PER_CORE = 3  # tests of real daemons side by side: each uses about a sixth of a core
+SIDE_BY_SIDE_MAX = 12
 SLACK = 5  # times as long as alone may anything take beside others
 PROGRAMS, TESTS = "build programs", "build tests"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -43,6 +44,7 @@ class Job:
     has_sanitizer_report: bool = False
     skipped: int = 0  # cases, or 1 for a test that ends before it comes to any
     began: float = 0
+    yielded: float = 0  # seconds in which other tests had the processor first; they do not count for the timeout
     seconds: float = 0
     processor_seconds: float = 0
 
@@ -149,8 +151,9 @@ def minutes(seconds: float) -> str:
 
 class Run:
     def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool,
-                 installer: int = 0) -> None:
+                 installer: int = 0, per_core: int = PER_CORE) -> None:
         self.installer = installer
+        self.side_by_side = min(per_core * CORES, SIDE_BY_SIDE_MAX)
         self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
         self.began = self.last_said = time.monotonic()
         self.running: dict[subprocess.Popen[bytes], Job] = {}
@@ -212,7 +215,7 @@ class Run:
         if not self.builds[0].verdict or (job.name != TESTS and self.is_installing()):
             return False
         if job.waits:
-            return sum(other.waits for other in others) < SIDE_BY_SIDE
+            return sum(other.waits for other in others) < self.side_by_side
         is_built = job.name == TESTS or "source" in job.labels or bool(self.builds[-1].verdict)
         return is_built and sum(not other.waits for other in others) <= CORES
 
@@ -241,10 +244,13 @@ class Run:
 
     def look_at(self, process: subprocess.Popen[bytes]) -> None:
         job = self.running[process]
-        job.seconds = time.monotonic() - job.began
+        seconds = time.monotonic() - job.began
+        if not job.is_in_real_time and any(other.is_in_real_time for other in self.running.values()):
+            job.yielded += seconds - job.seconds
+        job.seconds = seconds
         before = os.times()
         is_late = process.poll() is None
-        if is_late and job.seconds < job.timeout:
+        if is_late and job.seconds - job.yielded < job.timeout:
             return
         self.end([process])
         job.processor_seconds = sum(os.times()[2:4]) - sum(before[2:4])
@@ -296,7 +302,7 @@ class Run:
             each = [max(self.expected(job) - job.seconds, 2) for job in jobs if not job.verdict]
             return max([sum(each) / at_once, *each])
 
-        waiting = left([job for job in self.tests if job.waits], 1 if self.is_timed else SIDE_BY_SIDE)
+        waiting = left([job for job in self.tests if job.waits], 1 if self.is_timed else self.side_by_side)
         computing = left(self.builds[1:], 1) + left([job for job in self.tests if not job.waits], CORES)
         return left(self.builds[:1], 1) + (waiting + computing if self.is_timed else max(waiting, computing))
 
@@ -352,6 +358,8 @@ def main() -> int:
     parser.add_argument("--again", default="./dev test", help="what is typed before the name of a failed test")
     parser.add_argument("--installer", type=int, default=0, metavar="PID",
                         help="a child process that installs packages: the tests wait for it, the builds do not")
+    parser.add_argument("--per-core", type=int, default=PER_CORE, metavar="N",
+                        help="how many tests of real daemons run side by side for each core")
     options = parser.parse_intermixed_args()
     known = known_tests(options.build)
     tests = chosen(known, options.words, options.long or options.list)
@@ -363,7 +371,8 @@ def main() -> int:
     compile_shared_modules()
     builds_all = options.long and not options.words
     note = "" if options.words or options.long else left_out(known)
-    run = Run(options.build.resolve(), tests, options.long, options.again, builds_all, options.installer)
+    run = Run(options.build.resolve(), tests, options.long, options.again, builds_all, options.installer,
+              options.per_core)
     return 0 if run.run(note) else 1
 
 

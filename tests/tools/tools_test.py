@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The runner on a small project, the linters on a small repository, ./dev on machines that will not do."""
+import itertools
 import os
 import pathlib
 import shutil
@@ -154,6 +155,19 @@ class Runner(InFolder):
         os.mkfifo(self.folder / "pipe")
         self.assertEqual(self.run_tests(a=("e2e TIMEOUT 60", "echo >../pipe"), b=("e2e TIMEOUT 60", "cat ../pipe")),
                          (0, "2 passed, 0 failed"))
+
+    def test_no_more_of_those_run_side_by_side_than_is_asked_for(self):
+        cores = len(os.sched_getaffinity(0))
+        tests = {f"t{number}": ("e2e", "echo 1 >>../steps && sleep 1 && echo -1 >>../steps")
+                 for number in range(cores + 1)}
+        self.assertEqual(self.run_tests("--per-core", "1", **tests), (0, f"{cores + 1} passed, 0 failed"))
+        steps = map(int, (self.folder / "steps").read_text().split())
+        self.assertLessEqual(max(itertools.accumulate(steps)), cores)
+
+    def test_one_that_yields_the_processor_to_others_is_not_late_for_it(self):
+        tests = dict(daemons=("e2e", "sleep 6 && touch ../done"),
+                     computes=("unit TIMEOUT 3", "until test -e ../done; do sleep 0.1; done"))
+        self.assertEqual(self.run_tests(**tests), (0, "2 passed, 0 failed"))
 
     def test_one_that_hangs_fails(self):
         self.assertEqual(self.run_tests(a=("unit TIMEOUT 1", "sleep 60")), (1, "0 passed, 1 failed"))
