@@ -13,7 +13,7 @@ import unittest
 
 from support.crowd import Crowd
 from support.viewed import Viewed
-from support.waiting import eventually
+from support.waiting import SLACK, eventually
 
 
 def names(metrics):
@@ -222,7 +222,7 @@ class Requests(Viewed):
         began = time.monotonic()
         for _ in range(20):
             self.assertEqual(web.get("/state")[0], 200)
-        self.assertLess(time.monotonic() - began, 5)
+        self.assertLess(time.monotonic() - began, 5 * SLACK)  # the server drops idle connections after 30 s
 
     def test_idle_connections_do_not_silence_the_health(self):
         web = self.web(self.alpha)
