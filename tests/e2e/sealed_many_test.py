@@ -5,6 +5,7 @@ import unittest
 
 from support.python_client import hearsay
 from support.sealing import SharedNetwork
+from support.waiting import SLACK, eventually
 
 
 class Many(SharedNetwork):
@@ -20,9 +21,12 @@ class Many(SharedNetwork):
                              "secret")
         expected = ", ".join(self.NAMES) + " (18 hosts): exit 0\n  secret\n"
         self.assertEqual(self.typed("run", "--sealed", *to, "--", "echo", "secret").stdout, expected)
-        later = self.typed("run", "--sealed", "--later", "1h", *to, "--", "echo", "secret")
-        self.assertEqual(later.stdout, expected)
+        later = self.keeper.command("run", "--sealed", "--later", "1h", *to, "--", "echo", "secret")
+        # On a busy machine a host may be silent for 5 s. It is then listed as queued, and reports afterwards.
+        if SLACK == 1 or "off, will run it" not in later.stdout:
+            self.assertEqual((later.returncode, later.stdout), (0, expected), later)
         run_id = re.search(r"--results (\S+)", later.stderr)[1]
+        eventually(lambda: self.keeper.command("run", "--results", run_id).returncode == 0, "all hosts to report")
         self.assertEqual(self.typed("run", "--results", run_id).stdout, expected)
         for results in (hearsay.run(["echo", "secret"], to=self.keys.values(), sealed=True, path=self.path),
                         hearsay.run_results(run_id, path=self.path)):
