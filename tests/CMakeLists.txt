@@ -88,6 +88,9 @@ function(hearsay_test NAME)
   hearsay_test_sources(${NAME})
   add_test(NAME ${NAME} COMMAND ${NAME})
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
+  if(HEARSAY_SANITIZE)  # gossip_tests has taken 13 minutes under ThreadSanitizer on a busy machine
+    set_tests_properties(${NAME} PROPERTIES TIMEOUT 2700)
+  endif()
   # When the caller has said all about it.
   cmake_language(EVAL CODE "cmake_language(DEFER CALL hearsay_unite_tests ${NAME})")
 endfunction()
