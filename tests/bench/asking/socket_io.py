@@ -19,6 +19,7 @@ from typing import Any
 from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.installed import SOCKET_IO, npm_modules
+from support.ports import reserve_port
 from support.waiting import eventually
 
 sys.path.insert(0, str(ROOT / "client/python"))
@@ -45,8 +46,7 @@ def is_listening(port: int) -> bool:
 
 def run(_lab: Any, _namespace: Any) -> list[Row]:
     os.environ["HEARSAYD"] = HEARSAYD
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = reserve_port()
     command = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
     with hearsay.testing.Network(NODES) as network, subprocess.Popen(command, stdout=subprocess.DEVNULL) as redis:
         try:
