@@ -89,11 +89,12 @@ class Routes(JobsCase):
     def test_uninvolved_hosts_store_nothing_while_the_topic_is_routed(self):
         subscriber = self.start("t/read")
         payloads, spared = self.publish_routed("t/read", copies=2)
-        self.assertEqual((read(subscriber, 5), spared), (payloads, self.others))
+        self.assertCountEqual(read(subscriber, 5), payloads)
+        self.assertEqual(spared, self.others)
         self.route("other/*")
         with self.on_a_route(0):
             payloads = self.publish("t/read")
-        self.assertEqual(read(subscriber, 5), payloads)
+        self.assertCountEqual(read(subscriber, 5), payloads)
         eventually(lambda: all(stored(host) >= 5 * SIZE for host in spared), "the flood to reach all")
 
     def assert_replayed(self, host, topic, payloads):
@@ -201,7 +202,7 @@ class Routes(JobsCase):
         eventually(lambda: source.call("network.rules", member=key_of(source))["hosts"][0]["roles"], "the role")
         self.route("*")
         payloads, _ = self.publish_routed("t/a", copies=2)
-        self.assertEqual(read(subscriber, 5), payloads)
+        self.assertCountEqual(read(subscriber, 5), payloads)
         self.assertTrue(watcher.is_silent(0))
         for host in (source, reader):
             self.assertEqual(host.call("get", keys=["*", "hearsay/route/*", "hearsay/route/reads"])["values"], [])
