@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """The runner on a small project, the linters on a small repository, ./dev on machines that will not do."""
-import itertools
 import os
 import pathlib
 import shutil
@@ -157,12 +156,12 @@ class Runner(InFolder):
                          (0, "2 passed, 0 failed"))
 
     def test_no_more_of_those_run_side_by_side_than_is_asked_for(self):
-        cores = len(os.sched_getaffinity(0))
-        tests = {f"t{number}": ("e2e", "echo 1 >>../steps && sleep 1 && echo -1 >>../steps")
-                 for number in range(cores + 1)}
-        self.assertEqual(self.run_tests("--per-core", "1", **tests), (0, f"{cores + 1} passed, 0 failed"))
-        steps = map(int, (self.folder / "steps").read_text().split())
-        self.assertLessEqual(max(itertools.accumulate(steps)), cores)
+        cores = os.sched_getaffinity(0)
+        self.addCleanup(os.sched_setaffinity, 0, cores)
+        os.sched_setaffinity(0, {min(cores)})  # with many cores, the runner's own maximum would hide the option
+        tests = dict.fromkeys("ab", ("e2e", "echo begin >>../steps && sleep 1 && echo end >>../steps"))
+        self.assertEqual(self.run_tests("--per-core", "1", **tests), (0, "2 passed, 0 failed"))
+        self.assertEqual((self.folder / "steps").read_text().split(), ["begin", "end"] * 2)
 
     def test_one_that_yields_the_processor_to_others_is_not_late_for_it(self):
         tests = dict(daemons=("e2e", "sleep 6 && touch ../done"),
@@ -171,6 +170,10 @@ class Runner(InFolder):
 
     def test_one_that_hangs_fails(self):
         self.assertEqual(self.run_tests(a=("unit TIMEOUT 1", "sleep 60")), (1, "0 passed, 1 failed"))
+
+    def test_one_that_hangs_fails_after_it_has_yielded(self):
+        tests = dict(daemons=("e2e", "sleep 2"), hangs=("unit TIMEOUT 1", "sleep 60"))
+        self.assertEqual(self.run_tests(**tests), (1, "1 passed, 1 failed"))
 
     def test_nothing_passes_when_the_build_fails(self):
         self.assertEqual(self.run_tests(build="false", a=("e2e", "true")), (1, "0 passed, 1 failed"))
