@@ -88,7 +88,7 @@ function(hearsay_test NAME)
   hearsay_test_sources(${NAME})
   add_test(NAME ${NAME} COMMAND ${NAME})
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
-  if(HEARSAY_SANITIZE)  # gossip_tests has taken 13 minutes under ThreadSanitizer on a busy machine
+  if(HEARSAY_SANITIZE MATCHES thread)  # gossip_tests has then taken 13 minutes on a busy machine
     set_tests_properties(${NAME} PROPERTIES TIMEOUT 2700)
   endif()
   # When the caller has said all about it.
