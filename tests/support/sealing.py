@@ -78,8 +78,10 @@ class SharedNetwork(unittest.TestCase):
             write_toml(service.files / "run.toml", "[[run]]", from_=[cls.keys[cls.keeper.name]],
                        user=getpass.getuser(), **keys)
             service.begin()
+        # Until its first report it catches up on a second connection, which would confuse a count of subscribers.
         for service in services.values():
-            eventually(lambda: service.daemon.call("status")["api"]["subscribers"], "hearsay-handlers to subscribe")
+            eventually(lambda: [one["state"] for one in service.daemon.call("status")["components"]
+                                if one["name"] == "handlers"] == ["running"], "hearsay-handlers to report")
         return services
 
     def typed(self, *words, code=0, at=None):
