@@ -1,7 +1,6 @@
 """Sealing for more hosts than the 16 that a plain message can name."""
 import json
 import re
-import time
 import unittest
 
 from support.python_client import hearsay
@@ -22,11 +21,9 @@ class Many(SharedNetwork):
                              "secret")
         expected = ", ".join(self.NAMES) + " (18 hosts): exit 0\n  secret\n"
         self.assertEqual(self.typed("run", "--sealed", *to, "--", "echo", "secret").stdout, expected)
-        began = time.monotonic()
         later = self.keeper.command("run", "--sealed", "--later", "1h", *to, "--", "echo", "secret")
-        # On a busy machine a host may be silent for 5 s. It is then listed as queued, and reports afterwards.
+        # On a busy machine a host may fail or be silent for 5 s. It is then listed as queued, and reports afterwards.
         if SLACK > 1 and "off, will run it" in later.stdout:
-            self.assertGreaterEqual(time.monotonic() - began, 5)
             self.assertEqual(later.returncode, 1, later)
             self.assertCountEqual(re.findall(r"host\d+", later.stdout), self.NAMES)
         else:
