@@ -109,7 +109,7 @@ if [ "${1:-}" = machine ]; then
     two_hosts ann.localhost
     talk in-1970
     date -s 2030-01-01
-    says ann 'hearsay check --members 2' OK
+    says ann 'hearsay check --members 2' 'alive=2 suspect=0 failed=0'
     echo "ok: the clock jumps from 1970; a seed is found by the system's NSS module"
 else
     echo '127.0.0.1 ann' >/etc/hosts
@@ -119,6 +119,8 @@ fi
 talk now
 echo "ok: two ordinary users pass 1 MiB with the codec plugin, by links to a path with spaces"
 companions
+# Only now: ten seconds after its start, a daemon warns of each companion that is configured and does not run.
+[ "${1:-}" != machine ] || says bob 'hearsay check --members 2' '^OK'
 as ann 'hearsay leave'
 [ "${1:-}" != machine ] || confined
 echo "all done"
