@@ -1,5 +1,7 @@
 """Requests that carry a gateway, on the socket of real daemons: direct, many at once, and at most once."""
+import contextlib
 import json
+import pathlib
 import signal
 import socket
 import time
@@ -16,6 +18,15 @@ def send(api, payload=b"", **request):
 
 def counter(daemon, name):
     return daemon.call("status")["counters"][name]
+
+
+def spooled_mib(daemon):
+    """The size of the file of unread answers, which has no name."""
+    for descriptor in pathlib.Path(f"/proc/{daemon.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            if descriptor.readlink().name.startswith("answers."):
+                return descriptor.stat().st_size >> 20
+    return 0
 
 
 class Requests(Case):
@@ -80,6 +91,8 @@ class Requests(Case):
         for answered, read in ((asked[:400], asked[:100]), (asked[400:], asked[100:])):
             for question in answered:
                 responder.call("reply", payload_of(question), question=question)
+                # Answers end as `error` once the disk is about 256 MiB behind (API.md), so wait for a slow one.
+                eventually(lambda: spooled_mib(a) >= asked.index(question) - 200, "the disk to keep up")
             for question in read:
                 (answer, payload), (end, _) = asker.read(), asker.read()
                 self.assertEqual((answer["question"], answer["status"]), (question, "ok"))
