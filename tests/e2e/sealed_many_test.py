@@ -25,6 +25,7 @@ class Many(SharedNetwork):
         # On a busy machine a host may fail or be silent for 5 s. It is then listed as queued, and reports afterwards.
         if SLACK > 1 and "off, will run it" in later.stdout:
             self.assertEqual(later.returncode, 1, later)
+            self.assertIn("exit 0\n  secret\n", later.stdout)
             self.assertCountEqual(re.findall(r"host\d+", later.stdout), self.NAMES)
         else:
             self.assertEqual((later.returncode, later.stdout), (0, expected), later)

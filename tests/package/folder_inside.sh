@@ -119,7 +119,7 @@ fi
 talk now
 echo "ok: two ordinary users pass 1 MiB with the codec plugin, by links to a path with spaces"
 companions
-# Only now: ten seconds after its start, a daemon warns of each companion that is configured and does not run.
+# After the companions: ten seconds after its start, a daemon warns of each configured one that does not run.
 [ "${1:-}" != machine ] || says bob 'hearsay check --members 2' '^OK'
 as ann 'hearsay leave'
 [ "${1:-}" != machine ] || confined
