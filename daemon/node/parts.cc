@@ -360,6 +360,7 @@ void Node::Parts::keep_house() {
         now - members_saved >= kMembersSavedEvery)
         save_members();
     state.look_for_room();
+    if (has_network_sync_failed) await_network_sync();
     if (kept_file) {
         kept_file->keep_house(engine->kept_record_bytes());
         if (now - roll_saved >= kRollSavedEvery) save_roll();
@@ -446,8 +447,21 @@ bool Node::Parts::set_secrets(crypto::Network changed) {
     if (!move && !state.save_network(changed)) return false;
     network = std::move(changed);
     engine->set_network(*network);
+    engine->set_network_synced(false, Loop::both());
+    await_network_sync();
     touch();
     return true;
+}
+
+// A failed write is repeated, but nobody is told when it succeeds. So keep_house() asks again.
+void Node::Parts::await_network_sync() {
+    has_network_sync_failed = false;
+    state.when_saved("network", [this, sync = ++network_syncs_awaited](const std::string& problem) {
+        if (sync != network_syncs_awaited || !engine) return;
+        has_network_sync_failed = !problem.empty();
+        engine->set_network_synced(problem.empty(), Loop::both());
+        touch();
+    });
 }
 
 bool Node::Parts::follow_secrets() {

@@ -65,6 +65,7 @@ struct Node::Parts {
     // Both false: they could not be stored, and nothing has changed.
     bool set_secrets(crypto::Network changed);
     bool follow_secrets();  // as the keeper has decided
+    void await_network_sync();
     Bytes pass_by(const crypto::Invitation& invitation, const crypto::NetworkId& id) const;
 
     // Who belongs.
@@ -119,6 +120,8 @@ struct Node::Parts {
     std::set<std::string> names_told;  // to be shared by several members
 
     std::optional<crypto::Network> network;
+    std::uint64_t network_syncs_awaited = 0;  // only the last one counts
+    bool has_network_sync_failed = false;
     // To the network that the state directory already names.
     struct Move {
         crypto::Network network;

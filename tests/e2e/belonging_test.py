@@ -146,9 +146,8 @@ class Secret(Kept):
         self.assertIn("alpha", b.command("network", "rotate").stderr)
         new = self.good(a.command("network", "rotate")).stdout
         self.assertNotEqual(new, old)
-        self.assertEqual([daemon.call("network.show")["network"]["secrets"] for daemon in (b, c)], [1, 1])
-        eventually(lambda: secrets_of(b) == secrets_of(c) == new, "the other hosts to have written it")
-        self.assertEqual([secrets_of(daemon) for daemon in (a, out, waiting)], [new, old, old])
+        self.assertEqual([secrets_of(daemon) for daemon in (a, b, c, out, waiting)], [new] * 3 + [old] * 2)
+        self.assertEqual(b.call("network.show")["network"]["secrets"], 1)
         b.call("network.join", token=old)  # a playbook runs again
         self.assertEqual(secrets_of(b), new)
         c.stop()
@@ -164,7 +163,7 @@ class Secret(Kept):
         with subprocess.Popen(a.command_line("network", "rotate", "--wait", "20s"), text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as second:
             self.assertEqual(second.stderr.readline(), "Waiting for gamma (away)\n")
-            eventually(lambda: secrets_of(b) == first.stdout, "beta to have written the same offer")
+            self.assertEqual(secrets_of(b), first.stdout)  # the same offer
             c.start()
             new, said = second.communicate()
         self.assertEqual(second.returncode, 0, said)

@@ -98,6 +98,11 @@ def filled(value, known):
     return known[value[1:-1]] if isinstance(value, str) and value.startswith("<") else value
 
 
+def secret_at(keeper, name):
+    """What the keeper knows of that host's secrets."""
+    return next(host["secret"] for host in keeper.call("network.rules")["hosts"] if host["name"] == name)
+
+
 class Synced(RunCase):
     def daemon(self, name, config=""):
         daemon = super().daemon(name, config)
@@ -194,6 +199,49 @@ class Synced(RunCase):
             with self.promise(disk, "queue.delete", "alpha/state/queues"):
                 api.call("queue.delete", queue="work")
             self.assertFalse({a.process.pid, b.process.pid} & {thread for thread, _ in disk.read().syncs})
+
+    def test_a_new_secret_is_on_disk_before_its_host_says_that_it_has_it(self):
+        a, b = self.network_of("alpha", "beta")
+        # Much longer than the news takes to reach the keeper.
+        with self.trace(b.process, inject="delay_enter=500ms") as disk:
+            for step in ("offer", "use", "retire"):
+                with self.promise(disk, step, "beta/state/network"):
+                    a.call("network.secret", step=step)
+                    eventually(lambda: secret_at(a, "beta") == "same", "beta to follow")
+            self.assertNotIn(b.process.pid, [thread for thread, _ in disk.syncs])
+
+    def test_a_rotation_waits_for_a_host_that_cannot_sync(self):
+        a, b = self.network_of("alpha", "beta")
+        with self.trace(b.process, inject="error=EIO"):
+            refused = a.command("network", "rotate", "--wait", "1s")
+            self.assertEqual(refused.returncode, 1, refused)
+            self.assertIn("may not have the new one: beta\n", refused.stderr)
+            self.assertEqual(b.call("network.show")["network"]["secrets"], 2)
+        eventually(lambda: secret_at(a, "beta") == "same", "beta to try again")
+        rotated = a.command("network", "rotate")
+        self.assertEqual((rotated.returncode, rotated.stdout), (0, (b.state / "network").read_text()))
+
+    def test_a_secret_dropped_by_hand_is_not_claimed_while_the_sync_fails(self):
+        a, b = self.network_of("alpha", "beta")
+        b.call("network.join", token=a.call("network.rotate", step="add")["token"])
+        eventually(lambda: secret_at(a, "beta") == "same", "beta to confirm")
+        with self.trace(b.process, inject="error=EIO"):
+            self.assertRaisesRegex(Refused, "not_saved", b.call, "network.rotate", step="finish")
+            eventually(lambda: secret_at(a, "beta") != "same", "beta to take that back")
+
+    def test_a_host_whose_disk_is_several_steps_behind_follows_and_confirms_the_last(self):
+        a, b = self.network_of("alpha", "beta")
+        old = a.call("network.token")["token"]
+        with self.trace(b.process, inject="delay_enter=500ms"):
+            for step in ("offer", "use", "retire"):
+                a.call("network.secret", step=step)
+                token = a.call("network.token")["token"]
+                eventually(lambda t=token: b.call("network.token")["token"] == t, "beta to follow")
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                joined = pool.submit(b.call, "network.join", token=old)  # a playbook runs again
+                eventually(lambda: secret_at(a, "beta") == "same", "beta to confirm")
+                self.assertEqual((b.state / "network").read_text(), token + "\n")
+                joined.result()
 
     def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):
         a, _ = self.network_of("alpha", "beta")

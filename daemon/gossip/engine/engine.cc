@@ -294,6 +294,11 @@ void Engine::set_network(const crypto::Network& network) {
     parts_->is_due_now = true;
 }
 
+void Engine::set_network_synced(bool is_synced, Now now) {
+    parts_->secrets.set_synced(is_synced, now.monotonic);
+    parts_->is_due_now = true;
+}
+
 std::optional<crypto::Network> Engine::take_network() { return parts_->secrets.take_network(); }
 
 bool Engine::is_outdated(const crypto::Network& token) const {

@@ -98,6 +98,8 @@ public:
     bool is_looking_back() const;
     // New secrets of the same network; sessions under removed ones close.
     void set_network(const crypto::Network& network);
+    // While false, the host does not confirm the keeper's secrets, as a power cut could take them.
+    void set_network_synced(bool is_synced, Now now);
     // With the secrets that the keeper has decided on, once: to be stored, and then set.
     std::optional<crypto::Network> take_network();
     // Whether the keeper has replaced the secrets of this token by those that are held here.

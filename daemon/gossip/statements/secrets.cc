@@ -213,8 +213,16 @@ void Secrets::handle_timeout(Instant now) {
     if (must_obey()) return obey(now);
     is_obeyed_ = true;
     if (renew_sessions(now)) return;
-    membership_.own().set_secrets_mark(mark_of(prints_of(core_.network)), now);
+    // A change by hand is shown at once: it may have dropped a secret, and its own reply waits.
+    const Prints held = prints_of(core_.network);
+    const bool is_planned = plan_ && plan_->wanted == held;
+    if (is_synced_ || !is_planned) membership_.own().set_secrets_mark(mark_of(held), now);
     look_at_.reset();
+}
+
+void Secrets::set_synced(bool is_synced, Instant now) {
+    is_synced_ = is_synced;
+    if (is_synced && !look_at_) look_at_ = now;
 }
 
 // Secrets of which the plan knows nothing, beside all that it wants or alone, a person has brought

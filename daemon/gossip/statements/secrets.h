@@ -26,6 +26,8 @@ public:
     // The network as it shall be: to be stored, and then set.
     std::optional<crypto::Network> take_network() { return std::exchange(to_store_, {}); }
     void handle_network_set(Instant now);
+    // While false, the presence does not show that a step of the keeper was followed.
+    void set_synced(bool is_synced, Instant now);
     // Whether the keeper has replaced the secrets of this token by those that are held here.
     bool is_outdated(const crypto::Network& token) const;
     // One to add by hand, such that no mark of today says that a host has it. A mark has 8 bits.
@@ -69,6 +71,7 @@ private:
     std::uint64_t digest_ = 0;  // of the decisions, when the plan was read
     std::optional<Plan> plan_;
     bool is_obeyed_ = false;                // from then on a person may change the secrets here
+    bool is_synced_ = true;                 // the secrets in use are on disk
     std::vector<crypto::Secret> received_;  // that the plan wants and are not stored yet
     std::optional<crypto::Network> to_store_;
     std::optional<Instant> look_at_;
