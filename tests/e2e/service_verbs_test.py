@@ -50,8 +50,10 @@ class Groups(Verbs):
         for daemon in (a, b):
             self.await_workers(daemon, 2)
         self.assertRegex(a.command("groups").stdout, r"\nworkers +jobs/\* +2 +0 +0 .* [ab], [ab]\n")
-        self.publish(a, *map(str, range(20)))
-        eventually(lambda: self.group(b)["confirmed"] == 20, "all jobs")
+        # A slow worker may get only one job of a burst, and `few` needs three.
+        for end in (20, 40, 60):
+            self.publish(a, *map(str, range(end - 20, end)))
+            eventually(lambda count=end: self.group(b)["confirmed"] == count, "all jobs")
         rest.terminate()
         jobs = []
         for worker in (few, rest):
@@ -59,7 +61,7 @@ class Groups(Verbs):
             self.assertEqual((worker.returncode, errors), (0, ""))
             jobs += map(json.loads, printed.splitlines())
         self.assertEqual(sorted((int(job["payload"]), job["attempt"], job["repeat"]) for job in jobs),
-                         [(n, 1, False) for n in range(20)])
+                         [(n, 1, False) for n in range(60)])
 
     def test_a_failed_command_is_tried_again_and_then_reported(self):
         (a,) = self.network_of("a")
