@@ -437,6 +437,36 @@ class SeveralHosts(Groups):
         publish(a, [3])
         self.assert_done_once([first, second], range(4))
 
+    def test_jobs_that_a_neighbour_brings_back_after_a_restart_never_count_as_lost(self):
+        a, b = self.network_of("alpha", "beta")
+        self.worker(b).leave()
+        publish(a, range(5))
+        self.await_count(b, "waiting", 5)
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            with self.subTest(number):
+                a.process.send_signal(signal.SIGSTOP)
+                self.restart(b, number)
+                group = listed(b)
+                a.process.send_signal(signal.SIGCONT)
+                self.assertEqual((group["waiting"], group.get("recently_lost")), (5, None))
+                eventually(lambda: listed(b).get("oldest_age") is not None, "the jobs to be back")
+        self.assert_done_once([self.worker(b)], range(5))
+
+    def test_jobs_that_nobody_brings_back_after_a_restart_count_as_lost_on_every_host(self):
+        a, b = self.network_of("alpha", "beta")
+        self.worker(b).leave()
+        publish(a, range(5))
+        publish(a, [5], lifetime=DAY)  # this one comes back, which prolongs the wait for the others
+        self.await_count(b, "waiting", 6)
+        a.stop()
+        began = time.monotonic()
+        self.restart(b)
+        a.start()
+        for daemon in (a, b):
+            eventually(lambda d=daemon: listed(d).get("recently_lost") == 5, "the loss to show", 2 * PATIENCE)
+            self.assertEqual(listed(daemon)["waiting"], 1)
+        self.assertGreater(time.monotonic() - began, 19)
+
     def restart_without(self, daemon, neighbour):
         """Afterwards the daemon's store waits for a message that nobody brings back."""
         with daemon.api() as reader:

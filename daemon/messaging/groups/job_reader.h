@@ -21,6 +21,8 @@ public:
     bool has_more() const { return is_full() ? has_more_ahead() : is_readable(cursor_); }
     // True also while it waits for batches that the neighbours bring back after a restart.
     bool has_unread() const;
+    // The same, whatever an earlier run of the daemon has read.
+    bool is_behind() const { return cursor_.position() < end(); }
     // The saved group says whether it had read what the store has now, until the next rewind().
     void note_restored() { read_before_ = end(); }
     // Reads on, as far as one turn may take. Returns what was missing on the way.

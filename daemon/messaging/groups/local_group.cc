@@ -88,6 +88,22 @@ void LocalGroup::tell_state(Now now) {
         tell_state_at_ = state_value_.free_at();
 }
 
+std::size_t LocalGroup::count_missing() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(group_.jobs().open(), [](const auto& entry) {
+            return !entry.second.message.topic.empty() && !entry.second.message.is_readable();
+        }));
+}
+
+void LocalGroup::end_refetch_if_due(Instant now) {
+    if (!refetch_until_ || now < *refetch_until_) return;
+    refetch_until_.reset();
+    const std::size_t before = std::exchange(missing_, count_missing());
+    if (missing_ > 0 && (missing_ < before || reader_.is_behind()))
+        refetch_until_ = now + kRefetchTime;
+    told_revision_ = UINT64_MAX;  // the counts may have changed
+}
+
 void LocalGroup::unset_values() {
     value_.unset();
     state_value_.unset();
@@ -117,6 +133,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     reader_.forget_found();
     farewell_due_ = member_.awaits_farewell(now.monotonic);
     group_.serve(now, reader_.awaits_broadcasts() || farewell_due_);
+    end_refetch_if_due(now.monotonic);
     tell_state(now);
     return gap;
 }
@@ -128,7 +145,7 @@ bool LocalGroup::has_work(bool may_read) const {
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
     for (const auto& due : {group_.next_deadline(), value_.due(), member_.active_at(),
-                            tell_dropped_at_, tell_state_at_, farewell_due_})
+                            tell_dropped_at_, tell_state_at_, farewell_due_, refetch_until_})
         if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
@@ -181,7 +198,10 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
     }
     track_patterns(now);
     reader_.note_restored();
-    return group_.restore(reader, now);
+    if (!group_.restore(reader, now)) return false;
+    missing_ = count_missing();
+    if (missing_ > 0) refetch_until_ = now.monotonic + kRefetchTime;
+    return true;
 }
 
 api::GroupState LocalGroup::count_jobs(Instant now) const {
@@ -197,7 +217,8 @@ api::GroupState LocalGroup::count_jobs(Instant now) const {
         if (job.state.is_set_aside()) continue;
         // One whose message has gone is only remembered so that it can be reported.
         const bool is_held = job.state.status == JobStatus::held;
-        if (!is_held && !job.message.topic.empty() && !has_unread_ &&
+        const bool may_come = has_unread_ || (refetch_until_ && !job.message.is_readable());
+        if (!is_held && !job.message.topic.empty() && !may_come &&
             !node_.has_batch(job.message.place)) {
             ++state.recently_lost;
             continue;

@@ -19,6 +19,9 @@ public:
     static constexpr Duration kDropPause = std::chrono::milliseconds(500);
     // Between two values with its counts, which every host of the network receives.
     static constexpr Duration kStatePause = std::chrono::seconds(5);
+    // After a restart the neighbours have so long to bring back the messages of open jobs, and
+    // longer while they are at it. That is twice what a reader of the store waits for a batch.
+    static constexpr Duration kRefetchTime = std::chrono::seconds(10);
     static constexpr Duration kLossShownFor = gossip::DeliverySnapshot::kLossShownFor;
 
     // `left`: see api::GroupRecord.
@@ -73,6 +76,9 @@ private:
     void track_patterns(Now now);
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
+    // Open jobs of which this host has had the message, and has it no longer.
+    std::size_t count_missing() const;
+    void end_refetch_if_due(Instant now);
 
     NodePort& node_;
     WallTime began_;
@@ -91,6 +97,8 @@ private:
     std::optional<Instant> tell_dropped_at_;
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
+    std::optional<Instant> refetch_until_;
+    std::size_t missing_ = 0;  // count_missing() when that wait began
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
