@@ -1,4 +1,5 @@
 """The shop of the bad hour (tests/support/shop) as a release runs it, upgraded host by host while it takes orders."""
+import math
 import random
 
 from mixed import BuiltHost
@@ -17,6 +18,7 @@ def upgrade_daemon(shop: Shop, review: Review, name: str, new: Build) -> None:
     host = shop.hosts[name]
     assert host.stop() == 0, f"{name} did not stop cleanly"
     host.build = new
+    del review.monitor.lasting[name, "port_blocked"]
     shop.configure(name)
     start_hosts([host])
     shop.await_members()
@@ -46,6 +48,8 @@ def loaded_upgrade(old: Build, new: Build) -> str:
             shop.add(BuiltHost(old, name, lab.folder, None, shop.places[name]))
         shop.create_network()
         with Monitor(shop.hosts) as monitor, Review(shop, monitor) as review:
+            # 0.3.0 can blame a firewall for a host that is restarting, so only upgraded hosts are judged on that.
+            monitor.lasting.update({(name, "port_blocked"): math.inf for name in NAMES})
             shop.open(before)
             review.conclude(Allowance())
             for name in random.sample(NAMES, len(NAMES)):
