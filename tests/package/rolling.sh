@@ -100,6 +100,9 @@ is_upgraded() {
     test "$(on_root "$1" 'dpkg-query -W hearsay hearsay-services' | tee /dev/stderr | cut -f2 | sort -u)" = "$newer"
 }
 
+# Hosts share a heading only if they printed the same, and `reboot` sometimes complains of a lost connection.
+hosts_that_succeeded() { grep '^web.*: exit 0$' "$place/run" | grep -o 'web[0-9]' | sort | xargs; }
+
 rolls_out() {
     local prober run name code=0
     probe_service &
@@ -111,7 +114,7 @@ rolls_out() {
     touch "$place/probed"
     wait "$prober"
     sed 's/^/         /' "$place/run"
-    check "the command reports three successes" says '^web1, web2, web3 .*exit 0' cat "$place/run"
+    check "the command reports three successes" says '^web1 web2 web3$' hosts_that_succeeded
     check "and that web4 will follow" says 'will run it: web4' cat "$place/run"
     check "so its exit code is 1 for now" test "$code" = 1
     check "each host began only when the one before served again" events_are web1 web2 web3
