@@ -13,6 +13,7 @@ from support.waiting import eventually
 
 NAMES = ("source", "reader", "c", "d", "e")
 SIZE = 20_000  # far more than all that the hosts tell each other during a test
+JOIN_TIME = 5  # Progress::kJoinTime: until then a new host may take a late message for an old one, and not wait for it
 
 
 def routing(*patterns):
@@ -180,6 +181,7 @@ class Routes(JobsCase):
     def test_ordered_holds_across_a_routed_and_a_flooded_topic(self):
         # A short message would overtake the long one before it, which takes the other way.
         subscriber = self.start("t/a", "flooded", ordered=True)
+        time.sleep(JOIN_TIME)
         await_route(self.api, "t/a")
         sent = [(topic, os.urandom(size)) for _ in range(10)
                 for topic, size in (("t/a", 100_000), ("flooded", 8), ("flooded", 100_000), ("t/a", 8))]
