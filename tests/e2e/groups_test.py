@@ -467,6 +467,17 @@ class SeveralHosts(Groups):
             self.assertEqual(listed(daemon)["waiting"], 1)
         self.assertGreater(time.monotonic() - began, 19)
 
+    def test_jobs_that_expire_one_by_one_do_not_prolong_the_wait_for_the_others(self):
+        a, b = self.network_of("alpha", "beta")
+        self.worker(b).leave()
+        for lifetime in range(5, 600, 5):
+            publish(a, [lifetime], lifetime=lifetime)
+        eventually(lambda: listed(b)["waiting"] > 100, "the jobs to wait")
+        a.stop()
+        self.restart(b)
+        eventually(lambda: listed(b)["waiting"] == 0, "the wait to end", 2 * PATIENCE)
+        self.assertGreater(listed(b)["recently_lost"], 100)
+
     def restart_without(self, daemon, neighbour):
         """Afterwards the daemon's store waits for a message that nobody brings back."""
         with daemon.api() as reader:

@@ -45,6 +45,7 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     if (open_.size() >= kOpenMax && !open_.contains(id)) make_room(now);
     Job* const job = find_or_make(id, ends_ms);
     if (job == nullptr) return void(++dropped);
+    if (job->message.is_missing() && message.is_readable()) ++regained;
     dequeue(*job);
     set_message(*job, std::move(message));
     job->ends_ms = std::max(job->ends_ms, ends_ms);

@@ -23,6 +23,8 @@ struct JobMessage {
     std::shared_ptr<const gossip::OpenedBatch> batch{};  // instead of `place`, in a durable queue
 
     bool is_readable() const { return place || batch != nullptr; }
+    // This host has had it, and has it no longer.
+    bool is_missing() const { return !topic.empty() && !is_readable(); }
 };
 
 struct Job {
@@ -172,6 +174,7 @@ public:
     std::vector<Lost> expired;
     std::uint64_t dropped = 0;    // jobs whose message has left the store, or that found no room
     std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
+    std::uint64_t regained = 0;   // jobs whose message was missing, and has come back
     bool keeps_finished = false;  // no database can be told of them now
 
 private:

@@ -88,18 +88,16 @@ void LocalGroup::tell_state(Now now) {
         tell_state_at_ = state_value_.free_at();
 }
 
-std::size_t LocalGroup::count_missing() const {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(group_.jobs().open(), [](const auto& entry) {
-            return !entry.second.message.topic.empty() && !entry.second.message.is_readable();
-        }));
+bool LocalGroup::misses_messages() const {
+    return std::ranges::any_of(group_.jobs().open(),
+                               [](const auto& entry) { return entry.second.message.is_missing(); });
 }
 
 void LocalGroup::end_refetch_if_due(Instant now) {
     if (!refetch_until_ || now < *refetch_until_) return;
     refetch_until_.reset();
-    const std::size_t before = std::exchange(missing_, count_missing());
-    if (missing_ > 0 && (missing_ < before || reader_.is_behind()))
+    const bool has_regained = std::exchange(group_.jobs().regained, 0) > 0;
+    if ((has_regained || reader_.is_behind()) && misses_messages())
         refetch_until_ = now + kRefetchTime;
     told_revision_ = UINT64_MAX;  // the counts may have changed
 }
@@ -199,8 +197,7 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
     track_patterns(now);
     reader_.note_restored();
     if (!group_.restore(reader, now)) return false;
-    missing_ = count_missing();
-    if (missing_ > 0) refetch_until_ = now.monotonic + kRefetchTime;
+    if (misses_messages()) refetch_until_ = now.monotonic + kRefetchTime;
     return true;
 }
 

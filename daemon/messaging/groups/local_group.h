@@ -76,8 +76,7 @@ private:
     void track_patterns(Now now);
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
-    // Open jobs of which this host has had the message, and has it no longer.
-    std::size_t count_missing() const;
+    bool misses_messages() const;
     void end_refetch_if_due(Instant now);
 
     NodePort& node_;
@@ -98,7 +97,6 @@ private:
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
     std::optional<Instant> refetch_until_;
-    std::size_t missing_ = 0;  // count_missing() when that wait began
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
