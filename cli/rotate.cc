@@ -103,6 +103,7 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
             kExitRefused,
             "the old secret is still valid, because these hosts may not have the new one: " +
                 with_reasons(lacking) +
+                "\nIf one of them is online, `hearsay check` on it may name the cause."
                 "\nOffline hosts get it when they return; an older hearsay needs this token: " +
                 config::hint::sudo() +
                 "hearsay network join\nThen run this again. To finish without them, or with an "

@@ -217,17 +217,25 @@ class Synced(RunCase):
             self.assertEqual(refused.returncode, 1, refused)
             self.assertIn("may not have the new one: beta\n", refused.stderr)
             self.assertEqual(b.call("network.show")["network"]["secrets"], 2)
+            # Nor does it count if the offer is dropped there and brought back by hand.
+            self.assertRaisesRegex(Refused, "not_saved", b.call, "network.rotate", step="finish")
+            self.assertRaisesRegex(Refused, "not_saved", b.call, "network.join", token=refused.stdout.strip())
+            self.assertEqual(a.command("network", "rotate", "--wait", "1s").returncode, 1)
         eventually(lambda: secret_at(a, "beta") == "same", "beta to try again")
         rotated = a.command("network", "rotate")
         self.assertEqual((rotated.returncode, rotated.stdout), (0, (b.state / "network").read_text()))
 
     def test_a_secret_dropped_by_hand_is_not_claimed_while_the_sync_fails(self):
         a, b = self.network_of("alpha", "beta")
-        b.call("network.join", token=a.call("network.rotate", step="add")["token"])
-        eventually(lambda: secret_at(a, "beta") == "same", "beta to confirm")
-        with self.trace(b.process, inject="error=EIO"):
-            self.assertRaisesRegex(Refused, "not_saved", b.call, "network.rotate", step="finish")
-            eventually(lambda: secret_at(a, "beta") != "same", "beta to take that back")
+        # The second time, dropping it leaves just what the admin host has last decided on.
+        for _ in range(2):
+            b.call("network.join", token=a.call("network.rotate", step="add")["token"])
+            eventually(lambda: secret_at(a, "beta") == "same", "beta to confirm")
+            with self.trace(b.process, inject="error=EIO"):
+                self.assertRaisesRegex(Refused, "not_saved", b.call, "network.rotate", step="finish")
+                eventually(lambda: secret_at(a, "beta") != "same", "beta to take that back")
+            a.call("network.rotate", step="finish")
+            self.assertEqual(a.command("network", "rotate").returncode, 0)
 
     def test_a_host_whose_disk_is_several_steps_behind_follows_and_confirms_the_last(self):
         a, b = self.network_of("alpha", "beta")

@@ -201,7 +201,7 @@ void Secrets::handle_timeout(Instant now) {
     if (std::exchange(digest_, keeping_.decisions().digest()) != keeping_.decisions().digest()) {
         if (auto plan = read_plan(); plan != plan_) {
             plan_ = std::move(plan);
-            is_obeyed_ = false;
+            is_obeyed_ = shows_extra_secret_ = false;
             look_at_ = now;
             std::erase_if(received_, [&](const crypto::Secret& secret) {
                 return !plan_ || !has_print(plan_->wanted, print_of(secret));
@@ -213,11 +213,14 @@ void Secrets::handle_timeout(Instant now) {
     if (must_obey()) return obey(now);
     is_obeyed_ = true;
     if (renew_sessions(now)) return;
-    // A change by hand is shown at once: it may have dropped a secret, and its own reply waits.
+    look_at_.reset();
+    // The secrets of the plan are confirmed once they are synced. Others were set by hand, with a
+    // reply that waits for the sync. They are shown at once, and so is the loss of one of them.
     const Prints held = prints_of(core_.network);
     const bool is_planned = plan_ && plan_->wanted == held;
-    if (is_synced_ || !is_planned) membership_.own().set_secrets_mark(mark_of(held), now);
-    look_at_.reset();
+    if (is_planned && !is_synced_ && !shows_extra_secret_) return;
+    membership_.own().set_secrets_mark(mark_of(held), now);
+    shows_extra_secret_ = plan_ && count_shared(held, plan_->wanted) < held.size();
 }
 
 void Secrets::set_synced(bool is_synced, Instant now) {

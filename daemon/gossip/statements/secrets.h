@@ -71,6 +71,7 @@ private:
     std::uint64_t digest_ = 0;  // of the decisions, when the plan was read
     std::optional<Plan> plan_;
     bool is_obeyed_ = false;                // from then on a person may change the secrets here
+    bool shows_extra_secret_ = false;       // the mark has one that the plan does not want
     bool is_synced_ = true;                 // the secrets in use are on disk
     std::vector<crypto::Secret> received_;  // that the plan wants and are not stored yet
     std::optional<crypto::Network> to_store_;
