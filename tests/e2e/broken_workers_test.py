@@ -50,6 +50,56 @@ class InGroup(JobsCase):
         may_work.set()
         self.assert_done(healthy, range(100), once=False)
 
+    def test_a_last_attempt_that_fails_after_its_host_is_back_does_not_count(self):
+        a, b = self.network_of("a", "b")
+        self.worker(a, **self.place).stop()
+        is_back = threading.Event()
+
+        def attempts_at(number):
+            return sum(start.number == number for start in worker.starts)
+
+        def work(number):
+            is_back.wait()
+            if number == 0 or attempts_at(number) == 1:
+                fail(number)
+        worker = self.worker(b, work, attempts=1, timeout=600, **self.place)
+        self.await_workers([a, b], 1)
+        a.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: alive(b) == {"b"}, "b to be alone")
+        time.sleep(1)  # a host stays in a group's view for 200 ms after it has failed
+        publish(b, range(10), lifetime=600)
+        eventually(lambda: sum(host["held"] for host in self.listed(b)["hosts"]) == 10, "b to hold all jobs")
+        a.process.send_signal(signal.SIGCONT)
+        eventually(lambda: len(alive(a)) == len(alive(b)) == 2, "b to be back")
+        is_back.set()
+        self.assert_done([worker], range(1, 10))
+        eventually(lambda: "given up" in b.log, "the job that always fails to be given up")
+        self.assertEqual(attempts_at(0), 2)
+
+    def test_a_host_that_is_cut_off_cancels_no_job_that_another_has_started(self):
+        a, b = self.network_of("a", "b")
+        is_back = threading.Event()
+
+        def work(number):
+            is_back.wait()
+            if len(worker.starts) == 1:
+                fail(number)
+        worker = self.worker(a, work, timeout=600, **self.place)
+        self.await_workers([a, b], 1)
+        publish(a, [1], lifetime=600)
+        eventually(lambda: worker.starts, "a to work")
+        impatient = self.worker(b, attempts=1, **self.place)
+        self.await_workers([a, b], 2)
+        eventually(lambda: sum(host["held"] for host in self.listed(b)["hosts"]) == 1, "b to know of the attempt")
+        a.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: "given up" in b.log, "b to give the job up")
+        impatient.stop()
+        self.await_workers([b], 0)
+        a.process.send_signal(signal.SIGCONT)
+        self.await_workers([a, b], 1)
+        is_back.set()
+        self.assert_done([worker], [1], once=False)
+
     def test_a_job_that_kills_its_worker_takes_no_other_along(self):
         a, = self.network_of("a")
 

@@ -35,6 +35,7 @@ struct Job {
     std::uint64_t order = 0;  // in which this host has learnt of it
     Instant changed_at{};     // when it arrived, became due, or its state was last told
     bool is_leased = false;   // to a worker of this host
+    bool began_cut_off = false;   // this host was cut off when that lease began
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
 
     JobRange range() const { return {id, 1, ends_ms, state}; }
