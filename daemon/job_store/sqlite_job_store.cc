@@ -324,7 +324,9 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         before = state_in(job, 1);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
-    if (place != 0 && place <= read_to_) append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
+    // The group keeps a provisional state, and would reopen the job over an operator's retry.
+    if ((place != 0 && place <= read_to_) || before.is_provisional)
+        append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
     --count_of(place != 0, before.due_ms);
     if (state.due_ms != 0)
         place = 0;

@@ -22,6 +22,9 @@ class InGroup(JobsCase):
         for host in hosts:
             eventually(lambda h=host: self.listed(h).get("workers") == count, f"{count} workers on {host.name}")
 
+    def held_on(self, host):
+        return sum(one["held"] for one in self.listed(host)["hosts"])
+
     def test_one_worker_of_three_fails_at_once(self):
         hosts = self.network_of("a", "b", "c")
         healthy = [self.worker(host, lambda _: time.sleep(0.01), limit=1, **self.place) for host in hosts[:2]]
@@ -68,7 +71,7 @@ class InGroup(JobsCase):
         eventually(lambda: alive(b) == {"b"}, "b to be alone")
         time.sleep(1)  # a host stays in a group's view for 200 ms after it has failed
         publish(b, range(10), lifetime=600)
-        eventually(lambda: sum(host["held"] for host in self.listed(b)["hosts"]) == 10, "b to hold all jobs")
+        eventually(lambda: self.held_on(b) == 10, "b to hold all jobs")
         a.process.send_signal(signal.SIGCONT)
         eventually(lambda: len(alive(a)) == len(alive(b)) == 2, "b to be back")
         is_back.set()
@@ -76,29 +79,72 @@ class InGroup(JobsCase):
         eventually(lambda: "given up" in b.log, "the job that always fails to be given up")
         self.assertEqual(attempts_at(0), 2)
 
-    def test_a_host_that_is_cut_off_cancels_no_job_that_another_has_started(self):
+    def assert_a_last_attempt_outlasts_an_outage(self, has_idle_worker):
+        """a runs the only attempt at a job, while b is cut off from it for a while."""
         a, b = self.network_of("a", "b")
-        is_back = threading.Event()
-
-        def work(number):
-            is_back.wait()
-            if len(worker.starts) == 1:
-                fail(number)
-        worker = self.worker(a, work, timeout=600, **self.place)
+        self.worker(b, **self.place).stop()
+        may_end = threading.Event()
+        workers = [self.worker(a, lambda _: may_end.wait(), timeout=600, attempts=1, **self.place)]
         self.await_workers([a, b], 1)
         publish(a, [1], lifetime=600)
-        eventually(lambda: worker.starts, "a to work")
-        impatient = self.worker(b, attempts=1, **self.place)
-        self.await_workers([a, b], 2)
-        eventually(lambda: sum(host["held"] for host in self.listed(b)["hosts"]) == 1, "b to know of the attempt")
+        eventually(lambda: workers[0].starts, "a to work")
+        if has_idle_worker:
+            workers.append(self.worker(b, attempts=1, **self.place))
+        self.await_workers([a, b], len(workers))
+        eventually(lambda: self.held_on(b) == 1, "b to know of the attempt")
         a.process.send_signal(signal.SIGSTOP)
-        eventually(lambda: "given up" in b.log, "b to give the job up")
-        impatient.stop()
-        self.await_workers([b], 0)
+        eventually(lambda: "given up" in b.log if has_idle_worker else alive(b) == {"b"}, "b to miss a")
+        time.sleep(1)  # a host stays in a group's view for 200 ms after it has failed
         a.process.send_signal(signal.SIGCONT)
+        eventually(lambda: len(alive(a)) == len(alive(b)) == 2, "b to be back")
+        eventually(lambda: self.held_on(a) == self.held_on(b) == 1, "a to have the job again")
+        may_end.set()
+        self.assert_done(workers, [1])
+        self.assertEqual(sum(len(worker.starts) for worker in workers), 1)
+        self.assertNotIn("given up", a.log)
+
+    def test_a_host_that_was_cut_off_cancels_no_last_attempt_of_another(self):
+        self.assert_a_last_attempt_outlasts_an_outage(has_idle_worker=True)
+
+    def test_a_host_that_was_cut_off_without_a_worker_cancels_none_either(self):
+        self.assert_a_last_attempt_outlasts_an_outage(has_idle_worker=False)
+
+    def test_two_hosts_that_both_gave_a_job_up_in_an_outage_repeat_it(self):
+        a, b = self.network_of("a", "b")
+        may_fail = threading.Event()
+        first = self.worker(a, lambda number: (may_fail.wait(), fail(number)), timeout=600, attempts=1, **self.place)
         self.await_workers([a, b], 1)
-        is_back.set()
-        self.assert_done([worker], [1], once=False)
+        publish(a, [1], lifetime=600)
+        eventually(lambda: first.starts, "a to work")
+        second = self.worker(b, attempts=1, **self.place)
+        self.await_workers([a, b], 2)
+        eventually(lambda: self.held_on(b) == 1, "b to know of the attempt")
+        b.process.send_signal(signal.SIGSTOP)
+        eventually(lambda: alive(a) == {"a"}, "a to be alone")
+        time.sleep(1)
+        may_fail.set()
+        eventually(lambda: "given up" in a.log, "a to give the job up")
+        first.work = lambda _: None
+        a.process.send_signal(signal.SIGSTOP)
+        b.process.send_signal(signal.SIGCONT)
+        eventually(lambda: "given up" in b.log, "b to give the job up")
+        a.process.send_signal(signal.SIGCONT)
+        self.assert_done([first, second], [1])
+
+    def test_a_last_attempt_is_repeated_when_a_crashed_host_is_back_without_a_worker(self):
+        self.keeps_ports = True
+        a, b = self.network_of("a", "b")
+        self.worker(a, **self.place).stop()
+        worker = self.worker(b, fail, attempts=1, **self.place)
+        self.await_workers([a, b], 1)
+        a.kill()
+        eventually(lambda: alive(b) == {"b"}, "b to be alone")
+        time.sleep(1)
+        publish(b, [1], lifetime=600)
+        eventually(lambda: "given up" in b.log, "b to give the job up")
+        worker.work = lambda _: None
+        a.start()
+        self.assert_done([worker], [1])
 
     def test_a_job_that_kills_its_worker_takes_no_other_along(self):
         a, = self.network_of("a")
@@ -128,6 +174,23 @@ class InGroup(JobsCase):
 class InQueue(InGroup):
     place = {}
     listed = staticmethod(queue_on)
+
+    def test_a_retry_during_an_outage_gives_all_attempts_back(self):
+        a, b = self.queue_network("a", "b")
+        a.kill()
+        eventually(lambda: alive(b) == {"b"}, "b to be alone")
+        time.sleep(1)
+        broken = self.worker(b, fail, attempts=2)
+        publish(b, [1])
+        self.await_count([b], failed=1)
+        broken.stop()
+        self.await_workers([b], 0)
+        b.call("queue.retry", queue="work")
+        a.start()
+        self.await_holders([a, b], 2)
+        self.await_count([a, b], waiting=1)
+        worker = self.worker(b, lambda number: len(worker.starts) == 2 or fail(number), attempts=2)
+        self.assert_done([worker], [1])
 
     def test_a_worker_is_not_starved_for_one_that_has_other_patterns(self):
         a, = self.network_of("a")

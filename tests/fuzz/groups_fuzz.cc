@@ -43,7 +43,7 @@ JobRange any_range(fuzz::Program& program, Now now) {
     range.state.status = static_cast<JobStatus>(program.below(5));
     if (range.state.is_finished()) return range;
     range.state.version = static_cast<std::uint32_t>(program.number());
-    range.state.holder = program.below(kMembers + 2);
+    range.state.holder = range.state.taken_from = program.below(kMembers + 2);
     range.state.attempts = static_cast<std::uint32_t>(program.number());
     range.state.due_ms = program.coin() ? 0 : program.number();
     return range;

@@ -53,7 +53,7 @@ void Group::serve(Now now, bool awaits_farewells) {
     deadline_.reset();
     follow_view(now);
     if (view_.contains(view_.self())) {
-        workers_.is_cut_off =
+        jobs_.is_cut_off =
             view_.members().size() == 1 && (expects_others || view_.newest_failed_stamp() > 0);
         workers_.handle_timeout(view_.other_workers() > 0, now);
         // Until the others have spoken, a job that seems to have expired may have been done.
@@ -91,6 +91,7 @@ bool Group::follow_view(Now now) {
         doubt_until_ = now.wall;
     if (!change.has_changed) return was_paused;
     is_snapshot_due_ |= change.has_new_hosts;
+    if (change.has_new_hosts && view_.members().size() > 1) jobs_.reopen_provisional(now);
     is_marker_due_ = may_have_orphans_ = true;
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
     claim_serial_ = 0;
@@ -121,6 +122,7 @@ void Group::free_orphans(Now now) {
         if (job.state.status != JobStatus::held || view_.contains(job.state.holder)) continue;
         // A host that stops hands back all that it has, so this grant never reached it.
         const bool has_stopped = view_.has_said_farewell(job.state.holder);
+        if (!has_stopped) job.state.taken_from = job.state.holder;
         jobs_.hand_back(job, has_stopped ? JobTable::Return::unstarted : JobTable::Return::failed,
                         now);
     }
@@ -165,10 +167,18 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
             if (job == nullptr || job->state.status != JobStatus::waiting ||
                 job->state.due_ms > now.wall.ms)
                 continue;
+            // A host that was only out of reach may still be at work, and not have said so yet.
+            if (view_.contains(job->state.taken_from)) {
+                jobs_.resume(*job, now);
+                wake_at(now.monotonic);  // to claim other jobs instead
+                continue;
+            }
             JobState held = job->state;
             held.status = JobStatus::held;
             held.holder = member;
             held.due_ms = 0;
+            // This host may be the one that is cut off, and then needs it for giving the job up.
+            if (member != view_.self()) held.taken_from = 0;
             ++held.attempts;
             jobs_.decide(*job, held, now);
             ++count;

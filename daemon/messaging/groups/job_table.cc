@@ -115,8 +115,11 @@ void JobTable::merge(const JobRange& jobs, Now now) {
     if (jobs.state.is_finished()) return finish(jobs, false, now);
     for (std::uint32_t i = 0; i < jobs.count; ++i) {
         Job* const job = find_or_make(jobs.at(i), jobs.ends_ms);
-        if (job != nullptr && jobs.state > job->state) set_state(*job, jobs.state, now);
-        if (job != nullptr && jobs.state == job->state) job->changed_at = now.monotonic;
+        if (job == nullptr) continue;
+        if (jobs.state > job->state) set_state(*job, jobs.state, now);
+        if (jobs.state == job->state) job->changed_at = now.monotonic;
+        const JobState& state = job->state;
+        if (job->is_leased && state.taken_from != 0 && state.taken_from == self_) resume(*job, now);
     }
 }
 
@@ -146,15 +149,29 @@ void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     decide(job, state, now);
 }
 
-void JobTable::give_up(Job& job, bool is_cut_off, Now now) {
-    if (!is_durable_ && !is_cut_off) return decide(job, {.status = JobStatus::failed}, now);
+void JobTable::resume(Job& job, Now now) {
+    JobState state = job.state;
+    state.status = JobStatus::held;
+    state.holder = std::exchange(state.taken_from, 0);
+    state.due_ms = 0;
+    decide(job, state, now);
+}
+
+void JobTable::give_up(Job& job, bool is_provisional, Now now) {
+    if (!is_durable_ && !is_provisional) return decide(job, {.status = JobStatus::failed}, now);
     decide(job,
            {.attempts = job.state.attempts,
             .is_repeat = true,
             .due_ms = kNever,
             .is_retried = job.state.is_retried,
-            .is_provisional = is_cut_off},
+            .is_provisional = is_provisional,
+            .taken_from = is_provisional ? job.state.taken_from : 0},
            now);
+}
+
+void JobTable::reopen_provisional(Now now) {
+    for (auto& [id, job] : open_)
+        if (job.state.is_provisional) set_state(job, job.state.as_told(), now);
 }
 
 void JobTable::cancel(const JobId& id, Now now) {
@@ -238,8 +255,12 @@ void JobTable::handle_timeout(Now now) {
     if (now.monotonic < forget_at_) return;
     forget_at_ = now.monotonic + kForgetPause;
     if (!keeps_finished) finished_.forget_expired(now.wall);
+    // What a host decides while it is cut off outlasts the table only in a database of its own.
+    const bool must_revise = is_cut_off && !keeps_finished;
     if (is_durable_)
         forget_if([&](const Job& job) {
+            if (must_revise && (job.state.is_provisional || job.state.taken_from != 0))
+                return false;
             return job.state.status == JobStatus::waiting && !job.is_leased &&
                    !job.message.is_readable() && now.monotonic - job.changed_at >= kStateKeptFor;
         });

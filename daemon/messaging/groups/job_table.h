@@ -32,9 +32,9 @@ struct Job {
     JobState state;
     JobMessage message;
     std::uint64_t ends_ms = 0;
-    std::uint64_t order = 0;  // in which this host has learnt of it
-    Instant changed_at{};     // when it arrived, became due, or its state was last told
-    bool is_leased = false;   // to a worker of this host
+    std::uint64_t order = 0;      // in which this host has learnt of it
+    Instant changed_at{};         // when it arrived, became due, or its state was last told
+    bool is_leased = false;       // to a worker of this host
     bool began_cut_off = false;   // this host was cut off when that lease began
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
 
@@ -83,7 +83,7 @@ public:
     static constexpr Duration kRetellAfter = std::chrono::seconds(10);
 
     // A durable table keeps the state of a job that it cannot hand out for so long, until the
-    // databases have it.
+    // databases have it. A holder that is cut off keeps what it has to revise after the outage.
     static constexpr Duration kStateKeptFor = std::chrono::seconds(30);
 
     // The jobs that wait for workers who accept the same messages, oldest first.
@@ -122,15 +122,20 @@ public:
     void lose_message(Job& job, bool is_forbidden);
     // Of all jobs that wait, as they are about to be read again.
     void drop_messages();
-    // Takes what another host says, as far as it is newer.
+    // Takes what another host says, as far as it is newer. Resumes a job that was taken from this
+    // host while a worker here still has it.
     void merge(const JobRange& jobs, Now now);
     // The same for what a database says. What is new is told to the others.
     void merge_and_tell(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
     void decide(Job& job, JobState state, Now now);
     void hand_back(Job& job, Return why, Now now, Duration delay = {});
-    // After its last attempt. If this host `is_cut_off`, that binds no other.
-    void give_up(Job& job, bool is_cut_off, Now now);
+    // Returns a waiting job to the member that it was `taken_from`, whose attempt goes on.
+    void resume(Job& job, Now now);
+    // After its last attempt. If that `is_provisional`, it binds no other host.
+    void give_up(Job& job, bool is_provisional, Now now);
+    // This host has company again, so what it gave up while it was cut off waits here too.
+    void reopen_provisional(Now now);
     // Finishes a job without a word, here and for whoever gets a snapshot.
     void cancel(const JobId& id, Now now);
     void set_leased(Job& job, bool is_leased, Now now);
@@ -167,8 +172,8 @@ public:
 
     // These wait for the owner, who empties them.
     JobRanges untold;
-    std::vector<JobId> granted;  // to this host, and with no worker yet
-    JobRanges unsaved;           // of a durable table: what has ended, or waits in a new state
+    std::vector<JobId> granted;   // to this host, and with no worker yet
+    JobRanges unsaved;            // of a durable table: what has ended, or waits in a new state
     JobFailures untold_failures;  // likewise
     JobFailures unsaved_failures;
     std::vector<Lost> failed;
@@ -177,6 +182,7 @@ public:
     std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
     std::uint64_t regained = 0;   // jobs whose message was missing, and has come back
     bool keeps_finished = false;  // no database can be told of them now
+    bool is_cut_off = false;      // the group has other hosts, and none is within reach
 
 private:
     using Entry = std::map<JobId, Job>::iterator;

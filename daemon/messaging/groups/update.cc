@@ -39,16 +39,22 @@ void JobState::set_flags(std::uint8_t flags) {
     is_provisional = (flags & kIsProvisional) != 0;
 }
 
-void write_job_state(ByteWriter& writer, JobState state) {
+JobState JobState::as_told() const {
+    JobState state = *this;
     if (std::exchange(state.is_provisional, false)) {
         ++state.version;
         --state.attempts;
         state.due_ms = 0;
     }
+    return state;
+}
+
+void write_job_state(ByteWriter& writer, JobState state) {
+    state = state.as_told();
     writer.u8(static_cast<std::uint8_t>(state.status));
     if (state.is_finished()) return;
     writer.u32(state.version);
-    writer.u64(state.holder);
+    writer.u64(state.status == JobStatus::held ? state.holder : state.taken_from);
     writer.u32(state.attempts);
     writer.u8(state.flags());
     writer.u64(state.due_ms);
@@ -58,7 +64,7 @@ JobState read_job_state(ByteReader& reader) {
     JobState state{.status = static_cast<JobStatus>(reader.u8())};
     if (state.is_finished()) return state;
     state.version = reader.u32();
-    state.holder = reader.u64();
+    (state.status == JobStatus::held ? state.holder : state.taken_from) = reader.u64();
     state.attempts = reader.u32();
     state.set_flags(static_cast<std::uint8_t>(reader.u8() & ~kIsProvisional));
     state.due_ms = std::min(reader.u64(), kNever);

@@ -39,11 +39,16 @@ struct JobState {
     bool is_retried = false;  // by an operator, so it no longer expires
     // It has failed on a host that was cut off. Others are told that it has one attempt left.
     bool is_provisional = false;
+    // It was taken from this member, which seemed to have failed and gets it back if it returns.
+    // Others are told only while the job waits, and databases do not keep it.
+    MemberId taken_from = 0;
 
     bool is_finished() const { return status >= JobStatus::confirmed; }
     // Unlike JobStatus::failed this is not final: a later version or a success replaces it.
     bool is_set_aside() const { return status == JobStatus::waiting && due_ms == kNever; }
-    // `is_repeat` and all that follows `due_ms`, in the byte in which 0.3.0 has only the first.
+    // What other hosts are told, which differs if the state is provisional.
+    JobState as_told() const;
+    // The booleans and `crashes`, in the byte in which 0.3.0 has only `is_repeat`.
     std::uint8_t flags() const;
     void set_flags(std::uint8_t flags);
     // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.

@@ -138,7 +138,8 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
     job->failed_by = worker.number;
     note_failure(*job, how.error);
     const bool is_last = job->state.attempts >= worker.options.attempts;
-    if (is_last && (is_cut_off || !job->began_cut_off)) return jobs_.give_up(*job, is_cut_off, now);
+    if (is_last && (jobs_.is_cut_off || !job->began_cut_off))
+        return jobs_.give_up(*job, jobs_.is_cut_off, now);
     const std::uint32_t doublings = std::min(job->state.attempts - 1, 30U);
     const Duration backoff = std::min(kBackoffMin * (std::int64_t{1} << doublings), kBackoffMax);
     // The outage may have caused this failure, which a worker often reports only after a timeout.
@@ -222,7 +223,7 @@ void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
         now.monotonic + time_for(worker.options, job.state.has_timed_out ? job.state.attempts : 1);
     worker.overdue.erase(job.id);
     jobs_.set_leased(job, true, now);
-    job.began_cut_off = is_cut_off;
+    job.began_cut_off = jobs_.is_cut_off;
     worker.leases[job.id] = deadline;
     worker.first_deadline = std::min(worker.first_deadline, deadline);
     worker.last_turn = ++turn_;
@@ -237,7 +238,7 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
             jobs_.hand_back(*job, Return::unstarted, now);
         } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
             note_failure(*job, "the host of its last attempt failed");
-            jobs_.give_up(*job, is_cut_off, now);
+            jobs_.give_up(*job, jobs_.is_cut_off, now);
         } else if (!worker->port->has_room()) {
             if (now.monotonic < job->changed_at + kUnreadMax)
                 jobs_.granted.push_back(id);

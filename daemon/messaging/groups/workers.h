@@ -56,7 +56,7 @@ public:
     // What the workers of one queue can take now.
     struct Demand {
         std::uint64_t jobs = 0;
-        bool is_idle = false;  // one of them has nothing to do
+        bool is_idle = false;       // one of them has nothing to do
         std::uint64_t overdue = 0;  // jobs that they do not take again
     };
 
@@ -96,8 +96,6 @@ public:
         self_ = self;
         host_ = host;
     }
-
-    bool is_cut_off = false;  // see JobTable::give_up()
 
 private:
     struct Worker {

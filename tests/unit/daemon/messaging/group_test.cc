@@ -23,10 +23,52 @@ TEST_CASE("a table that is full of jobs without a message reports them to make r
     CHECK(jobs.expired.size() == JobTable::kOpenMax);
 }
 
+TEST_CASE("a host resumes a job that was taken from it, if a worker still has it", "[groups]") {
+    constexpr MemberId kSelf = 7;
+    const Now now{Instant(1h), {1'800'000'000'000}};
+    JobBudget budget;
+    JobTable jobs(budget);
+    jobs.set_self(kSelf);
+    Job& job = *jobs.find_or_make({}, kNever);
+    const JobState held{.version = 1, .status = JobStatus::held, .holder = kSelf, .attempts = 1};
+    jobs.decide(job, held, now);
+    const bool is_leased = GENERATE(true, false);
+    jobs.set_leased(job, is_leased, now);
+    const JobState taken{.version = 2, .attempts = 1, .taken_from = kSelf};
+    // A database tells the same state without `taken_from`, and may do so first.
+    if (GENERATE(true, false)) jobs.merge({{}, 1, kNever, {.version = 2, .attempts = 1}}, now);
+    for (int told = 0; told < 2; ++told) jobs.merge({{}, 1, kNever, taken}, now);
+    JobState resumed = held;
+    resumed.version = 3;
+    CHECK(job.state == (is_leased ? resumed : taken));
+}
+
+TEST_CASE("a holder keeps what it has to revise for as long as it is cut off", "[groups]") {
+    Now now{Instant(1h), {1'800'000'000'000}};
+    JobBudget budget;
+    JobTable jobs(budget, true);
+    jobs.is_cut_off = true;
+    jobs.decide(*jobs.find_or_make({{}, 0}, kNever), {.attempts = 1}, now);
+    jobs.decide(*jobs.find_or_make({{}, 1}, kNever), {.attempts = 1, .taken_from = 7}, now);
+    jobs.give_up(*jobs.find_or_make({{}, 2}, kNever), true, now);
+    now.monotonic += 1h;
+    jobs.handle_timeout(now);
+    CHECK(jobs.open().size() == 2);
+    CHECK(jobs.find({{}, 0}) == nullptr);
+    if (GENERATE(true, false))
+        jobs.is_cut_off = false;
+    else
+        jobs.keeps_finished = true;  // it has no database of its own
+    now.monotonic += 1h;
+    jobs.handle_timeout(now);
+    CHECK(jobs.open().empty());
+}
+
 TEST_CASE("an update is read back, and refused if it is cut short or out of bounds", "[groups]") {
     const JobRange held{{{{7}}, 3}, 2, 99, {5, JobStatus::held, 11, 2, true, 17}};
     GroupUpdate update{1, 2, 3, true, {{3, 4}}, {5}, {{6, 7}}, {{8, {held}}}, {held}, {}};
     update.jobs.push_back({held.at(2), 1, 99});
+    update.jobs.push_back({held.at(3), 1, 99, {.version = 2, .taken_from = 11}});
     const Bytes bytes = encode_update(update);
     CHECK(decode_update(bytes) == update);
     for (std::size_t size = 0; size < bytes.size(); ++size)
