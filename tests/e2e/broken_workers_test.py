@@ -189,7 +189,8 @@ class InQueue(InGroup):
         a.start()
         self.await_holders([a, b], 2)
         self.await_count([a, b], waiting=1)
-        worker = self.worker(b, lambda number: len(worker.starts) == 2 or fail(number), attempts=2)
+        failures = iter([True])
+        worker = self.worker(b, lambda number: next(failures, False) and fail(number), attempts=2)
         self.assert_done([worker], [1])
 
     def test_a_worker_is_not_starved_for_one_that_has_other_patterns(self):
