@@ -10,7 +10,13 @@ from support.waiting import eventually
 
 
 def values(daemon):
-    return {each["key"]: each["value"] for each in daemon.call("get", keys=["*"])["values"]}
+    """None while the host cannot tell: two clocks are never set in the same instant, and it may hear of the gap."""
+    try:
+        return {each["key"]: each["value"] for each in daemon.call("get", keys=["*"])["values"]}
+    except Refused as refusal:
+        if refusal.code != "clock_skewed":
+            raise
+        return None
 
 
 def has_right_clock(daemon):
