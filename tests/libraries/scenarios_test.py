@@ -47,7 +47,6 @@ With --routed after the language, every topic is routed, and each network has id
 """
 import collections
 import contextlib
-import itertools
 import json
 import os
 import re
@@ -565,13 +564,13 @@ class Queues(Hosts):
     def test_operations(self):
         self.start_hosts(1)
         program = self.obeying(self.host, "create q t/*", "publish t/1 1", "publish t/2 1", "publish t/3 1")
-        topics = ["t/1", "t/2", "t/3"]
-        for left in (3, 2):
-            listed = program("jobs q").split()
-            # A holder lists jobs as they have reached it, which among several hosts may be in any order.
-            self.assertIn(tuple(listed), itertools.permutations(topics, left) if IS_ROUTED else [tuple(topics[-left:])])
-            self.assertEqual(program("revoke q"), "1")
-        for line, answer in (("queues", "q"), ("retry q", "0"), ("purge q", "1"), ("jobs q", "-"), ("delete q", "ok"),
+        # A holder lists jobs as they have reached it, which among several hosts may be in any order.
+        comparable = sorted if IS_ROUTED else list
+        listed = program("jobs q").split()
+        self.assertEqual(comparable(listed), ["t/1", "t/2", "t/3"])
+        self.assertEqual(program("revoke q"), "1")
+        self.assertEqual(comparable(program("jobs q").split()), comparable(listed[1:]))
+        for line, answer in (("queues", "q"), ("retry q", "0"), ("purge q", "2"), ("jobs q", "-"), ("delete q", "ok"),
                              ("queues", "-"), ("delete q", "refused no_such_queue")):
             self.assertEqual(program(line), answer, line)
 
