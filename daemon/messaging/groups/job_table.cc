@@ -256,7 +256,7 @@ void JobTable::handle_timeout(Now now) {
     forget_at_ = now.monotonic + kForgetPause;
     if (!keeps_finished) finished_.forget_expired(now.wall);
     // What a host decides while it is cut off outlasts the table only in a database of its own.
-    const bool must_revise = is_cut_off && !keeps_finished;
+    const bool must_revise = is_cut_off && has_database;
     if (is_durable_)
         forget_if([&](const Job& job) {
             if (must_revise && (job.state.is_provisional || job.state.taken_from != 0))

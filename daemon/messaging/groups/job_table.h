@@ -183,6 +183,7 @@ public:
     std::uint64_t regained = 0;   // jobs whose message was missing, and has come back
     bool keeps_finished = false;  // no database can be told of them now
     bool is_cut_off = false;      // the group has other hosts, and none is within reach
+    bool has_database = false;    // as a holder, or for jobs that this host has published
 
 private:
     using Entry = std::map<JobId, Job>::iterator;

@@ -258,9 +258,7 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     if (auto* const page = std::get_if<JobPage>(&body); page != nullptr && seat_)
         seat_->window.handle_page(sender, std::move(*page), now);
     if (const auto* const command = std::get_if<JobCommand>(&body)) {
-        // A new holder's database is being made, and the command waits behind that.
-        const bool has_database = database_.exists() || holders_.has_self;
-        if (has_database && (command->verb == JobCommand::Verb::list || may_work()))
+        if (has_database() && (command->verb == JobCommand::Verb::list || may_work()))
             commands_.carry_out(sender, *command, now.monotonic);
         else
             this->sender()(sender,
@@ -314,6 +312,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
             return std::ranges::count(group.view().members(), holder.id, &GroupMember::host) > 0;
         });
     group.jobs().keeps_finished = !sees_holder;
+    group.jobs().has_database = has_database();
     group.serve(now);
     if (group.view().contains(group.view().self()) && !services_.seems_stopped)
         seat_->window.serve(choose_source(), now, alarm);

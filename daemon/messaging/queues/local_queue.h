@@ -88,6 +88,8 @@ private:
     bool is_full(std::size_t more) const;
     void serve_seat(Now now, Alarm& alarm);
     void save_changes();
+    // A new holder's database is still being made, and work for it waits behind that.
+    bool has_database() const { return database_.exists() || holders_.has_self; }
     void give_up_seat(Now now);
     void survey(Instant now, Alarm& alarm);
     bool misses_topics() const;

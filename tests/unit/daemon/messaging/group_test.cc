@@ -43,11 +43,12 @@ TEST_CASE("a host resumes a job that was taken from it, if a worker still has it
     CHECK(job.state == (is_leased ? resumed : taken));
 }
 
-TEST_CASE("a holder keeps what it has to revise for as long as it is cut off", "[groups]") {
+TEST_CASE("a host with a database keeps what it has to revise while it is cut off", "[groups]") {
     Now now{Instant(1h), {1'800'000'000'000}};
     JobBudget budget;
     JobTable jobs(budget, true);
-    jobs.is_cut_off = true;
+    jobs.is_cut_off = jobs.has_database = true;
+    jobs.keeps_finished = GENERATE(true, false);  // whether it is a holder makes no difference
     jobs.decide(*jobs.find_or_make({{}, 0}, kNever), {.attempts = 1}, now);
     jobs.decide(*jobs.find_or_make({{}, 1}, kNever), {.attempts = 1, .taken_from = 7}, now);
     jobs.give_up(*jobs.find_or_make({{}, 2}, kNever), true, now);
@@ -58,7 +59,7 @@ TEST_CASE("a holder keeps what it has to revise for as long as it is cut off", "
     if (GENERATE(true, false))
         jobs.is_cut_off = false;
     else
-        jobs.keeps_finished = true;  // it has no database of its own
+        jobs.has_database = false;
     now.monotonic += 1h;
     jobs.handle_timeout(now);
     CHECK(jobs.open().empty());
