@@ -108,13 +108,15 @@ def test_thieves(lab, hosts, token):
     stranger.start()
     stranger.wait_ready()
     time.sleep(3)
-    assert links(stolen) == 0, "the copied state folder came back"
+    # A banned host's link lasts 300 ms, so that it can show a later admission. One look may fall into that time.
+    eventually(lambda: links(stolen) == 0, "the copied state folder has no link", 10)
     assert are(honest, "h20", "out")
-    late = Listener(stranger.name, stranger.socket, ["ticks"])
+    late, copied = (Listener(thief.name, thief.socket, ["ticks"]) for thief in (stranger, stolen))
     with honest[2].api() as api:
         api.publish("ticks", b"secret")
-    pump([late], lambda: late.messages, 2)
+    pump([late, copied], lambda: late.messages or copied.messages, 2)
     assert not late.messages, "a fresh key with an old token hears messages"
+    assert not copied.messages, "the copied state folder came back"
     for thief in (stranger, stolen):
         thief.stop()
 
