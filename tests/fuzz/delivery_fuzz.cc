@@ -55,7 +55,7 @@ private:
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
-                    stage_.inventory.handle_heads(*read, now);
+                    stage_.inventory.handle_heads(from, *read, now);
                 return;
             }
             case 1: {

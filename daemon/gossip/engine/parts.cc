@@ -462,7 +462,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         return pass(decode_filter(bytes), [&](auto& it) { handle_filter(link, it, now); });
     if (link.service() != Link::Service::all) return true;
     if (extra == Extra::heads)
-        return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(it, now); });
+        return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(link, it, now); });
     if (extra == Extra::inquiry)
         return pass(decode_inquiry(bytes),
                     [&](auto& it) { inventory.handle_inquiry(link, it, now); });

@@ -64,7 +64,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
 
 // A question that may repeat is refused, so the mark is as narrow as it can be. An asker that names
 // this run of the host has asked after its start. Any other's clock may be wrong either way, so it
-// counts together with how the question has come: as news, or fetched from a neighbour's store.
+// counts together with whether the neighbours knew of the question when this host joined them.
 bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
     const Letter& letter = *question.letter;
     if (letter.resent) {
@@ -80,7 +80,7 @@ bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Ins
     else if (letter.epoch != 0)
         question.may_repeat &= letter.epoch != core_.epoch;
     else if (deliveries_.has_just_restarted(now))
-        question.may_repeat &= is_older || batch.came_with_link;
+        question.may_repeat &= is_older || batch.predates_join;
     else
         question.may_repeat &= is_older && (!batch.is_age_known || batch.is_history);
     return true;

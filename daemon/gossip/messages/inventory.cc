@@ -70,7 +70,7 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
     return heads.size() == Head::kPerFrameMax;
 }
 
-void Inventory::handle_heads(std::span<const Head> heads, Instant now) {
+void Inventory::handle_heads(const Link& from, std::span<const Head> heads, Instant now) {
     Progress& progress = parts_.streams.progress();
     progress.note_joined(now);
     for (const Head& head : heads) {
@@ -81,6 +81,9 @@ void Inventory::handle_heads(std::span<const Head> heads, Instant now) {
             published >= entry->refuted_at)
             progress.note_milestone(head.stream, {head.number, published});
     }
+    // A neighbour that has only just started may know as little as this host.
+    if (heads.size() < Head::kPerFrameMax && from.has_peer_run_for(Progress::kJoinTime))
+        progress.note_all_heads();
 }
 
 // A milestone is a head of the past, so hosts of 0.2.0 make use of it too.

@@ -26,7 +26,7 @@ public:
         : core_(core), parts_(parts), repair_(repair), budget_(core) {}
 
     void handle_link_up(const Link& link, Instant now);
-    void handle_heads(std::span<const Head> heads, Instant now);
+    void handle_heads(const Link& from, std::span<const Head> heads, Instant now);
     void handle_inquiry(Link& from, const Inquiry& inquiry, Instant now);
     void handle_request_numbers(const RequestNumbers& numbers);
     // Tells what has grown without waiting for the interval.

@@ -202,6 +202,11 @@ public:
     // The part of it that packets spend in queues on the way.
     Duration queueing_delay() const { return round_trip_.smoothed() - round_trip_.least(); }
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
+    // By the neighbour's own clock, at its last heartbeat: an epoch is the time of a start.
+    bool has_peer_run_for(Duration time) const {
+        const auto ms = static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
+        return last_heartbeat_ && last_heartbeat_->wall_ms >= peer_epoch() + ms;
+    }
     // Whether the neighbour has said that it holds this version of our presence, or a later one.
     bool knows_our_record(std::uint64_t epoch, std::uint64_t version) const {
         return last_heartbeat_ && last_heartbeat_->known_epoch == epoch &&

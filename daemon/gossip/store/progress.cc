@@ -121,6 +121,7 @@ void Progress::note_earlier(Entry& entry, std::uint64_t last, Instant published,
     note_joined(now);
     const bool is_first = !entry.first_head;
     if (is_first) entry.first_head = last;
+    if (is_first && !has_all_heads_) entry.head_at_join = last;
     // After a restart the first word may be of a neighbour that was stopped too.
     if (published >= *joined_at_ && !((is_first || has_history_) && was_joining(now))) return;
     std::uint64_t& mark = has_history_ ? entry.offline_to : entry.excused_to;

@@ -49,6 +49,7 @@ public:
         std::uint64_t excused_to = 0;
         std::uint64_t offline_to = 0;               // published while this host was stopped
         std::optional<std::uint64_t> first_head{};  // that this process heard of
+        std::uint64_t head_at_join = 0;             // the same, or 0 if after note_all_heads()
         Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
         std::uint64_t verified_to = 0;              // the highest number seen with a signature
@@ -85,6 +86,8 @@ public:
 
     // A neighbour has begun to tell this host of messages.
     void note_joined(Instant now) { joined_at_ = joined_at_.value_or(now); }
+    // A neighbour has told all heads that it knows, so a stream that it left out is younger.
+    void note_all_heads() { has_all_heads_ = true; }
     bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
     void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
@@ -134,6 +137,7 @@ private:
     std::map<std::uint64_t, StreamKey> by_change_;
     std::uint64_t change_count_ = 0;
     std::optional<Instant> joined_at_;
+    bool has_all_heads_ = false;
     bool has_history_ = false;
     Instant forgotten_to_ = Instant::min();  // streams last grown before may have been evicted
 };

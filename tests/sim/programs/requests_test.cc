@@ -1,4 +1,5 @@
 // Requests under load and faults, and single situations with their right values.
+#include "daemon/gossip/store/progress.h"
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
 #include "tests/sim/load/workload.h"
@@ -242,6 +243,39 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
         CHECK(service.requests.at(i).answers == 1);
     }
     CHECK(service.requests.at(0).runs.at(1) == 1);
+}
+
+// A request may be announced on one link before it comes on another. If several hosts crash, the
+// first neighbour of one may know nothing of the earlier requests.
+TEST_CASE("hosts that are back from a crash refuse no new request, and repeat no old one",
+          "[sim][programs][requests]") {
+    const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
+    const auto [crashed, old_requests] =
+        GENERATE(table<std::size_t, std::size_t>({{1, 0}, {1, 20}, {5, 20}}));
+    const std::int64_t ahead_ms = GENERATE(0, 3000);
+    CAPTURE(seed, crashed, old_requests, ahead_ms);
+    Service service(std::vector<Responder::Habits>(crashed), ethernet(8, seed));
+    Network& network = service.network;
+    network.set_clock_offset(0, ahead_ms);
+    network.run_for(gossip::Progress::kJoinTime);
+    const RequestHistory request{0, false, false, 5s};
+    for (std::size_t i = 0; i < old_requests; ++i) {
+        service.hosts.add<Asker>(request);
+        network.run_for(100ms);
+    }
+    for (std::size_t host = 1; host <= crashed; ++host) network.kill(host);
+    network.run_for(100ms);
+    for (std::size_t host = 1; host <= crashed; ++host) network.restart(host);
+    for (std::size_t host = 1; host <= crashed; ++host)
+        while (network.snapshot(host).links.empty()) network.run_for(1ms);
+    network.run_for(10ms);
+    network.faults().reorder = 0.3;
+    service.ask(200, 5ms, request);
+    const auto has_run_once_everywhere = [hosts = crashed](const RequestHistory& one) {
+        return one.runs.size() == hosts &&
+               std::ranges::all_of(one.runs, [](const auto& runs) { return runs.second == 1; });
+    };
+    CHECK(service.count(has_run_once_everywhere) == old_requests + 200);
 }
 
 // Host 0 has a direct link to its responder's host, which is no neighbour: the flood goes round.

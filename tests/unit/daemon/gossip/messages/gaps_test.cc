@@ -12,14 +12,14 @@ struct Listener : Stage {
     explicit Listener(const config::Gossip& config = {}) : Stage(config) {
         add_tracking_link(2);
         add_tracking_link(3);
-        inventory.handle_heads({}, kStart);
+        inventory.handle_heads(link(2), {}, kStart);
     }
     void receive_number(std::uint64_t seq) {
         const BatchFacts facts{.created_ms = after(elapsed).wall.ms};
         receive_and_check(2, Author(5).message(seq, "x", facts).chunk(), after(elapsed));
     }
     void hear_head(std::uint64_t number, std::uint32_t age_ms = 0) {
-        inventory.handle_heads(std::array{Head{stream, number, age_ms}}, kStart + elapsed);
+        inventory.handle_heads(link(2), std::array{Head{stream, number, age_ms}}, kStart + elapsed);
     }
     // Neighbour 2 has nothing. Neighbour 3 says this of every number, or does not answer.
     void run(Duration time, std::optional<State> state = State::absent) {
