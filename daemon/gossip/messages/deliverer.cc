@@ -64,7 +64,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
 
 // A question that may repeat is refused, so the mark is as narrow as it can be. An asker that names
 // this run of the host has asked after its start. Any other's clock may be wrong either way, so it
-// counts together with whether the neighbours knew of the question when this host joined them.
+// counts together with when the neighbours knew of the question, and how old it was when it came.
 bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
     const Letter& letter = *question.letter;
     if (letter.resent) {

@@ -376,7 +376,8 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
     const auto age_ms = static_cast<std::int64_t>(now.wall.ms - batch.header.created_ms);
     const bool is_news = known == nullptr || batch.header.seq > known->head;
     if (is_news) stream.news_age_ms = age_ms;
-    batch.predates_join = known != nullptr && batch.header.seq <= known->head_at_join;
+    batch.predates_join = !is_news && batch.header.seq <= known->head_at_join && from != nullptr &&
+                          now.monotonic - from->opened_at < 2 * kHistoryAge;
     const Duration age = std::chrono::milliseconds(
         std::max<std::int64_t>(age_ms - stream.news_age_ms.value_or(0), 0));
     batch.is_age_known = stream.news_age_ms.has_value();

@@ -140,7 +140,7 @@ struct StoredBatch {
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
     bool is_history = false;         // it was old when it came: see Intake::note_age()
     bool is_routed = false;          // it has not been on the flood: see Intake::flood()
-    bool predates_join = false;      // neighbours knew its number when this process joined
+    bool predates_join = false;      // a new link has brought it, and it existed before the join
     bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
     Instant published_at;            // by this node's clock, as near as is known

@@ -49,7 +49,8 @@ public:
         std::uint64_t excused_to = 0;
         std::uint64_t offline_to = 0;               // published while this host was stopped
         std::optional<std::uint64_t> first_head{};  // that this process heard of
-        std::uint64_t head_at_join = 0;             // the same, or 0 if after note_all_heads()
+        // The numbers up to here may have existed when this process joined. 0 for a younger stream.
+        std::uint64_t head_at_join = 0;
         Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
         std::uint64_t verified_to = 0;              // the highest number seen with a signature

@@ -245,37 +245,72 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
     CHECK(service.requests.at(0).runs.at(1) == 1);
 }
 
-// A request may be announced on one link before it comes on another. If several hosts crash, the
-// first neighbour of one may know nothing of the earlier requests.
-TEST_CASE("hosts that are back from a crash refuse no new request, and repeat no old one",
+// Host 0 asks all hosts, and only host 1 answers.
+struct CrashingService : Service {
+    CrashingService(std::uint64_t seed, std::int64_t asker_ahead_ms, std::size_t old_requests)
+        : Service({{}}, ethernet(8, seed)) {
+        network.set_clock_offset(0, asker_ahead_ms);
+        network.run_for(gossip::Progress::kJoinTime);
+        ask_all(old_requests, 100ms);
+    }
+    void ask_all(std::size_t count, Duration pause) {
+        for (std::size_t i = 0; i < count; ++i) {
+            hosts.add<Asker>(RequestHistory{0, false, false, 5s});
+            network.run_for(pause);
+        }
+    }
+    void crash(const std::vector<std::size_t>& crashed) {
+        for (const std::size_t host : crashed) network.kill(host);
+        for (const std::size_t host : crashed) {
+            network.run_for(100ms);
+            network.restart(host);
+        }
+    }
+    void wait_for_link() {
+        for (int ms = 0; network.snapshot(1).links.empty(); ++ms) {
+            REQUIRE(ms < 5000);
+            network.run_for(1ms);
+        }
+        network.run_for(10ms);  // the neighbour tells its heads
+    }
+    std::size_t run_once() {
+        network.run_for(6s);
+        return count([](const auto& one) { return one.runs.contains(1) && one.runs.at(1) == 1; });
+    }
+};
+
+TEST_CASE("back from a crash, a host runs each request once, in whatever order datagrams come",
           "[sim][programs][requests]") {
     const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
-    const auto [crashed, old_requests] =
-        GENERATE(table<std::size_t, std::size_t>({{1, 0}, {1, 20}, {5, 20}}));
     const std::int64_t ahead_ms = GENERATE(0, 3000);
-    CAPTURE(seed, crashed, old_requests, ahead_ms);
-    Service service(std::vector<Responder::Habits>(crashed), ethernet(8, seed));
+    const std::size_t old_requests = GENERATE(0U, 20U);
+    CAPTURE(seed, ahead_ms, old_requests);
+    CrashingService service(seed, ahead_ms, old_requests);
+    service.crash({1});
+    service.wait_for_link();
+    service.network.faults().reorder = 0.3;
+    service.ask_all(200, 5ms);
+    CHECK(service.run_once() == old_requests + 200);
+}
+
+TEST_CASE("back from a crash, a host runs each request once that only its second link brings",
+          "[sim][programs][requests]") {
+    const std::int64_t ahead_ms = GENERATE(0, 3000);
+    // A first neighbour that has crashed too knows nothing of the old requests.
+    const auto [old_requests, new_requests, has_neighbour_crashed] = GENERATE(
+        table<std::size_t, std::size_t, bool>({{0, 3, false}, {3, 3, false}, {3, 0, true}}));
+    CAPTURE(ahead_ms, old_requests, has_neighbour_crashed);
+    CrashingService service(base_seed(), ahead_ms, old_requests);
     Network& network = service.network;
-    network.set_clock_offset(0, ahead_ms);
-    network.run_for(gossip::Progress::kJoinTime);
-    const RequestHistory request{0, false, false, 5s};
-    for (std::size_t i = 0; i < old_requests; ++i) {
-        service.hosts.add<Asker>(request);
-        network.run_for(100ms);
-    }
-    for (std::size_t host = 1; host <= crashed; ++host) network.kill(host);
-    network.run_for(100ms);
-    for (std::size_t host = 1; host <= crashed; ++host) network.restart(host);
-    for (std::size_t host = 1; host <= crashed; ++host)
-        while (network.snapshot(host).links.empty()) network.run_for(1ms);
-    network.run_for(10ms);
-    network.faults().reorder = 0.3;
-    service.ask(200, 5ms, request);
-    const auto has_run_once_everywhere = [hosts = crashed](const RequestHistory& one) {
-        return one.runs.size() == hosts &&
-               std::ranges::all_of(one.runs, [](const auto& runs) { return runs.second == 1; });
-    };
-    CHECK(service.count(has_run_once_everywhere) == old_requests + 200);
+    for (const std::size_t host : {1U, 2U}) network.fabric().set_group(host, 1);
+    service.crash(has_neighbour_crashed ? std::vector<std::size_t>{2, 1}
+                                        : std::vector<std::size_t>{1});
+    network.connect(1, network.node(2).at);
+    service.wait_for_link();
+    service.ask_all(new_requests, 10ms);
+    network.fabric().set_group(1, 0);
+    network.connect(1, network.node(0).at);
+    CHECK(service.run_once() == old_requests + new_requests);
 }
 
 // Host 0 has a direct link to its responder's host, which is no neighbour: the flood goes round.
