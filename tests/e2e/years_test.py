@@ -61,7 +61,9 @@ class Years(Case):
                 pod.process.terminate()
             for pod in pods:
                 pod.process.wait(PATIENCE)
-        eventually(lambda: alive(server) == {"server"}, "the last pods to be gone")
+        # A pod whose goodbye is lost is a suspect first, and a new host is told of suspects.
+        eventually(lambda: {name for name, member in server.members().items()
+                            if member["state"] not in ("left", "failed")} == {"server"}, "the last pods to be gone")
         fresh = self.daemon("fresh").start()
         with fresh.api() as api:
             api.call("events")
