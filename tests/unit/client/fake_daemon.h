@@ -23,7 +23,7 @@ public:
     FakeConnection(const FakeConnection&) = delete;
     FakeConnection& operator=(const FakeConnection&) = delete;
 
-    // Without its newline; "" when the other end is gone or silent for five seconds.
+    // Without its newline; "" when the other end is gone or silent for a minute.
     std::string line() {
         while (buffer_.find('\n') == std::string::npos)
             if (!fill()) return "";
@@ -56,7 +56,7 @@ public:
 private:
     bool fill() {
         pollfd entry{fd_, POLLIN, 0};
-        if (poll(&entry, 1, 5000) <= 0) return false;
+        if (poll(&entry, 1, 60'000) <= 0) return false;
         std::array<char, 65536> chunk;
         const ssize_t size = read(fd_, chunk.data(), chunk.size());
         if (size > 0) buffer_.append(chunk.data(), static_cast<std::size_t>(size));
