@@ -1,4 +1,5 @@
 // Requests under load and faults, and single situations with their right values.
+#include "daemon/gossip/messages/delivery_frames.h"
 #include "daemon/gossip/store/progress.h"
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
@@ -247,8 +248,8 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
 
 // Host 0 asks all hosts, and only host 1 answers.
 struct CrashingService : Service {
-    CrashingService(std::uint64_t seed, std::int64_t asker_ahead_ms, std::size_t old_requests)
-        : Service({{}}, ethernet(8, seed)) {
+    CrashingService(Options options, std::int64_t asker_ahead_ms, std::size_t old_requests)
+        : Service({{}}, std::move(options)) {
         network.set_clock_offset(0, asker_ahead_ms);
         network.run_for(gossip::Progress::kJoinTime);
         ask_all(old_requests, 100ms);
@@ -284,13 +285,32 @@ TEST_CASE("back from a crash, a host runs each request once, in whatever order d
     const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
     const std::int64_t ahead_ms = GENERATE(0, 3000);
     const std::size_t old_requests = GENERATE(0U, 20U);
-    CAPTURE(seed, ahead_ms, old_requests);
-    CrashingService service(seed, ahead_ms, old_requests);
+    const bool is_leaf = GENERATE(false, true);
+    CAPTURE(seed, ahead_ms, old_requests, is_leaf);
+    Options options = ethernet(8, seed);
+    options.host(1).config.flood.leaf = is_leaf;
+    CrashingService service(std::move(options), ahead_ms, old_requests);
     service.crash({1});
     service.wait_for_link();
     service.network.faults().reorder = 0.3;
     service.ask_all(200, 5ms);
     CHECK(service.run_once() == old_requests + 200);
+}
+
+TEST_CASE("back from a crash, a host runs each request once if the heads take several frames",
+          "[sim][programs][requests]") {
+    const std::size_t askers = gossip::Head::kPerFrameMax + 2;
+    CrashingService service(ethernet(askers + 2, base_seed()), 0, 0);
+    for (std::size_t host = 2; host < askers + 2; ++host)
+        service.network.set_clock_offset(host, 3000);
+    service.network.run_for(1s);
+    for (std::size_t host = 2; host < askers + 2; ++host)
+        service.hosts.add<Asker>(RequestHistory{host, false, false, 5s});
+    service.network.run_for(500ms);
+    service.crash({1});
+    service.wait_for_link();
+    service.ask_all(20, 5ms);
+    CHECK(service.run_once() == askers + 20);
 }
 
 TEST_CASE("back from a crash, a host runs each request once that only its second link brings",
@@ -300,7 +320,7 @@ TEST_CASE("back from a crash, a host runs each request once that only its second
     const auto [old_requests, new_requests, has_neighbour_crashed] = GENERATE(
         table<std::size_t, std::size_t, bool>({{0, 3, false}, {3, 3, false}, {3, 0, true}}));
     CAPTURE(ahead_ms, old_requests, has_neighbour_crashed);
-    CrashingService service(base_seed(), ahead_ms, old_requests);
+    CrashingService service(ethernet(8, base_seed()), ahead_ms, old_requests);
     Network& network = service.network;
     for (const std::size_t host : {1U, 2U}) network.fabric().set_group(host, 1);
     service.crash(has_neighbour_crashed ? std::vector<std::size_t>{2, 1}
