@@ -333,6 +333,37 @@ TEST_CASE("back from a crash, a host runs each request once that only its second
     CHECK(service.run_once() == old_requests + new_requests);
 }
 
+TEST_CASE("back from a crash of all hosts, a host runs each asker's first request",
+          "[sim][programs][requests]") {
+    const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
+    CAPTURE(seed);
+    CrashingService service(ethernet(8, seed), 0, 0);
+    service.crash({0, 1, 2, 3, 4, 5, 6, 7});
+    service.network.run_for(2500ms);  // the links are no longer new, but their hosts are
+    // After a short cut, a large request is announced before it comes.
+    service.network.fabric().set_group(1, 1);
+    for (std::size_t host = 2; host < 8; ++host)
+        service.hosts.add<Asker>(RequestHistory{host, false, false, 5s, {}, 5000});
+    service.network.run_for(300ms);
+    service.network.fabric().set_group(1, 0);
+    CHECK(service.run_once() == 6);
+}
+
+TEST_CASE("back from a crash, a host that joins late runs each request once",
+          "[sim][programs][requests]") {
+    CrashingService service(ethernet(4, base_seed()), 0, 0);
+    const RequestHistory request{0, false, false, 40s};
+    service.hosts.add<Asker>(request);
+    service.network.run_for(1s);
+    service.network.fabric().set_group(1, 1);
+    service.crash({1});
+    service.network.run_for(12s);
+    service.hosts.add<Asker>(request);
+    service.network.fabric().set_group(1, 0);
+    service.network.connect(1, service.network.node(0).at);
+    CHECK(service.run_once() == 2);
+}
+
 // Host 0 has a direct link to its responder's host, which is no neighbour: the flood goes round.
 struct DistantService : Service {
     DistantService() : Service({}, ethernet(12, base_seed())) {
