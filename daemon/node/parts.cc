@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <tuple>
 #include <utility>
 #include <variant>
@@ -63,6 +64,12 @@ bool is_same(const gossip::Interface& a, const gossip::Interface& b) {
 constexpr Duration kNamesPause = 500ms;
 
 constexpr std::size_t kTagCountMax = 16;  // as the bound of node.tags in config/keys.cc
+
+// The socket's folder comes first, because systemd empties /dev/shm of the service's files when it
+// stops (RemoveIPC=).
+std::vector<std::string> memory_folders(const config::Api& api) {
+    return {std::filesystem::path(api.socket).parent_path(), "/dev/shm"};
+}
 
 bool changes_names(gossip::EventKind kind) {
     using gossip::EventKind;
@@ -136,7 +143,10 @@ void Node::Parts::handle_due() {
 void Node::Parts::act(const gossip::Outputs& outputs) {
     INSIST(!is_acting);
     is_acting = true;
-    if (!outputs.deliveries.empty()) write_kept();  // that they were delivered, before they are
+    if (!outputs.deliveries.empty()) {  // that they were delivered, before they are
+        write_kept();
+        write_questions();
+    }
     for (const auto& transmit : outputs.transmits) sockets.send(transmit);
     for (auto& job : outputs.verifications) jobs.push_back(std::move(job));
     for (auto rest = outputs.deliveries; node.on_delivery && !rest.empty();) {
@@ -233,6 +243,9 @@ void Node::Parts::start_engine() {
     setup.saved_deliveries = std::move(saved.deliveries);
     setup.saved_topics = std::move(saved.topics);
     setup.saved_progress = std::move(saved.progress);
+    questions_file.emplace(memory_folders(config.api),
+                           "hearsay-" + crypto::short_text(signer.id()) + ".requests");
+    setup.questions = questions_file->take_former();
     setup.is_first_start = saved.is_first_start;
     setup.epoch = state.next_epoch(Loop::wall());
     setup.last_epoch = state.last_epoch();
@@ -241,6 +254,7 @@ void Node::Parts::start_engine() {
         loop, verifier, config.limits.workers,
         [this](std::span<const Verdict> verdicts) { handle_verdicts(verdicts); });
     engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
+    write_questions();
     engine->set_readers(readers, Loop::both());
     state.write_aside(true);
     alone_since = Loop::now();
@@ -283,6 +297,9 @@ void Node::Parts::finish_leaving() {
         save_roll();
         if (kept_file) kept_file->save_now();
     }
+    if (engine && (!network || !engine->needs_questions_after_stop(Loop::both())))
+        questions_file->remove();
+    questions_file.reset();
     state.write_aside(false);
     kept_file.reset();
     engine_timer.stop();
@@ -314,6 +331,11 @@ void Node::Parts::save_changes(std::string_view awaited_file) {
 void Node::Parts::write_kept() {
     const gossip::KeptRecords records = engine->take_kept_records();
     if (!records.empty() && kept_file) kept_file->append(records);
+}
+
+void Node::Parts::write_questions() {
+    if (const auto patch = engine->take_questions_patch())
+        questions_file->write(patch->offset, patch->bytes);
 }
 
 gossip::Snapshot Node::Parts::call_roll() {

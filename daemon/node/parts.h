@@ -20,6 +20,7 @@
 #include "daemon/node/roll.h"
 #include "daemon/node/verify_pool.h"
 #include "daemon/state/kept_file.h"
+#include "daemon/state/memory_file.h"
 #include "daemon/state/state_folder.h"
 #include "os/log.h"
 
@@ -51,6 +52,7 @@ struct Node::Parts {
     void keep_house();
     void save_changes(std::string_view awaited_file = {});
     void write_kept();
+    void write_questions();
     gossip::Snapshot call_roll();
     void save_roll();
     void exchange_rolls();
@@ -141,6 +143,7 @@ struct Node::Parts {
     std::set<std::string> readers{"*"};  // their patterns, for each new engine
     std::unique_ptr<VerifyPool> pool;
     std::unique_ptr<KeptFile> kept_file;  // while there is a network too
+    std::optional<MemoryFile> questions_file;  // while there is an engine
     Roll roll;
     Bytes saved_roll;
     Instant roll_saved{};

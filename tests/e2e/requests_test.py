@@ -188,6 +188,23 @@ class Requests(Case):
         eventually(lambda: alive(a) == alive(c) == {"a", "b", "c"}, "all to be back")
         self.round_trip(asker, responder, to=["b"])
 
+    def test_a_request_to_all_that_is_asked_during_a_crash_is_not_refused(self):
+        self.keeps_ports = True
+        a, b = self.network_of("a", "b")
+        self.assertEqual(len(b.memory_files()), 1)
+        asker = self.connection(a)
+        for _ in range(2):  # the second crash needs the record that the first restart has written
+            b.stop(signal.SIGKILL)
+            asked = asker.call("ask", b"", topic="nothing", timeout=20)["question"]
+            time.sleep(0.01)  # it is older than the start by the clock
+            b.start()
+            answer = {}
+            while (answer.get("question"), answer.get("name")) != (asked, "b"):
+                answer, _ = asker.next_event("answer")
+            self.assertEqual(answer["status"], "nobody")
+        a.stop()
+        self.assertEqual(a.memory_files(), [])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -77,6 +77,7 @@ class Case(unittest.TestCase):
     def tearDown(self):
         for daemon in self.daemons:
             daemon.stop(signal.SIGKILL)
+            daemon.remove_memory_files()
         result = self._outcome.result
         failed = any(test is self for test, _ in result.errors + result.failures)
         if failed:

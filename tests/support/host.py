@@ -3,6 +3,7 @@ import ctypes
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import threading
@@ -134,6 +135,17 @@ class Host:
             return self.end(signal.SIGTERM, timeout * SLACK)
         except subprocess.TimeoutExpired:
             return self.kill()
+
+    def memory_files(self):
+        """The records of delivered requests, which a killed daemon leaves in a tmpfs."""
+        keys = set(re.findall(r"in the network .* as .* \((\w{16})\)", self.log))
+        files = (folder / f"hearsay-{key}.requests"
+                 for folder in (pathlib.Path(self.socket).parent, pathlib.Path("/dev/shm")) for key in keys)
+        return [file for file in files if file.exists()]
+
+    def remove_memory_files(self):
+        for file in self.memory_files():
+            file.unlink(missing_ok=True)
 
     @property
     def log(self):

@@ -94,6 +94,7 @@ class Lab:
             signal.signal(number, signal.SIG_IGN)
         for host in self.hosts.values():
             host.kill()
+            host.remove_memory_files()
         for program in self.programs:
             program.kill()
             program.wait()

@@ -81,6 +81,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     const SavedDeliveries deliveries{std::move(setup.saved_deliveries),
                                      std::move(setup.saved_topics)};
     const Bytes progress = std::move(setup.saved_progress);
+    const Bytes questions = std::move(setup.questions);
     const bool is_first_start = setup.is_first_start;
     INSIST(setup.signer != nullptr && setup.sealer != nullptr && setup.codecs != nullptr);
     INSIST(!setup.network.secrets.empty() && !setup.codecs->all().empty());
@@ -97,7 +98,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->kept.begin(std::move(kept_before), now);
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
     if (last_epoch > 0) parts_->saved_epoch = last_epoch;
-    parts_->restore(saved, deliveries, is_first_start, now);
+    parts_->restore(saved, deliveries, questions, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
     parts_->account_restored(now.monotonic);
     if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
@@ -614,6 +615,14 @@ bool Engine::is_unlisted(const crypto::NodeId& host) const {
 }
 
 // ---- over a restart -----------------------------------------------------------------------------
+
+std::optional<Patch> Engine::take_questions_patch() {
+    return parts_->deliverer.questions().take_patch();
+}
+
+bool Engine::needs_questions_after_stop(Now now) const {
+    return now.wall.ms <= parts_->deliverer.repeats_until_ms();
+}
 
 Bytes Engine::save_members(Now) const {
     SavedState state;

@@ -49,6 +49,7 @@ struct EngineSetup {
     Bytes saved_deliveries;            // likewise
     Bytes saved_topics;                // likewise
     Bytes saved_progress;              // likewise
+    Bytes questions;  // what take_questions_patch() built in the last run; or empty
     std::optional<std::uint64_t> roll_since_day;  // what each new neighbour is asked for
     bool is_first_start = false;       // nothing was ever delivered with this state
     std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
@@ -146,6 +147,11 @@ public:
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     // The text of a sealed one, on a recipient.
     std::optional<Bytes> open_kept(const KeptMessage& message) const;
+    // The record of delivered questions. The host applies each patch before it acts on deliveries,
+    // and the first at the start, to a copy that outlasts the process but not the boot.
+    std::optional<Patch> take_questions_patch();
+    // Whether a clean stop has to leave that copy, as it does soon after a crash.
+    bool needs_questions_after_stop(Now now) const;
     // It was put out or forgotten, or was only passing: nothing waits for it.
     bool is_unlisted(const crypto::NodeId& host) const;
     // Takes a member out of the lists, everywhere. False: it is alive, or not known.

@@ -826,8 +826,8 @@ void Engine::Parts::enforce_decisions(Now now) {
 
 // ---- over a restart -----------------------------------------------------------------------------
 
-void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, bool is_first_start,
-                            Now now) {
+void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, ByteView questions,
+                            bool is_first_start, Now now) {
     const auto state = decode_state(saved);
     auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
     if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
@@ -839,13 +839,36 @@ void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, b
     if (state && core.config.discovery.remember)
         for (const Whereabouts& member : state->members) overlay.restore(member, now.monotonic);
     if (!state || !state->has_streams) {
-        saved_epoch.reset();
-        if (!is_first_start) expect_repeats(now);
+        const std::optional<std::uint64_t> crashed_epoch = std::exchange(saved_epoch, std::nullopt);
+        if (is_first_start) return;
+        expect_repeats(now);
+        if (crashed_epoch) deliverer.restore_questions(questions, *crashed_epoch, now.monotonic);
         return;
     }
-    if (past) saved_epoch = past->epoch;
     deliverer.expect_repeats(state->repeats_until_ms);
+    begin_questions(*state, questions, now);
+    if (past) saved_epoch = past->epoch;
     restore_streams(*state, now.monotonic);
+}
+
+// After a clean stop. A crash of this run loses the saved streams, so a new record of questions
+// begins with them. They lack what was delivered before an earlier crash.
+void Engine::Parts::begin_questions(const SavedState& state, ByteView saved, Now now) {
+    DeliveredQuestions& questions = deliverer.questions();
+    if (state.repeats_until_ms != 0) {
+        const auto skew = core.config.flood.clock_skew_max / std::chrono::milliseconds(1);
+        const std::uint64_t latest_ms = now.wall.ms + static_cast<std::uint64_t>(skew);
+        // No question lives for a day, and the bound keeps a wild clock from overflowing the time.
+        constexpr std::uint64_t kDayMs = 86'400'000;
+        const std::chrono::milliseconds since_crash(
+            std::min(latest_ms - std::min(latest_ms, state.repeats_until_ms), kDayMs));
+        questions.note_incomplete_before(now.monotonic - since_crash);
+        if (saved_epoch)
+            deliverer.restore_questions(saved, *saved_epoch, now.monotonic - since_crash);
+    }
+    for (const SavedState::SettledStream& settled : state.streams)
+        if ((settled.key.epoch & wire::kLetterEpoch) != 0)
+            questions.note(settled.key, settled.highest(), now.monotonic);
 }
 
 void Engine::Parts::expect_repeats(Now now) {
@@ -887,7 +910,7 @@ void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
         const auto settle = [&](const wire::NumberRange& range) { streams.settle(stream, range); };
         if (settled.floor > 0) for_others({1, settled.floor}, wanted, settle);
         for (const wire::NumberRange& range : settled.ranges) for_others(range, wanted, settle);
-        stream.passed = settled.ranges.empty() ? settled.floor : settled.ranges.back().last;
+        stream.passed = settled.highest();
     }
 }
 

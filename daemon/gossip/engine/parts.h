@@ -40,9 +40,11 @@ struct Engine::Parts {
     }
 
     void begin(Now now);
-    void restore(ByteView saved, const SavedDeliveries& deliveries, bool is_first_start, Now now);
+    void restore(ByteView saved, const SavedDeliveries& deliveries, ByteView questions,
+                 bool is_first_start, Now now);
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
+    void begin_questions(const SavedState& state, ByteView saved, Now now);
     void account_restored(Instant now);
     void handle_sealed(const Endpoint& from, ByteView datagram, Now now);
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,

@@ -20,6 +20,8 @@ struct SavedState {
         StreamKey key;
         std::uint64_t floor = 0;
         std::vector<wire::NumberRange> ranges;
+
+        std::uint64_t highest() const { return ranges.empty() ? floor : ranges.back().last; }
     };
     std::vector<Whereabouts> members;
     // Written by a clean stop only: what must not be delivered again.

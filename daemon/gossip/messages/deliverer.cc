@@ -62,9 +62,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
 }
 
-// A question that may repeat is refused, so the mark is as narrow as it can be. An asker that names
-// this run of the host has asked after its start. Any other's clock may be wrong either way, so it
-// counts together with when the neighbours knew of the question, and how old it was when it came.
+// A question that may repeat is refused, so the mark is as narrow as it can be.
 bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
     const Letter& letter = *question.letter;
     if (letter.resent) {
@@ -73,17 +71,39 @@ bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Ins
         question.may_repeat = copy == DirectLinks::Copy::unknown;
         return copy != DirectLinks::Copy::repeat;
     }
-    const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
-    const bool is_older = batch.header.created_ms + skew <= repeats_until_ms_;
-    if (question.publisher == core_.self_id && wire::run_of(question.epoch) == core_.epoch)
-        question.may_repeat = false;
-    else if (letter.epoch != 0)
-        question.may_repeat &= letter.epoch != core_.epoch;
-    else if (deliveries_.has_just_restarted(now))
-        question.may_repeat &= is_older || batch.predates_join;
-    else
-        question.may_repeat &= is_older && (!batch.is_age_known || batch.is_history);
+    const StreamKey stream{question.publisher, question.epoch};
+    question.may_repeat = questions_.was_reached_before(stream, question.seq) ||
+                          may_be_unrecorded_repeat(batch, letter, now);
+    questions_.note(stream, question.seq, now);
     return true;
+}
+
+// An estimate for the time that the record of questions does not cover, as before a power cut. An
+// asker that names this run of the host has asked after its start. Any other's clock may be wrong
+// either way, so it counts together with when the neighbours knew of the question, and how old it
+// was when it came.
+bool Deliverer::may_be_unrecorded_repeat(const StoredBatch& batch, const Letter& letter,
+                                         Instant now) const {
+    std::uint64_t until_ms = repeats_until_ms_;
+    if (questions_restored_at_) {
+        const Instant since = questions_.complete_since();
+        if (since == Instant::min()) return false;
+        const Duration covered = std::max(*questions_restored_at_ - since, Duration{});
+        until_ms -= std::min(until_ms, static_cast<std::uint64_t>(covered / 1ms));
+    }
+    const wire::BatchHeader& header = batch.header;
+    if (header.created_ms > until_ms) return false;
+    if (header.publisher == core_.self_id && wire::run_of(header.epoch) == core_.epoch)
+        return false;
+    if (letter.epoch != 0) return letter.epoch != core_.epoch;
+    const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
+    const bool is_older = header.created_ms + skew <= until_ms;
+    if (deliveries_.has_just_restarted(now)) return is_older || batch.predates_join;
+    return is_older && (!batch.is_age_known || batch.is_history);
+}
+
+void Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {
+    if (questions_.restore(saved, last_epoch)) questions_restored_at_ = start;
 }
 
 void Deliverer::deliver_direct(const Delivery& delivery) {

@@ -2,6 +2,7 @@
 
 #include "daemon/gossip/direct/links.h"
 #include "daemon/gossip/messages/batch_content.h"
+#include "daemon/gossip/messages/delivered_questions.h"
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/membership.h"
@@ -25,7 +26,8 @@ public:
           keeping_(keeping),
           kept_(kept),
           direct_(direct),
-          deliveries_(core, store, streams, kept) {}
+          deliveries_(core, store, streams, kept),
+          questions_(core.epoch) {}
 
     // Precondition: its number is settled in `stream`.
     void deliver(StoredBatch& batch, Stream& stream, Instant now);
@@ -43,6 +45,7 @@ public:
                                                   const crypto::Verifier* verifier) const;
     Deliveries& history() { return deliveries_; }
     const Deliveries& history() const { return deliveries_; }
+    DeliveredQuestions& questions() { return questions_; }
 
     // Messages created up to then (Unix time) may have been delivered before a crash.
     void expect_repeats(std::uint64_t until_ms) { repeats_until_ms_ = until_ms; }
@@ -51,7 +54,12 @@ public:
     void expect_repeats(std::uint64_t until_ms, Now start) {
         repeats_until_ms_ = until_ms;
         started_after_crash_ = start;
+        questions_.note_incomplete_before(start.monotonic);
+        questions_restored_at_.reset();
     }
+    // After either call, with the record of questions that the last process has left, if any.
+    // `start` is that of the first run after the crash.
+    void restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start);
     std::uint64_t repeats_until_ms() const { return repeats_until_ms_; }
     // This host may have forgotten that it delivered kept messages that are older.
     void expect_kept_repeats(WallTime now) { kept_repeats_until_ = now; }
@@ -67,6 +75,8 @@ private:
     bool is_for_us(const Letter& letter) const;
     // False: it has come before, on a direct link.
     bool judge_question(const StoredBatch& batch, Delivery& question, Instant now);
+    bool may_be_unrecorded_repeat(const StoredBatch& batch, const Letter& letter,
+                                  Instant now) const;
     Letter for_this_host(Letter letter) const;
     bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
     bool put_out(Delivery delivery);
@@ -78,6 +88,8 @@ private:
     Kept& kept_;
     DirectLinks& direct_;
     Deliveries deliveries_;
+    DeliveredQuestions questions_;
+    std::optional<Instant> questions_restored_at_;  // the start that repeats_until_ms_ refers to
     WallTime kept_repeats_until_;
     std::uint64_t repeats_until_ms_ = 0;
     std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by

@@ -36,6 +36,12 @@ struct VerifyJob {
     crypto::Signature signature;
 };
 
+// Bytes that replace or extend a file from an offset on.
+struct Patch {
+    std::size_t offset = 0;
+    Bytes bytes;
+};
+
 // A message for local subscribers. Each is delivered at most once by this process.
 struct Delivery {
     MessageId id;

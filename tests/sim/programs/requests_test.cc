@@ -93,7 +93,7 @@ private:
     void crash() {
         const std::size_t host = any_host();
         ask_some();
-        network_.kill(host);
+        network_.kill(host, one_in(3) ? Stop::power_cut : Stop::crash_members_kept);
         ask_for(one_in(2) ? random_.between(1ms, 100ms) : random_.between(0s, 3s));
         network_.restart(host);
     }
@@ -229,16 +229,18 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
           "[sim][programs][requests]") {
     Service service({{{}, 1ms, 400ms}});
     const std::int64_t offset_ms = GENERATE(-60'000, 0, 60'000);
-    CAPTURE(offset_ms);
+    const Stop stop = GENERATE(Stop::crash_members_kept, Stop::power_cut);
+    CAPTURE(offset_ms, stop);
     service.network.set_clock_offset(0, offset_ms);
     service.ask(1, 0s, {0, false});
-    service.network.kill(1);
+    service.network.kill(1, stop);
     service.network.run_for(100ms);
     service.network.restart(1);
     service.network.run_for(1s);
     service.ask(1, 0s, {0, true});
     service.ask(1, 0s, {1, false});
-    if (offset_ms >= 0) service.ask(1, 0s, {0, false});  // else it looks older than the start
+    // After a power cut, that of a slow clock looks older than the start.
+    if (offset_ms >= 0 || stop != Stop::power_cut) service.ask(1, 0s, {0, false});
     for (std::size_t i = 0; i < service.requests.size(); ++i) {
         CAPTURE(i);
         CHECK(service.requests.at(i).answers == 1);
@@ -260,8 +262,8 @@ struct CrashingService : Service {
             network.run_for(pause);
         }
     }
-    void crash(const std::vector<std::size_t>& crashed) {
-        for (const std::size_t host : crashed) network.kill(host);
+    void crash(const std::vector<std::size_t>& crashed, Stop stop = Stop::power_cut) {
+        for (const std::size_t host : crashed) network.kill(host, stop);
         for (const std::size_t host : crashed) {
             network.run_for(100ms);
             network.restart(host);
@@ -280,7 +282,79 @@ struct CrashingService : Service {
     }
 };
 
-TEST_CASE("back from a crash, a host runs each request once, in whatever order datagrams come",
+TEST_CASE("back from a daemon crash, a host runs all requests once, whatever clocks and links do",
+          "[sim][programs][requests]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("daemon crash", seed);
+        const auto one_in = [&](std::uint64_t all) { return random.below(all) == 0; };
+        CrashingService service(ethernet(4, seed), 0, 0);
+        Network& network = service.network;
+        for (const std::size_t host : {0U, 2U, 3U})
+            network.set_clock_offset(host,
+                                     static_cast<std::int64_t>(random.below(40'000)) - 20'000);
+        // They outlive the whole story, so each restart fetches all of them again.
+        const auto ask_for = [&](Duration duration) {
+            for (const Instant end = network.time() + duration; network.time() < end;) {
+                const std::size_t asker = one_in(2) ? 0 : 2 + random.below(2);
+                service.hosts.add<Asker>(RequestHistory{asker, false, false, 120s});
+                network.run_for(random.between(1ms, 400ms));
+            }
+        };
+        for (int round = 0; round < 3; ++round) {
+            ask_for(1s);
+            network.run_for(4s);  // what is still on its way at a crash may be refused
+            if (one_in(3)) {
+                network.stop_and_wait(1);
+                network.restart(1);
+                network.run_for(random.between(0s, 1s));
+            }
+            network.kill(1);
+            ask_for(random.between(1ms, 2s));
+            network.fabric().set_group(1, 1);
+            network.restart(1);
+            if (one_in(3)) ask_for(random.between(1s, 12s));
+            network.fabric().set_group(1, 0);
+            network.connect(1, network.node(0).at);
+            network.faults().reorder = one_in(2) ? 0.3 : 0;
+        }
+        CHECK(service.run_once() == service.requests.size());
+    }
+}
+
+TEST_CASE("back from a daemon crash, a host remembers an earlier power cut",
+          "[sim][programs][requests]") {
+    const bool has_clean_restart = GENERATE(false, true);
+    const Duration pause = GENERATE(1s, 400s);
+    CAPTURE(has_clean_restart, pause.count());
+    CrashingService service(ethernet(4, base_seed()), 0, 0);
+    Network& network = service.network;
+    const RequestHistory request{0, false, false, 600s};
+    service.hosts.add<Asker>(request);
+    network.run_for(1s);
+    network.fabric().set_group(1, 1);  // so the runs in between do not see the request again
+    service.crash({1});
+    network.run_for(pause);
+    if (has_clean_restart) {
+        network.stop_and_wait(1);
+        network.restart(1);
+    }
+    service.crash({1}, Stop::crash_members_kept);
+    network.fabric().set_group(1, 0);
+    network.connect(1, network.node(0).at);
+    network.run_for(2s);
+    CHECK(service.requests.at(0).runs.at(1) == 1);
+    // The doubt reaches back to the power cut, and no further than clocks may differ.
+    if (pause < 300s) return;
+    network.kill(1);
+    service.hosts.add<Asker>(request);
+    network.run_for(100ms);
+    network.restart(1);
+    CHECK(service.run_once() == 2);
+}
+
+TEST_CASE("back from a power cut, a host runs each request once, however datagrams are ordered",
           "[sim][programs][requests]") {
     const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
     const std::int64_t ahead_ms = GENERATE(0, 3000);
@@ -297,7 +371,7 @@ TEST_CASE("back from a crash, a host runs each request once, in whatever order d
     CHECK(service.run_once() == old_requests + 200);
 }
 
-TEST_CASE("back from a crash, a host runs each request once if the heads take several frames",
+TEST_CASE("back from a power cut, a host runs each request once if heads take several frames",
           "[sim][programs][requests]") {
     const std::size_t askers = gossip::Head::kPerFrameMax + 2;
     CrashingService service(ethernet(askers + 2, base_seed()), 0, 0);
@@ -313,7 +387,7 @@ TEST_CASE("back from a crash, a host runs each request once if the heads take se
     CHECK(service.run_once() == askers + 20);
 }
 
-TEST_CASE("back from a crash, a host runs each request once that only its second link brings",
+TEST_CASE("back from a power cut, a host runs each request once that only a second link brings",
           "[sim][programs][requests]") {
     const std::int64_t ahead_ms = GENERATE(0, 3000);
     // A first neighbour that has crashed too knows nothing of the old requests.
@@ -336,10 +410,12 @@ TEST_CASE("back from a crash, a host runs each request once that only its second
 TEST_CASE("back from a crash of all hosts, a host runs each asker's first request",
           "[sim][programs][requests]") {
     const std::uint64_t seed = base_seed() + GENERATE(range(0U, 3U));
-    CAPTURE(seed);
+    const Stop stop = GENERATE(Stop::crash_members_kept, Stop::power_cut);
+    CAPTURE(seed, stop);
     CrashingService service(ethernet(8, seed), 0, 0);
-    service.crash({0, 1, 2, 3, 4, 5, 6, 7});
-    service.network.run_for(2500ms);  // the links are no longer new, but their hosts are
+    service.crash({0, 1, 2, 3, 4, 5, 6, 7}, stop);
+    // The estimate needs links that are no longer new, while their hosts still are.
+    service.network.run_for(stop == Stop::power_cut ? 2500ms : 200ms);
     // After a short cut, a large request is announced before it comes.
     service.network.fabric().set_group(1, 1);
     for (std::size_t host = 2; host < 8; ++host)
@@ -349,7 +425,7 @@ TEST_CASE("back from a crash of all hosts, a host runs each asker's first reques
     CHECK(service.run_once() == 6);
 }
 
-TEST_CASE("back from a crash, a host that joins late runs each request once",
+TEST_CASE("back from a power cut, a host that joins late runs each request once",
           "[sim][programs][requests]") {
     CrashingService service(ethernet(4, base_seed()), 0, 0);
     const RequestHistory request{0, false, false, 40s};

@@ -128,7 +128,7 @@ private:
     }
     void restart_all() {
         const std::vector<std::size_t> all = network_.running();
-        const Stop stop = one_in(2) ? Stop::clean : Stop::crash_members_kept;
+        const Stop stop = one_in(2) ? Stop::clean : Stop::power_cut;
         trace(stop == Stop::clean ? "all hosts stop" : "the power fails");
         publish_some(any_host());
         network_.run_for(random_.between(0ms, 20ms));

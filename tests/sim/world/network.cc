@@ -194,13 +194,14 @@ void Network::partition(const std::vector<std::vector<std::size_t>>& groups) {
 void Network::kill(std::size_t index, Stop stop) {
     Node& node = *nodes_[index];
     if (!node.is_running()) return;
+    if (stop != Stop::crash_members_kept && stop != Stop::clean) node.questions.clear();
     if (stop == Stop::crash_state_lost) return end_process(node, {}, true);
     if (stop == Stop::crash_rolled_back) {
         end_process(node, node.saved_before, true);
         node.last_stop_was_rollback = true;
         return;
     }
-    if (stop == Stop::crash_members_kept)
+    if (stop != Stop::clean)
         return end_process(
             node, {node.engine->save_members(now_of(node)), {}, node.engine->save_decisions()},
             true);
@@ -318,6 +319,7 @@ void Network::add_node_at(std::size_t lan, std::vector<std::size_t> seeds,
 
 void Network::start(Node& node) {
     const Now now = now_of(node);
+    const std::uint64_t last_epoch = node.epoch;
     node.epoch = std::max(node.epoch + 1, now.wall.ms);
     ++node.process;
     ledger_.begin_process(node.index, node.last_stop_was_rollback ? Ledger::Before::rollback
@@ -338,6 +340,8 @@ void Network::start(Node& node) {
     setup.saved_deliveries = node.saved.deliveries.names;
     setup.saved_topics = node.saved.deliveries.topics;
     setup.saved_progress = node.saved.progress;
+    if (!node.questions.empty()) setup.last_epoch = last_epoch;
+    setup.questions = std::exchange(node.questions, {});
     setup.keeping.saved = node.saved.decisions;
     if (options_.keepers.contains(node.index)) setup.keeping.keeper = keeper_.get();
     setup.is_first_start = node.process == 1 || std::exchange(node.has_forgotten, false);
@@ -375,6 +379,7 @@ void Network::end_process(Node& node, Kept saved, bool is_crash) {
         for (std::size_t i = 0; i < gossip::kCounterCount; ++i)
             ended_[i] += node.engine->counters()[static_cast<gossip::Counter>(i)];
     node.saved_before = std::exchange(node.saved, std::move(saved));
+    if (!is_crash && !node.engine->needs_questions_after_stop(now_of(node))) node.questions.clear();
     node.last_stop_was_crash = is_crash;
     node.last_stop_was_rollback = false;
     node.engine.reset();

@@ -135,6 +135,10 @@ void Network::keep_books(Node& node, const gossip::Outputs& outputs) {
 }
 
 void Network::act(Node& node, gossip::Outputs outputs) {
+    if (const auto patch = node.engine->take_questions_patch()) {
+        node.questions.resize(std::max(node.questions.size(), patch->offset + patch->bytes.size()));
+        std::ranges::copy(patch->bytes, node.questions.data() + patch->offset);
+    }
     if (options_.tenant != nullptr)
         options_.tenant->handle_outputs(node.index, outputs);
     else

@@ -16,6 +16,7 @@ namespace hearsay::sim {
 enum class Stop {
     clean,               // says goodbye and keeps all of its state
     crash_members_kept,  // what save_members() keeps is there afterwards
+    power_cut,           // the same, but without the record of delivered questions
     crash_state_lost,    // nothing is, but the key and the epoch
     crash_rolled_back,   // what an earlier stop had kept, as after a restored backup
 };
@@ -53,6 +54,9 @@ struct Node {
     bool last_stop_was_rollback = false;
     bool has_forgotten = false;  // see Network::forget_state
     std::size_t unsent = 0;      // messages that its last clean stop has warned of
+
+    // In memory that outlasts a process.
+    Bytes questions;
 
     // The process.
     std::unique_ptr<gossip::Engine> engine;

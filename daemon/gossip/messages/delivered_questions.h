@@ -1,0 +1,67 @@
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/time.h"
+#include "daemon/gossip/store/progress.h"
+#include "daemon/gossip/told/outputs.h"
+
+namespace hearsay::gossip {
+
+// The highest number of a flooded question that this host has delivered, for each stream. The host
+// keeps a copy in memory that outlasts the process but not the boot, so that after a crash it can
+// tell new questions from repeats without comparing clocks. As bytes:
+//
+//   "hsasked1" | epoch u64 | complete_since i64 | count u64 | entry...
+//   entry: publisher[8] | stream's epoch u64 | number u64 | noted_at i64
+//
+// Times are nanoseconds of the monotonic clock. The header and each entry have 32 bytes, so none
+// crosses a page, and a write that a kill cuts short leaves each of them whole.
+class DeliveredQuestions {
+public:
+    // One for each host of the largest network.
+    static constexpr std::size_t kStreamsMax = 4096;
+
+    // `epoch` is the one that this process has started with.
+    explicit DeliveredQuestions(std::uint64_t epoch) : epoch_(epoch) {}
+
+    // Takes over the record of the last process. False: these bytes are not the whole record of
+    // the process with `last_epoch`, and nothing has changed.
+    bool restore(ByteView saved, std::uint64_t last_epoch);
+    void note(const StreamKey& stream, std::uint64_t number, Instant now);
+    // Whether the restored record has this number of the stream, or a higher one.
+    bool was_reached_before(const StreamKey& stream, std::uint64_t number) const;
+
+    // Questions that were delivered before then may be missing from the record.
+    Instant complete_since() const { return complete_since_; }
+    void note_incomplete_before(Instant time);
+
+    // What has changed since the last call. The first one returns the whole record.
+    std::optional<Patch> take_patch();
+
+private:
+    struct Entry {
+        std::uint64_t publisher = 0;
+        std::uint64_t epoch = 0;
+        std::uint64_t number = 0;
+        Instant noted_at;
+        std::uint64_t restored_number = 0;
+    };
+    struct Slots {
+        std::size_t first = 0;  // 0 is the header, and entries count from 1
+        std::size_t last = 0;
+    };
+
+    // entries_.size() if there is none.
+    std::size_t find(const StreamKey& stream) const;
+    std::size_t make_room();
+    void note_change(std::size_t slot);
+
+    std::uint64_t epoch_;
+    Instant complete_since_ = Instant::min();
+    std::vector<Entry> entries_;
+    std::optional<Slots> changed_ = Slots{};
+};
+
+}  // namespace hearsay::gossip
