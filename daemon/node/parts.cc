@@ -143,10 +143,8 @@ void Node::Parts::handle_due() {
 void Node::Parts::act(const gossip::Outputs& outputs) {
     INSIST(!is_acting);
     is_acting = true;
-    if (!outputs.deliveries.empty()) {  // that they were delivered, before they are
-        write_kept();
-        write_questions();
-    }
+    if (!outputs.deliveries.empty()) write_kept();  // that they were delivered, before they are
+    write_questions();
     for (const auto& transmit : outputs.transmits) sockets.send(transmit);
     for (auto& job : outputs.verifications) jobs.push_back(std::move(job));
     for (auto rest = outputs.deliveries; node.on_delivery && !rest.empty();) {
@@ -289,6 +287,7 @@ void Node::Parts::finish_leaving() {
             const auto [names, topics] = engine->save_deliveries(settled, now);
             state.save_deliveries(names, topics);
             state.save_progress(engine->save_progress(settled, now));
+            if (!engine->needs_questions_after_stop(now)) questions_file->remove();
         }
         state.save_members(engine->save_members(now));
         state.save_decisions(engine->save_decisions());
@@ -297,8 +296,7 @@ void Node::Parts::finish_leaving() {
         save_roll();
         if (kept_file) kept_file->save_now();
     }
-    if (engine && (!network || !engine->needs_questions_after_stop(Loop::both())))
-        questions_file->remove();
+    if (engine && !network) questions_file->remove();
     questions_file.reset();
     state.write_aside(false);
     kept_file.reset();

@@ -44,7 +44,7 @@ MemoryFile::MemoryFile(std::span<const std::string> folders, const std::string& 
     }
 }
 
-void MemoryFile::write(std::size_t offset, ByteView bytes) {
+void MemoryFile::write(std::uint64_t offset, ByteView bytes) {
     if (!file_.is_open()) return;
     if (pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) !=
         std::ssize(bytes))

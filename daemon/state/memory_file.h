@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 
@@ -21,7 +22,7 @@ public:
 
     // What an earlier process of this user had written. The new file begins empty.
     Bytes take_former() { return std::move(former_); }
-    void write(std::size_t offset, ByteView bytes);
+    void write(std::uint64_t offset, ByteView bytes);
     void remove();
 
 private:

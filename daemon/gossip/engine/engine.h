@@ -41,7 +41,7 @@ struct EngineSetup {
     wire::CodecRegistry* codecs = nullptr;
     Self self;
     std::uint64_t epoch = 0;           // above any used before with this key
-    std::uint64_t last_epoch = 0;      // of the run that has saved; 0: not known
+    std::uint64_t last_epoch = 0;      // of the run before this one; 0: not known
     Bytes values;                      // what save_values() returned; or empty
     KeptRecords kept;                  // all that take_kept_records() returned
     bool has_lost_kept = false;        // or only some
@@ -147,8 +147,8 @@ public:
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     // The text of a sealed one, on a recipient.
     std::optional<Bytes> open_kept(const KeptMessage& message) const;
-    // The record of delivered questions. The host applies each patch before it acts on deliveries,
-    // and the first at the start, to a copy that outlasts the process but not the boot.
+    // The record of delivered questions. At the start, and before it acts on any outputs, the host
+    // applies the patch to a copy that outlasts the process but not the boot.
     std::optional<Patch> take_questions_patch();
     // Whether a clean stop has to leave that copy, as it does soon after a crash.
     bool needs_questions_after_stop(Now now) const;

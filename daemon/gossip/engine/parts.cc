@@ -842,7 +842,8 @@ void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, B
         const std::optional<std::uint64_t> crashed_epoch = std::exchange(saved_epoch, std::nullopt);
         if (is_first_start) return;
         expect_repeats(now);
-        if (crashed_epoch) deliverer.restore_questions(questions, *crashed_epoch, now.monotonic);
+        if (crashed_epoch && deliverer.restore_questions(questions, *crashed_epoch, now.monotonic))
+            deliverer.questions().note_crash();
         return;
     }
     deliverer.expect_repeats(state->repeats_until_ms);
@@ -851,10 +852,12 @@ void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, B
     restore_streams(*state, now.monotonic);
 }
 
-// After a clean stop. A crash of this run loses the saved streams, so a new record of questions
-// begins with them. They lack what was delivered before an earlier crash.
+// After a clean stop. A crash of this run loses the saved streams, so the record of questions
+// begins with them. They lack what was delivered before an earlier crash, and they may be from a
+// backup: see watch_for_rollback().
 void Engine::Parts::begin_questions(const SavedState& state, ByteView saved, Now now) {
     DeliveredQuestions& questions = deliverer.questions();
+    bool is_restored = false;
     if (state.repeats_until_ms != 0) {
         const auto skew = core.config.flood.clock_skew_max / std::chrono::milliseconds(1);
         const std::uint64_t latest_ms = now.wall.ms + static_cast<std::uint64_t>(skew);
@@ -862,10 +865,11 @@ void Engine::Parts::begin_questions(const SavedState& state, ByteView saved, Now
         constexpr std::uint64_t kDayMs = 86'400'000;
         const std::chrono::milliseconds since_crash(
             std::min(latest_ms - std::min(latest_ms, state.repeats_until_ms), kDayMs));
-        questions.note_incomplete_before(now.monotonic - since_crash);
-        if (saved_epoch)
-            deliverer.restore_questions(saved, *saved_epoch, now.monotonic - since_crash);
+        const Instant restart = now.monotonic - since_crash;
+        questions.note_incomplete_before(restart);
+        is_restored = saved_epoch && deliverer.restore_questions(saved, *saved_epoch, restart);
     }
+    if (!is_restored) questions.note_unconfirmed_before(now.monotonic);
     for (const SavedState::SettledStream& settled : state.streams)
         if ((settled.key.epoch & wire::kLetterEpoch) != 0)
             questions.note(settled.key, settled.highest(), now.monotonic);
@@ -882,6 +886,7 @@ void Engine::Parts::expect_repeats(Now now) {
 // A neighbour remembers a run of this node between the one that saved the state and this one: an
 // older copy of the state was restored, and does not know what that run has delivered.
 void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
+    if (known_epoch == saved_epoch) deliverer.questions().confirm();
     if (!saved_epoch || known_epoch <= *saved_epoch || known_epoch >= first_epoch) return;
     saved_epoch.reset();
     expect_repeats(now);

@@ -14,10 +14,10 @@ namespace hearsay::gossip {
 // tell new questions from repeats without comparing clocks. As bytes:
 //
 //   "hsasked1" | epoch u64 | complete_since i64 | count u64 | entry...
-//   entry: publisher[8] | stream's epoch u64 | number u64 | noted_at i64
+//   entry: publisher[8] | stream's epoch u64 | number u64 | crashed_at_number u64 | noted_at i64
 //
-// Times are nanoseconds of the monotonic clock. The header and each entry have 32 bytes, so none
-// crosses a page, and a write that a kill cuts short leaves each of them whole.
+// Times are nanoseconds of the monotonic clock. A patch that a kill cuts short is harmless: its
+// questions were not delivered yet, and the header, which admits what is forgotten, comes first.
 class DeliveredQuestions {
 public:
     // One for each host of the largest network.
@@ -29,13 +29,18 @@ public:
     // Takes over the record of the last process. False: these bytes are not the whole record of
     // the process with `last_epoch`, and nothing has changed.
     bool restore(ByteView saved, std::uint64_t last_epoch);
+    // The last process has crashed, so all numbers up to the recorded ones may have been delivered.
+    void note_crash();
     void note(const StreamKey& stream, std::uint64_t number, Instant now);
-    // Whether the restored record has this number of the stream, or a higher one.
+    // Whether a process that has crashed had delivered this number of the stream, or a higher one.
     bool was_reached_before(const StreamKey& stream, std::uint64_t number) const;
 
     // Questions that were delivered before then may be missing from the record.
     Instant complete_since() const { return complete_since_; }
     void note_incomplete_before(Instant time);
+    // The same until confirm(), and only for the next process.
+    void note_unconfirmed_before(Instant time);
+    void confirm();
 
     // What has changed since the last call. The first one returns the whole record.
     std::optional<Patch> take_patch();
@@ -45,8 +50,8 @@ private:
         std::uint64_t publisher = 0;
         std::uint64_t epoch = 0;
         std::uint64_t number = 0;
+        std::uint64_t crashed_at_number = 0;
         Instant noted_at;
-        std::uint64_t restored_number = 0;
     };
     struct Slots {
         std::size_t first = 0;  // 0 is the header, and entries count from 1
@@ -60,6 +65,7 @@ private:
 
     std::uint64_t epoch_;
     Instant complete_since_ = Instant::min();
+    Instant unconfirmed_before_ = Instant::min();
     std::vector<Entry> entries_;
     std::optional<Slots> changed_ = Slots{};
 };

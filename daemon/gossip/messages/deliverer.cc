@@ -102,8 +102,10 @@ bool Deliverer::may_be_unrecorded_repeat(const StoredBatch& batch, const Letter&
     return is_older && (!batch.is_age_known || batch.is_history);
 }
 
-void Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {
-    if (questions_.restore(saved, last_epoch)) questions_restored_at_ = start;
+bool Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {
+    if (!questions_.restore(saved, last_epoch)) return false;
+    questions_restored_at_ = start;
+    return true;
 }
 
 void Deliverer::deliver_direct(const Delivery& delivery) {

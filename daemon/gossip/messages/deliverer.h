@@ -58,8 +58,8 @@ public:
         questions_restored_at_.reset();
     }
     // After either call, with the record of questions that the last process has left, if any.
-    // `start` is that of the first run after the crash.
-    void restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start);
+    // `start` is the start that `until_ms` was computed at. False: it is of no use.
+    bool restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start);
     std::uint64_t repeats_until_ms() const { return repeats_until_ms_; }
     // This host may have forgotten that it delivered kept messages that are older.
     void expect_kept_repeats(WallTime now) { kept_repeats_until_ = now; }

@@ -308,7 +308,7 @@ TEST_CASE("back from a daemon crash, a host runs all requests once, whatever clo
             if (one_in(3)) {
                 network.stop_and_wait(1);
                 network.restart(1);
-                network.run_for(random.between(0s, 1s));
+                network.run_for(random.between(300ms, 1s));
             }
             network.kill(1);
             ask_for(random.between(1ms, 2s));
@@ -352,6 +352,29 @@ TEST_CASE("back from a daemon crash, a host remembers an earlier power cut",
     network.run_for(100ms);
     network.restart(1);
     CHECK(service.run_once() == 2);
+}
+
+TEST_CASE("back from a daemon crash, a host does not trust the streams of a restored backup",
+          "[sim][programs][requests]") {
+    const bool has_met_neighbours = GENERATE(false, true);
+    CAPTURE(has_met_neighbours);
+    CrashingService service(ethernet(4, base_seed()), 0, 0);
+    Network& network = service.network;
+    network.stop_and_wait(1);
+    const Kept backup = network.disk(1);
+    network.restart(1);
+    network.run_for(2s);
+    service.hosts.add<Asker>(RequestHistory{0, false, false, 60s});
+    network.run_for(1s);
+    network.stop_and_wait(1);
+    network.disk(1) = backup;
+    network.fabric().set_group(1, has_met_neighbours ? 0 : 1);
+    network.restart(1);
+    network.run_for(1s);
+    service.crash({1}, Stop::crash_members_kept);
+    network.fabric().set_group(1, 0);
+    network.connect(1, network.node(0).at);
+    CHECK(service.run_once() == 1);
 }
 
 TEST_CASE("back from a power cut, a host runs each request once, however datagrams are ordered",

@@ -51,6 +51,10 @@ TEST_CASE("a memory file that others could have written is not read", "[state]")
     const std::string path = folder.path + "/record";
     folder.open().write(0, bytes_of("abcd"));
     SECTION("by its mode") { REQUIRE(chmod(path.c_str(), 0666) == 0); }
+    SECTION("by its size") { std::filesystem::resize_file(path, 2 << 20); }
+    SECTION("by its owner") {
+        if (chown(path.c_str(), geteuid() + 1, getegid()) != 0) return;  // only root can
+    }
     SECTION("as a link") {
         std::filesystem::rename(path, folder.path + "/other");
         std::filesystem::create_symlink("other", path);
@@ -63,7 +67,7 @@ TEST_CASE("a memory file that misses a write is removed", "[state]") {
     if (!folder.is_usable) return;
     MemoryFile file = folder.open();
     file.write(0, bytes_of("abcd"));
-    file.write(SIZE_MAX / 2, bytes_of("past the largest offset"));
+    file.write(INT64_MAX, bytes_of("past the largest offset"));
     file.write(0, bytes_of("efgh"));
     CHECK(std::filesystem::is_empty(folder.path));
 }

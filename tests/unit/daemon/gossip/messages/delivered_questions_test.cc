@@ -37,6 +37,7 @@ TEST_CASE("the record of questions has each stream's highest number, or says wha
     for (std::uint64_t epoch = 1; epoch <= 3; ++epoch) {
         DeliveredQuestions questions(epoch);
         REQUIRE(questions.restore(std::exchange(file, {}), epoch - 1) == (epoch > 1));
+        questions.note_crash();
         const bool has_forgotten = questions.complete_since() != Instant::min();
         CHECK(has_forgotten == (highest.size() > DeliveredQuestions::kStreamsMax));
         std::size_t wrong = 0;
@@ -72,7 +73,8 @@ TEST_CASE("a record of questions that is cut short or of another run is not used
     for (std::size_t size = 0; size < file.size(); ++size)
         CHECK_FALSE(after.restore(ByteView(file).first(size), 7));
     CHECK_FALSE(after.restore(file, 6));
-    CHECK_FALSE(after.was_reached_before(asker_stream(1), 5));
     CHECK(after.restore(file, 7));
+    CHECK_FALSE(after.was_reached_before(asker_stream(1), 5));  // the stop may have been clean
+    after.note_crash();
     CHECK(after.was_reached_before(asker_stream(1), 5));
 }
