@@ -345,8 +345,8 @@ TEST_CASE("back from a daemon crash, a host remembers an earlier power cut",
     network.connect(1, network.node(0).at);
     network.run_for(2s);
     CHECK(service.requests.at(0).runs.at(1) == 1);
-    // The doubt reaches back to the power cut, and no further than clocks may differ.
-    if (pause < 300s) return;
+    // The doubt lasts as long as clocks may differ. A restart without neighbours begins it anew.
+    if (pause < 300s || has_clean_restart) return;
     network.kill(1);
     service.hosts.add<Asker>(request);
     network.run_for(100ms);
