@@ -192,6 +192,9 @@ class Requests(Case):
         self.keeps_ports = True
         a, b = self.network_of("a", "b")
         self.assertEqual(len(b.memory_files()), 1)
+        b.stop()  # after a clean restart the record counts once a neighbour has confirmed the last run
+        b.start()
+        eventually(lambda: alive(a) == alive(b) == {"a", "b"}, "b to be back")
         asker = self.connection(a)
         for _ in range(2):  # the second crash needs the record that the first restart has written
             b.stop(signal.SIGKILL)

@@ -16,8 +16,9 @@ namespace hearsay::gossip {
 //   "hsasked1" | epoch u64 | complete_since i64 | count u64 | entry...
 //   entry: publisher[8] | stream's epoch u64 | number u64 | crashed_at_number u64 | noted_at i64
 //
-// Times are nanoseconds of the monotonic clock. A patch that a kill cuts short is harmless: its
-// questions were not delivered yet, and the header, which admits what is forgotten, comes first.
+// Times are nanoseconds of the monotonic clock. A patch that a kill cuts short cannot make a
+// question run twice: its questions were not delivered yet, and the header, which admits what is
+// forgotten, comes first.
 class DeliveredQuestions {
 public:
     // One for each host of the largest network.
@@ -38,7 +39,8 @@ public:
     // Questions that were delivered before then may be missing from the record.
     Instant complete_since() const { return complete_since_; }
     void note_incomplete_before(Instant time);
-    // The same until confirm(), and only for the next process.
+    // Until confirm(), the saved record counts as incomplete before `time`. This process's own
+    // judgement does not change.
     void note_unconfirmed_before(Instant time);
     void confirm();
 

@@ -97,7 +97,7 @@ bool Deliverer::may_be_unrecorded_repeat(const StoredBatch& batch, const Letter&
         return false;
     if (letter.epoch != 0) return letter.epoch != core_.epoch;
     const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
-    const bool is_older = header.created_ms + skew <= until_ms;
+    const bool is_older = header.created_ms + skew <= repeats_until_ms_;
     if (deliveries_.has_just_restarted(now)) return is_older || batch.predates_join;
     return is_older && (!batch.is_age_known || batch.is_history);
 }

@@ -58,7 +58,7 @@ public:
         questions_restored_at_.reset();
     }
     // After either call, with the record of questions that the last process has left, if any.
-    // `start` is the start that `until_ms` was computed at. False: it is of no use.
+    // `start` is the start that repeats_until_ms() refers to. False: the record is of no use.
     bool restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start);
     std::uint64_t repeats_until_ms() const { return repeats_until_ms_; }
     // This host may have forgotten that it delivered kept messages that are older.

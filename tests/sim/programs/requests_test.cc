@@ -328,7 +328,8 @@ TEST_CASE("back from a daemon crash, a host remembers an earlier power cut",
     const bool has_clean_restart = GENERATE(false, true);
     const Duration pause = GENERATE(1s, 400s);
     CAPTURE(has_clean_restart, pause.count());
-    CrashingService service(ethernet(4, base_seed()), 0, 0);
+    // The asker's clock is ahead by more than the first restart takes, and less than both.
+    CrashingService service(ethernet(4, base_seed()), 1800, 0);
     Network& network = service.network;
     const RequestHistory request{0, false, false, 600s};
     service.hosts.add<Asker>(request);
@@ -341,6 +342,7 @@ TEST_CASE("back from a daemon crash, a host remembers an earlier power cut",
         network.restart(1);
     }
     service.crash({1}, Stop::crash_members_kept);
+    network.run_for(GENERATE(0s, 12s));
     network.fabric().set_group(1, 0);
     network.connect(1, network.node(0).at);
     network.run_for(2s);
