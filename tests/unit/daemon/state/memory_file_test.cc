@@ -38,7 +38,8 @@ TEST_CASE("a memory file gives the next process what was written, once", "[state
     const SharedMemoryFolder folder;
     if (!folder.is_usable) return;
     MemoryFile file = folder.open();
-    CHECK(file.take_former().empty());
+    const Bytes former = file.take_former();
+    CHECK(former.empty());
     file.write(0, bytes_of("abcd"));
     file.write(2, bytes_of("XYZ"));
     CHECK(folder.former() == "abXYZ");
