@@ -97,10 +97,9 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->board.begin(values, now);
     parts_->kept.begin(std::move(kept_before), now);
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
-    if (last_epoch > 0) parts_->saved_epoch = last_epoch;
-    parts_->restore(saved, deliveries, questions, is_first_start, now);
+    parts_->previous_run.restore(saved, deliveries, questions, last_epoch, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
-    parts_->account_restored(now.monotonic);
+    parts_->previous_run.account_restored(now.monotonic);
     if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
     parts_->route_fetcher.begin();
 }

@@ -40,27 +40,6 @@ Core make_core(EngineSetup setup, Now now) {
 constexpr Duration kTrialTime = 300ms;
 constexpr std::size_t kTrialsMax = 4;  // each takes the place of a link
 
-// Calls `visit` with all of the range but what is awaited, which is ascending.
-template <typename Visit>
-void for_others(wire::NumberRange range, std::span<const std::uint64_t> awaited,
-                const Visit& visit) {
-    for (auto seq = std::ranges::lower_bound(awaited, range.first);
-         seq != awaited.end() && *seq <= range.last; ++seq) {
-        if (*seq > range.first) visit({range.first, *seq - 1});
-        if (*seq == range.last) return;
-        range.first = *seq + 1;
-    }
-    visit(range);
-}
-
-// Whether there was anybody who may still have what was delivered.
-bool has_others(const PastDeliveries& past, const SavedState& state, const crypto::NodeId& self) {
-    return !state.members.empty() ||
-           std::any_of(past.arrived.begin(), past.arrived.end(), [&](const auto& batch) {
-               return batch.seq != 0 && batch.stream.publisher != self;
-           });
-}
-
 }  // namespace
 
 Engine::Parts::Parts(EngineSetup setup, Now now)
@@ -89,7 +68,6 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       scan(core, links, handshakes, overlay, beacons, now.monotonic),
       sources({}, core.hash_key),
       last_epoch(core.epoch),
-      first_epoch(core.epoch),
       last_call(now.monotonic) {
     streams.progress().is_running = [this](const StreamKey& key) {
         const std::uint64_t run = wire::run_of(key.epoch);
@@ -525,7 +503,7 @@ void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ac
 }
 
 void Engine::Parts::handle_heartbeat(Link& link, const wire::Heartbeat& heartbeat, Now now) {
-    watch_for_rollback(heartbeat.known_epoch, now);
+    previous_run.watch_for_rollback(heartbeat.known_epoch, now);
     link.handle_heartbeat(heartbeat, now);
     pings.handle_heartbeat(link, heartbeat, now.monotonic);
     repair.handle_known_of_us(link, heartbeat.known_epoch, heartbeat.known_version, now.monotonic);
@@ -822,101 +800,6 @@ void Engine::Parts::enforce_decisions(Now now) {
         if (host == core.self_id && !is_in) pause_dialling(now);
     }
     judge_trials(now);
-}
-
-// ---- over a restart -----------------------------------------------------------------------------
-
-void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, ByteView questions,
-                            bool is_first_start, Now now) {
-    const auto state = decode_state(saved);
-    auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
-    if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
-    deliverer.history().restore_kept(past.value_or(PastDeliveries{}), now);
-    if (past)
-        deliverer.history().restore(*past, has_others(*past, *state, core.self_id), now);
-    else if (!is_first_start)
-        deliverer.history().note_restart(now.monotonic);
-    if (state && core.config.discovery.remember)
-        for (const Whereabouts& member : state->members) overlay.restore(member, now.monotonic);
-    if (!state || !state->has_streams) {
-        const std::optional<std::uint64_t> crashed_epoch = std::exchange(saved_epoch, std::nullopt);
-        if (is_first_start) return;
-        expect_repeats(now);
-        if (crashed_epoch && deliverer.restore_questions(questions, *crashed_epoch, now.monotonic))
-            deliverer.questions().note_crash();
-        return;
-    }
-    deliverer.expect_repeats(state->repeats_until_ms);
-    begin_questions(*state, questions, now);
-    if (past) saved_epoch = past->epoch;
-    restore_streams(*state, now.monotonic);
-}
-
-// After a clean stop. A crash of this run loses the saved streams, so the record of questions
-// begins with them. They lack what was delivered before an earlier crash, and they may be from a
-// backup: see watch_for_rollback().
-void Engine::Parts::begin_questions(const SavedState& state, ByteView saved, Now now) {
-    DeliveredQuestions& questions = deliverer.questions();
-    bool is_restored = false;
-    if (state.repeats_until_ms != 0) {
-        const auto skew = core.config.flood.clock_skew_max / std::chrono::milliseconds(1);
-        const std::uint64_t latest_ms = now.wall.ms + static_cast<std::uint64_t>(skew);
-        // No question lives for a day, and the bound keeps a wild clock from overflowing the time.
-        constexpr std::uint64_t kDayMs = 86'400'000;
-        const std::chrono::milliseconds since_crash(
-            std::min(latest_ms - std::min(latest_ms, state.repeats_until_ms), kDayMs));
-        const Instant restart = now.monotonic - since_crash;
-        questions.note_incomplete_before(restart);
-        is_restored = saved_epoch && deliverer.restore_questions(saved, *saved_epoch, restart);
-    }
-    if (!is_restored) questions.note_unconfirmed_before(now.monotonic);
-    for (const SavedState::SettledStream& settled : state.streams)
-        if ((settled.key.epoch & wire::kLetterEpoch) != 0)
-            questions.note(settled.key, settled.highest(), now.monotonic);
-}
-
-void Engine::Parts::expect_repeats(Now now) {
-    // A publisher's clock may be ahead of ours by as much as is accepted.
-    const auto skew =
-        std::chrono::duration_cast<std::chrono::milliseconds>(core.config.flood.clock_skew_max);
-    deliverer.expect_repeats(now.wall.ms + static_cast<std::uint64_t>(skew.count()), now);
-    deliverer.history().note_restart(now.monotonic);
-}
-
-// A neighbour remembers a run of this node between the one that saved the state and this one: an
-// older copy of the state was restored, and does not know what that run has delivered.
-void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
-    if (known_epoch == saved_epoch) deliverer.questions().confirm();
-    if (!saved_epoch || known_epoch <= *saved_epoch || known_epoch >= first_epoch) return;
-    saved_epoch.reset();
-    expect_repeats(now);
-    deliverer.expect_kept_repeats(now.wall);
-}
-
-// A leaf's filter may have changed meanwhile. Letters that were for others stay so.
-void Engine::Parts::account_restored(Instant now) {
-    streams.reopen(now);
-    if (!core.is_leaf()) return;
-    auto awaited = deliverer.history().awaited();
-    Progress& progress = streams.progress();
-    for (const StreamKey& key : std::set(progress.with_holes()))
-        if ((key.epoch & wire::kLetterEpoch) != 0)
-            for_others({1, progress.find(key)->excused_to}, awaited[key],
-                       [&](const wire::NumberRange& range) { progress.account(key, range); });
-}
-
-void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
-    const auto awaited = deliverer.history().awaited();
-    for (const SavedState::SettledStream& settled : state.streams) {
-        Stream& stream = streams.get(settled.key, now);
-        const auto found = awaited.find(settled.key);
-        const std::span<const std::uint64_t> wanted =
-            found == awaited.end() ? std::span<const std::uint64_t>() : found->second;
-        const auto settle = [&](const wire::NumberRange& range) { streams.settle(stream, range); };
-        if (settled.floor > 0) for_others({1, settled.floor}, wanted, settle);
-        for (const wire::NumberRange& range : settled.ranges) for_others(range, wanted, settle);
-        stream.passed = settled.highest();
-    }
 }
 
 }  // namespace hearsay::gossip

@@ -3,6 +3,7 @@
 #include "daemon/gossip/engine/departure.h"
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/forgetting.h"
+#include "daemon/gossip/engine/previous_run.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
 #include "daemon/gossip/messages/auto_leaf.h"
@@ -40,12 +41,6 @@ struct Engine::Parts {
     }
 
     void begin(Now now);
-    void restore(ByteView saved, const SavedDeliveries& deliveries, ByteView questions,
-                 bool is_first_start, Now now);
-    void expect_repeats(Now now);
-    void restore_streams(const SavedState& state, Instant now);
-    void begin_questions(const SavedState& state, ByteView saved, Now now);
-    void account_restored(Instant now);
     void handle_sealed(const Endpoint& from, ByteView datagram, Now now);
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
                           ByteView plaintext, Now now);
@@ -65,7 +60,6 @@ struct Engine::Parts {
     void judge_trials(Now now);
     void pause_dialling(Now now);
     void enforce_decisions(Now now);
-    void watch_for_rollback(std::uint64_t known_epoch, Now now);
     void handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now);
     void handle_heartbeat(Link& link, const wire::Heartbeat& heartbeat, Now now);
     void handle_close(Link& link, const wire::Close& close, Now now);
@@ -129,6 +123,7 @@ struct Engine::Parts {
     Sweep sweep;
     Scan scan;
     Forgetting forgetting{core, links, membership, overlay};
+    PreviousRun previous_run{core, streams, deliverer, overlay};
     SourceBuckets sources;
     wire::FrameArena arena;
     wire::Bundle bundle;  // scratch
@@ -161,8 +156,6 @@ struct Engine::Parts {
 
     std::uint64_t decided = 0;  // the digest of the decisions that the other parts go by
     std::uint64_t last_epoch = 0;
-    std::uint64_t first_epoch = 0;
-    std::optional<std::uint64_t> saved_epoch;  // of the run whose state this one began with
     Instant last_call;
     bool is_deadline_known = false;   // nothing has changed since `deadline` was found
     std::optional<Instant> deadline;
