@@ -14,6 +14,7 @@ from support.waiting import eventually
 NAMES = ("source", "reader", "c", "d", "e")
 SIZE = 20_000  # far more than all that the hosts tell each other during a test
 JOIN_TIME = 5  # Progress::kJoinTime: until then a new host may take a late message for an old one, and not wait for it
+HEADS_INTERVAL = 5  # Inventory::kInterval
 
 
 def routing(*patterns):
@@ -125,6 +126,10 @@ class Routes(JobsCase):
 
     def test_since_gives_a_gap_when_all_copies_are_lost(self):
         self.start()
+        await_route(self.api, "t/a")
+        # Other hosts hear at once only of a message after a pause. If a slow dial sent that one to the flood, it is not lost.
+        if counter(self.source, "routed_flooded") > 0:
+            time.sleep(HEADS_INTERVAL)
         _, spared = self.publish_routed("t/a", copies=2)
         for host in set(self.hosts) - set(spared):
             host.process.kill()
