@@ -47,3 +47,5 @@ secrets:
 volumes:
   state:
   socket:
+    # In a tmpfs, the daemon's record of delivered requests outlasts a crash of its container while the application runs.
+    driver_opts: {type: tmpfs, device: tmpfs, o: "uid=998,gid=999,mode=0750"}
