@@ -127,7 +127,8 @@ class Routes(JobsCase):
     def test_since_gives_a_gap_when_all_copies_are_lost(self):
         self.start()
         await_route(self.api, "t/a")
-        # Other hosts hear at once only of a message after a pause. If a slow dial sent that one to the flood, it is not lost.
+        # Other hosts hear at once only of a message that follows a pause. If a slow dial flooded
+        # that message, it survives the kill, so pause to get another.
         if counter(self.source, "routed_flooded") > 0:
             time.sleep(HEADS_INTERVAL)
         _, spared = self.publish_routed("t/a", copies=2)
