@@ -5,6 +5,7 @@ services:
     user: "998:999"
     network_mode: host  # so that other machines reach it
     restart: unless-stopped
+    stop_grace_period: 10s  # Docker's default; on podman 4.3, Compose would kill it at once
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

@@ -63,6 +63,7 @@ class Recipes(Case):
         self.assertEqual(fixed, accounts(ROOT / "packaging/debian/hearsay.sysusers"))
         uid, gid = re.search(r"_hearsay:x:(\d+):(\d+)", fixed).groups()
         self.assertIn(f'user: "{uid}:{gid}"', COMPOSE)
+        self.assertRegex(COMPOSE, rf'socket:\n.*\n +driver_opts: .*type: tmpfs.*"uid={uid},gid={gid},')
         self.assertRegex(DAEMONSET, rf"runAsUser: {uid}\s+runAsGroup: {gid}")
 
 
