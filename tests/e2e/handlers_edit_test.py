@@ -1,15 +1,25 @@
 """Files of handlers that are written, spoilt, mended and removed while messages come."""
+import shlex
 import signal
+import sys
 import time
 import unittest
 
 from support.handlers import HandlersCase
-from support.harness import HEARSAY
 from support.slow_api import slow_api
 from support.waiting import eventually
 
 # Runs until the test opens the gate.
 GATED = 'n=$(cat); echo "begin $n" >> $OUT; until [ -e $OUT.gate ]; do sleep 0.1; done; echo "end $n" >> $OUT'
+# A loop is named only if each run takes under a second (docs/decisions/0033). Beside other tests, a `hearsay publish`
+# that is built with a sanitizer takes longer than that to start and end.
+PUBLISH = shlex.join([sys.executable, "-I", "-S", "-c", r"""
+import socket, sys
+api = socket.socket(socket.AF_UNIX)
+api.connect(sys.argv[1])
+api.sendall(b'{"op":"publish","topic":"t","size":1}\nx')
+api.recv(4096)
+"""])
 
 
 class Edits(HandlersCase):
@@ -120,7 +130,7 @@ class Edits(HandlersCase):
         hosts = self.network_of("one", "two", "three")
         services = [self.handlers_at(host) for host in hosts]
         for host, service in zip(hosts, services):
-            service.write("job", f"echo >> $OUT; exec {HEARSAY} --socket {host.folder}/api publish t x")
+            service.write("job", f"echo >> $OUT; exec {PUBLISH} {host.socket}")
             service.start()
         hosts[0].call("publish", b"x", topic="t")
         for service in services:
