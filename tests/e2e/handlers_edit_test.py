@@ -138,7 +138,7 @@ class Edits(HandlersCase):
         eventually(lambda: "a loop" in hosts[0].command("handlers", "--file", f"{hosts[0].folder}/run/status").stderr,
                    "`hearsay handlers` to name it")
         self.assertLess(min(len(service.lines()) for service in services), 100)
-        # Three more runs have two pauses of a second between them. Load can only make that longer.
+        # Three more runs have two pauses of a second between them, unless a run itself takes over a second.
         began = time.monotonic()
         for service, runs in [(service, len(service.lines())) for service in services]:
             eventually(lambda one=service, wanted=runs + 3: len(one.lines()) >= wanted, "three more runs")

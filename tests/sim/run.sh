@@ -4,7 +4,7 @@
 #   --seed S    everything from this seed: what a failure prints
 #   --seeds N   so many random fault plans instead of 200, and load plans, churn plans and stories instead of 16; with --seed S: S and the following
 #   --nodes N   in networks of N nodes instead of 2 to 11; a failure needs it again to be replayed
-#   --long      2,000 random fault plans, 500 each of load plans, churn plans and stories of programs, and 20,000 node-hours; takes hours
+#   --long      2,000 random fault plans, 500 each for load, churn, programs and routes, and 20,000 node-hours; takes hours
 #   --scale N   one network of N nodes; prints how well it does; --loss: half of it is killed at once as
 #               soon as it has formed, and the other phases are left out
 #   --quality   copies, repairs, hops and times of messages, beside those in tests/sim/quality.txt
