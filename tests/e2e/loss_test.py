@@ -6,7 +6,7 @@ import unittest
 
 from support.bad_days import come_back, findings, link, switch_off
 from support.handlers import HandlersCase
-from support.harness import alive
+from support.harness import JOIN_TIME, alive
 from support.python_client import hearsay
 from support.subscriber import Subscriber
 from support.waiting import eventually
@@ -38,6 +38,7 @@ class Loss(HandlersCase):
         handlers.write("job", "true")
         handlers.begin()
         eventually(lambda: self.b.call("status")["api"]["subscribers"] > len(readers) + 2, "the handlers")
+        time.sleep(JOIN_TIME)
         self.b.process.send_signal(signal.SIGSTOP)
         eventually(lambda: "beta" not in alive(self.a) and not self.a.call("links")["links"], "beta to be cut off")
         self.publish_and_let_expire()

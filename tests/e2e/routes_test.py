@@ -6,14 +6,13 @@ import time
 import unittest
 
 from support.api import Refused
-from support.harness import alive, key_of
+from support.harness import JOIN_TIME, alive, key_of
 from support.jobs import JobsCase, publish
 from support.routes import await_route, repeat_until_routed, routed_count
 from support.waiting import eventually
 
 NAMES = ("source", "reader", "c", "d", "e")
 SIZE = 20_000  # far more than all that the hosts tell each other during a test
-JOIN_TIME = 5  # Progress::kJoinTime: until then a new host may take a late message for an old one, and not wait for it
 HEADS_INTERVAL = 5  # Inventory::kInterval
 
 
