@@ -17,7 +17,7 @@ namespace hearsay::host {
 // What the daemon keeps between runs, in node.state_dir (0700):
 //     identity   the key (crypto/identity.h)
 //     network    the token of the network, one line of text
-//     epoch      the last one used; always written before an epoch is used
+//     epoch      that of the last start, written before it is used
 //     members    those to dial after a restart
 //     settled    Engine::save() of a clean stop; deleted as soon as it has been read, so that a
 //                crash is seen
