@@ -54,7 +54,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: folders  # a new hostPath belongs to root
-          image: hearsay:0.4.0
+          image: hearsay:0.5.0
           command:
             - sh
             - -ec
@@ -74,7 +74,7 @@ spec:
             - {name: socket, mountPath: /run/hearsay}
       containers:
         - name: hearsay
-          image: hearsay:0.4.0
+          image: hearsay:0.5.0
           # Joins, and is retried until that succeeds. On a node that has joined already it changes nothing.
           startupProbe:
             exec:
