@@ -151,6 +151,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
     if (changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed ||
         event.kind == gossip::EventKind::member_recalled ||
+        event.kind == gossip::EventKind::sync_changed ||
         event.kind == gossip::EventKind::requests_missed)
         return;
     const std::string line = event_line(event, messaging_.names(), now().wall);

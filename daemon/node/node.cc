@@ -120,6 +120,10 @@ std::vector<const gossip::Value*> Node::values() const {
     return parts_->engine->values(Loop::both());
 }
 
+gossip::SyncStatus Node::sync() const {
+    return parts_->engine ? parts_->engine->sync() : gossip::SyncStatus{};
+}
+
 bool Node::has_used_key(const crypto::NodeId& host, const std::string& key) const {
     return parts_->engine && parts_->engine->has_used_key(host, key);
 }

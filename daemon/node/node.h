@@ -28,6 +28,7 @@ public:
     // In a few words, for the service manager: members and links.
     std::string summary() const;
     gossip::Snapshot snapshot() const override;
+    gossip::SyncStatus sync() const override;
     NodeFacts facts() const override;
     const config::Config& config() const override;
     os::Log& log();

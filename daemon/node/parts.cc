@@ -673,6 +673,7 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         case EventKind::value_changed:
         case EventKind::member_recalled:
         case EventKind::requests_missed:
+        case EventKind::sync_changed:
             return;
         case EventKind::member_joined:
             are_members_dirty = true;

@@ -548,6 +548,8 @@ std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
     return parts_->board.unset(key, now);
 }
 
+SyncStatus Engine::sync() const { return {}; }
+
 // Who was forgotten says nothing any more, and what a program held ends with its host.
 bool Engine::has_used_key(const crypto::NodeId& host, const std::string& key) const {
     return parts_->board.has_record(host, key);

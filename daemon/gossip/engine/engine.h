@@ -17,6 +17,7 @@
 #include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/told/sync.h"
 #include "daemon/gossip/told/value.h"
 #include "wire/codec.h"
 
@@ -52,6 +53,7 @@ struct EngineSetup {
     Bytes questions;  // what take_questions_patch() built in the last run; or empty
     std::optional<std::uint64_t> roll_since_day;  // what each new neighbour is asked for
     bool is_first_start = false;       // nothing was ever delivered with this state
+    bool expects_others = false;       // it has joined by a token, or remembers other hosts
     std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
 };
@@ -189,6 +191,7 @@ public:
     std::optional<Instant> next_deadline() const;
     Snapshot snapshot(Now now) const;
     DiscoverySnapshot discovery(Now now) const;
+    SyncStatus sync() const;
     // Cheap parts of the snapshot.
     bool is_clock_skewed() const;  // further from the neighbours' than they accept
     std::size_t link_count() const;

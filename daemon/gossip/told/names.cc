@@ -2,6 +2,7 @@
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/told/sync.h"
 
 // What the API and the command call the states and reasons of the protocol: the enumerators.
 namespace hearsay::gossip {
@@ -24,6 +25,8 @@ std::string_view name_of(EventKind kind) {
             return "member_recalled";
         case EventKind::requests_missed:
             return "requests_missed";
+        case EventKind::sync_changed:
+            return "sync_changed";
         case EventKind::link_up:
             return "link_up";
         case EventKind::link_lost:
@@ -86,6 +89,20 @@ std::string_view name_of(MemberState state) {
             return "failed";
         case MemberState::left:
             return "left";
+    }
+    return {};
+}
+
+std::string_view name_of(SyncStage stage) {
+    switch (stage) {
+        case SyncStage::searching:
+            return "searching";
+        case SyncStage::syncing:
+            return "syncing";
+        case SyncStage::isolated:
+            return "isolated";
+        case SyncStage::current:
+            return "current";
     }
     return {};
 }

@@ -67,6 +67,8 @@ struct Delivery {
     // later reader: when the flood would have brought it. It is not for readers that began after
     // that.
     Instant spared_at = Instant::max();
+    // For an ordered reader: it has already had a later message of this publisher.
+    bool is_out_of_order = false;
 
     // Encoded: headers.h.
     ByteView headers() const {
@@ -119,6 +121,7 @@ enum class EventKind : std::uint8_t {
     messages_missed,  // `missed`, published by `member`, have not arrived and nobody offers them
     member_recalled,  // a record of the past has added or changed `member`; for the host alone
     requests_missed,  // requests or replies of `member` have not arrived; for the host alone
+    sync_changed,     // Engine::sync() returns something else; for the host alone
 };
 
 std::string_view name_of(EventKind kind);

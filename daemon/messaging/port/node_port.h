@@ -16,6 +16,7 @@
 #include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/told/sync.h"
 #include "daemon/gossip/told/value.h"
 
 namespace hearsay::host {
@@ -55,6 +56,8 @@ public:
     virtual const config::Config& config() const = 0;
     // Without a network: only self, no links.
     virtual gossip::Snapshot snapshot() const = 0;
+    // Whether this host has caught up. Without a network there is nothing to catch up with.
+    virtual gossip::SyncStatus sync() const = 0;
     // Who keeps the network, who belongs to it and who may say what; empty without a network.
     virtual gossip::KeepingSnapshot keeping() const = 0;
     // All that are on the roll, members or not.

@@ -125,6 +125,8 @@ public:
     }
     std::optional<Refusal> withdraw(const crypto::Uid&) override { return call("withdraw"); }
     gossip::Snapshot expected_hosts() const override { return snapshot(); }
+    gossip::SyncStatus sync() const override { return sync_status; }
+    gossip::SyncStatus sync_status;
     bool has_used_key(const crypto::NodeId& host, const std::string& key) const override {
         return host == node_status.id && own_values.contains(key);
     }
