@@ -61,6 +61,10 @@ enum class Extra : std::uint8_t {
     // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
     // also says that its sender passes a presence on as a chunk only while it lists it as living.
     past_record = 52,
+    // Whether a host has caught up (gossip::SyncState). The bit of the first stands for all three.
+    sync_levels = 57,
+    catalog_request = 58,
+    catalog_page = 59,
     segment = 60,         // only on a direct link: wire/direct.h
     routed_segment = 61,  // the same, of a routed batch
 };
@@ -75,7 +79,7 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
     bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints) |
-    bit_of(Extra::request_numbers) | bit_of(Extra::past_record);
+    bit_of(Extra::request_numbers) | bit_of(Extra::past_record) | bit_of(Extra::sync_levels);
 // In Extra::hints: the ack may wait 50 ms instead of 5.
 inline constexpr std::uint8_t kHintAckMayWait = 1;
 // Likewise: the packet before was a size probe, whose absence is no loss.

@@ -211,7 +211,7 @@ void Node::Parts::arm_timer() {
 // ---- start, leaving and stop; what is saved -----------------------------------------------------
 
 // Precondition: network is set, and no engine is there.
-void Node::Parts::start_engine() {
+void Node::Parts::start_engine(bool is_joining) {
     StateFolder::Saved saved = state.take_saved();
     gossip::EngineSetup setup;
     setup.config = config.gossip();
@@ -235,6 +235,12 @@ void Node::Parts::start_engine() {
     saved_roll = state.hosts();
     roll = Roll(saved_roll);
     setup.roll_since_day = roll.last_day();
+    setup.last_seen_hosts = roll.last_seen();
+    // A network begins on the host with its admin key, so any other has got its token from a host.
+    const config::Discovery& discovery = config.discovery;
+    const bool searches = discovery.beacon || !discovery.scan.empty();
+    setup.expects_others =
+        !keeper && (is_joining || !discovery.seeds.empty() || (saved.is_first_start && searches));
     name = node_name(config);
     setup.self = {name, tags, software_name(), sockets.port()};
     setup.saved = std::move(saved.bytes);
@@ -410,7 +416,7 @@ std::optional<Refusal> Node::Parts::enter(crypto::Network entered) {
     if (network) return refusals::kAlreadyInNetwork;
     if (!state.save_network(entered)) return refusals::kCannotWriteState;
     network = std::move(entered);
-    start_engine();
+    start_engine(true);
     return std::nullopt;
 }
 
@@ -458,7 +464,7 @@ void Node::Parts::finish_move() {
     network = std::move(next.network);
     if (!trust.changed_by.empty())
         node.set_trust({trust.is_pinned, {}});  // root has chosen this one
-    start_engine();
+    start_engine(true);
     if (next.keeper) engine->follow_keeper(*next.keeper, Loop::both());
     for (const Endpoint& at : next.members) add_candidate(at, gossip::LearntFrom::remembered);
 }

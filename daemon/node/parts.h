@@ -45,7 +45,7 @@ struct Node::Parts {
     void arm_timer();
 
     // Start and stop.
-    void start_engine();
+    void start_engine(bool is_joining = false);
     void begin_leaving(bool is_for_good);
     void finish_leaving();
     void save_members();

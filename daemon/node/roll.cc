@@ -91,6 +91,14 @@ std::uint64_t Roll::last_day() const {
     return day;
 }
 
+std::vector<crypto::NodeId> Roll::last_seen() const {
+    const std::uint64_t day = last_day();
+    std::vector<crypto::NodeId> ids;
+    for (const auto& [id, host] : hosts_)
+        if (host.day + 1 >= day && !host.is_replaced) ids.push_back(id);
+    return ids;
+}
+
 std::vector<Bytes> Roll::offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const {
     std::set<crypto::NodeId> living;
     for (const gossip::MemberSnapshot& member : snapshot.members)

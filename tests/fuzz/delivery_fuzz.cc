@@ -2,7 +2,8 @@
 #include "daemon/gossip/messages/congestion.h"
 #include "daemon/gossip/messages/mixing.h"
 #include "daemon/gossip/overlay/sites.h"
-#include "daemon/gossip/statements/failure_reports.h"
+#include "daemon/gossip/statements/member_catalog.h"
+#include "daemon/gossip/statements/sync_state.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
@@ -19,6 +20,8 @@ public:
         stage_.add_member(4);
         stage_.add_tracking_link(2);
         stage_.add_tracking_link(3, true);
+        sync_.begin(
+            {}, true, [](const crypto::NodeId&) { return false; }, kStart);
     }
 
     void run() {
@@ -33,6 +36,7 @@ public:
                 INSIST(extra != wire::Extra::heads || decode_heads(bytes));
                 INSIST(extra != wire::Extra::inquiry || decode_inquiry(bytes));
                 INSIST(extra != wire::Extra::listing || decode_listing(bytes));
+                INSIST(extra != wire::Extra::catalog_page || CatalogPage::decode(bytes));
             }
     }
 
@@ -119,6 +123,18 @@ private:
         reports_.handle_extra(from, wire::Extra::failures, damaged(failure), now);
         reports_.handle_extra(from, wire::Extra::living_digest, damaged(Bytes(9, 1)), now);
         reports_.handle_extra(from, wire::Extra::living_buckets, damaged(Bytes(512, 1)), now);
+        exchange_catalogs(from, after(elapsed_));
+    }
+
+    void exchange_catalogs(Link& from, Now now) {
+        const auto catalog = static_cast<std::uint8_t>(any_id());
+        const CatalogRequest request{catalog, any_id(), any_number(), any_number()};
+        const CatalogEntry entry{any_number(), any_number()};
+        const CatalogPage page{catalog, any_id(), std::vector(32 * std::size_t{any_id()}, entry)};
+        sync_.handle_extra(from, wire::Extra::sync_levels, damaged(Bytes(5, program_.byte())), now);
+        sync_.handle_extra(from, wire::Extra::catalog_request, damaged(request.encode()), now);
+        sync_.handle_extra(from, wire::Extra::catalog_page, damaged(page.encode()), now);
+        sync_.handle_timeout(now);
     }
 
     void receive(std::uint64_t seq) {
@@ -148,6 +164,12 @@ private:
     Mixing mixing_{stage_.core,    stage_.links,      stage_.store,
                    stage_.streams, stage_.membership, stage_.keeping};
     FailureReports reports_{stage_.core, stage_.links, stage_.membership};
+    MemberCatalog members_{stage_.core, stage_.records, stage_.membership, reports_,
+                           stage_.keeping};
+    SyncState sync_{stage_.core,
+                    stage_.links,
+                    stage_.membership,
+                    {&members_, &stage_.keeping, &members_, &stage_.kept}};
     Sites sites_{stage_.core, stage_.links, stage_.membership};
     StreamKey stream_{node_of(5), kEpoch};
     std::set<std::uint64_t> received_;

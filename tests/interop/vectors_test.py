@@ -164,6 +164,13 @@ class Mixed(unittest.TestCase):
         self.assertEqual(records.Presence.decoded(self.vectors["presence"]).features, records.READS_MIXED)
 
 
+class Catalogs(unittest.TestCase):
+    def test_a_request_and_its_page(self):
+        vectors = vector_file.read("catalogs.txt")
+        self.assertEqual(frames.catalog_request(2, 7, 1000, 5), vectors["request"])
+        self.assertEqual(frames.catalog_page(2, 7, [(3, 6400, 9)]), vectors["page"])
+
+
 class RequestNumbers(unittest.TestCase):
     def test_two_ranges(self):
         self.assertEqual(frames.request_numbers(s(0, 32), 1 << 63 | 1000, [(1, 1), (7, 300)]),

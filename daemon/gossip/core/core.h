@@ -13,6 +13,7 @@
 #include "daemon/gossip/core/outbox.h"
 #include "daemon/gossip/told/counters.h"
 #include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/sync.h"
 #include "wire/codec.h"
 
 namespace hearsay::gossip {
@@ -82,6 +83,7 @@ struct Core {
     bool has_quiet_publishers = false;  // links keep queues shorter then: DelayWindow
     std::uint64_t message_bytes = 0;    // of all publishers, stored here so far; see Congestion
     SiteRoutes sites{};
+    SyncStatus sync{};           // see SyncState
     bool is_auto_leaf = false;   // see AutoLeaf
     bool was_auto_leaf = false;  // now or earlier in this process
 

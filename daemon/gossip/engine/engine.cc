@@ -90,6 +90,8 @@ Engine::Engine(EngineSetup setup, Now now) {
     const Bytes values = std::move(setup.values);
     KeptRecords kept_before = std::move(setup.kept);
     const bool has_lost_kept = setup.has_lost_kept;
+    std::vector<crypto::NodeId> remembered = std::move(setup.last_seen_hosts);
+    const bool expects_others = setup.expects_others;
     parts_ = std::make_unique<Parts>(std::move(setup), now);
     parts_->roll_since_day = roll_since_day;
     parts_->keeping.begin(std::move(keeping), now);
@@ -100,6 +102,11 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->previous_run.restore(saved, deliveries, questions, last_epoch, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
     parts_->previous_run.account_restored(now.monotonic);
+    if (remembered.empty())
+        for (const Whereabouts& member : parts_->overlay.remembered())
+            remembered.push_back(member.id);
+    parts_->sync.begin(std::move(remembered), expects_others,
+                       std::bind_front(&Engine::is_unlisted, this), now.monotonic);
     if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
     parts_->route_fetcher.begin();
 }
@@ -168,6 +175,8 @@ Outputs Engine::finish(Now now) {
             parts_->deliverer.history().note_withdrawn(event.id.uid);
     return outputs;
 }
+
+SyncStatus Engine::sync() const { return parts_->core.sync; }
 
 std::optional<Instant> Engine::next_deadline() const {
     if (parts_->is_due_now || !parts_->core.outbox.has_room()) return parts_->last_call;
@@ -497,7 +506,7 @@ void Engine::set_pass(Bytes pass, Now now) {
 KeepingSnapshot Engine::keeping() const {
     KeepingSnapshot snapshot = parts_->keeping.snapshot();
     parts_->secrets.describe(snapshot);
-    snapshot.has_compared = parts_->kept.has_compared();
+    snapshot.has_compared = parts_->sync.has_compared();
     return snapshot;
 }
 
@@ -512,6 +521,7 @@ bool Engine::forget(const crypto::NodeId& member, Now now) {
     parts_->begin(now);
     parts_->is_due_now = true;
     if (member == parts_->core.self_id) return false;
+    parts_->sync.hurry();
     if (parts_->membership.find(member) != nullptr) return parts_->forgetting.forget(member, 0);
     // An epoch is the time of a start, so any later start of that host outweighs this.
     parts_->forgetting.forget_absent(member, now.wall.ms, 0);
@@ -547,8 +557,6 @@ std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
     parts_->departure.note_statement(now.monotonic);
     return parts_->board.unset(key, now);
 }
-
-SyncStatus Engine::sync() const { return {}; }
 
 // Who was forgotten says nothing any more, and what a program held ends with its host.
 bool Engine::has_used_key(const crypto::NodeId& host, const std::string& key) const {

@@ -177,6 +177,7 @@ void Engine::Parts::handle_timeout(Now now) {
     failure_reports.handle_timeout(now.monotonic);
     forgetting.handle_timeout(now.monotonic);
     intake.handle_timeout(now.monotonic);
+    sync.handle_timeout(now);
     keeping.handle_timeout(now);
     secrets.handle_timeout(now.monotonic);
     board.handle_timeout(now);
@@ -318,6 +319,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, intake.next_deadline());
     next = earliest(next, pings.next_deadline());
     next = earliest(next, failure_reports.next_deadline());
+    next = earliest(next, sync.next_deadline());
     next = earliest(next, keeping.next_deadline());
     next = earliest(next, secrets.next_deadline());
     next = earliest(next, board.next_deadline());
@@ -577,6 +579,7 @@ void Engine::Parts::handle_close(Link& link, const wire::Close& close, Now now) 
 void Engine::Parts::handle_closed(Instant now) {
     for (ClosedLink& closed : links.take_closed()) {
         keeping.handle_link_down(closed.slot);
+        sync.handle_link_down(closed.slot);
         filters.handle_link_down(closed.slot);
         if (trials.erase(closed.id) != 0) continue;  // nobody has heard of it
         repair.handle_link_down(closed.slot);
@@ -650,6 +653,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     gaps.handle_link_up(now.monotonic);
     sweep.handle_link_up(now.monotonic);
     forgetting.handle_link_up(link);
+    sync.handle_link_up(now);
     Event event;
     event.kind = EventKind::link_up;
     event.member = id;
@@ -690,6 +694,7 @@ void Engine::Parts::watch_clock(Now now) {
             membership.own().assert_alive(now.monotonic);
         board.handle_clock_change(*step_ms, now);
         kept.handle_clock_change(now);
+        sync.handle_clock_change(now.monotonic);
     }
     if (!is_skewed || now.monotonic < clock_told_at) return;
     clock_told_at = now.monotonic + kAgainAfter;
@@ -716,6 +721,8 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         return failure_reports.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::roll_wanted || extra == wire::Extra::roll)
         return handle_roll(link, extra, bytes);
+    if (extra >= wire::Extra::sync_levels && extra <= wire::Extra::catalog_page)
+        return sync.handle_extra(link, extra, bytes, now);
     if (extra == wire::Extra::past_record) return handle_past_record(link, bytes, now);
     if (extra == wire::Extra::routes) return overlay.handle_routes(link, bytes, now.monotonic);
     if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
@@ -730,6 +737,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     board.handle_link_up(link, now);
     kept.handle_link_up(link, now);
     failure_reports.handle_link_up(link, now.monotonic);
+    sync.hurry();
     if (roll_since_day && link.reads(wire::Extra::roll_wanted)) {
         Bytes day;
         ByteWriter(day).u64(*roll_since_day);

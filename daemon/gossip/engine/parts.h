@@ -26,7 +26,9 @@
 #include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/failure_reports.h"
 #include "daemon/gossip/statements/keeping.h"
+#include "daemon/gossip/statements/member_catalog.h"
 #include "daemon/gossip/statements/secrets.h"
+#include "daemon/gossip/statements/sync_state.h"
 
 namespace hearsay::gossip {
 
@@ -99,6 +101,8 @@ struct Engine::Parts {
     Secrets secrets;
     Board board;
     Kept kept;
+    MemberCatalog member_catalog{core, records, membership, failure_reports, keeping};
+    SyncState sync{core, links, membership, {&member_catalog, &keeping, &board, &kept}};
     Tree tree;
     Backpressure backpressure;
     Fetch fetch;

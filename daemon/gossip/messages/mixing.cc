@@ -12,7 +12,11 @@ bool Mixing::has_older_member() const {
     });
 }
 
+// It begins when this host knows the members and what they read, and does not pause for a later
+// exchange, which would make copies of all mixed batches.
 bool Mixing::is_on(Instant now) {
+    has_begun_ |= !is_catching_up(core_.sync.values);
+    if (!has_begun_) return false;
     if (now - looked_at_ >= kLookPause) {
         looked_at_ = now;
         has_older_ = has_older_member();
@@ -22,7 +26,7 @@ bool Mixing::is_on(Instant now) {
                    member.has_flag(wire::kFlagLeaf);
         });
     }
-    return !has_older_ && now - membership_.own().started() >= kSettleTime;
+    return !has_older_;
 }
 
 std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {

@@ -25,8 +25,6 @@ namespace hearsay::gossip {
 // kCopiedMessagesMax messages or kCopiedBytesMax bytes.
 class Mixing {
 public:
-    // A node that has just started may not know the other members yet.
-    static constexpr Duration kSettleTime = std::chrono::seconds(1);
     // A look at the members takes time in their number. Copies make up for a late one.
     static constexpr Duration kLookPause = std::chrono::milliseconds(100);
     // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
@@ -85,6 +83,7 @@ private:
     Streams& streams_;
     const Membership& membership_;
     Keeping& keeping_;
+    bool has_begun_ = false;
     bool has_older_ = false;
     bool has_leaf_ = false;
     Instant looked_at_{};

@@ -154,15 +154,17 @@ bool Board::can_listen() const {
 // outweighs nothing.
 void Board::begin_listening(Now now) {
     constexpr std::uint64_t kAgeMs = whole_ms(kLifetime - kSweepPause);
-    if (has_listened_ || listen_until_ || !can_listen()) return;
-    listen_until_ = now.monotonic + kListen;
+    if (has_listened_ || is_listening_ || !can_listen()) return;
+    is_listening_ = true;
     for (const SignedValue* value : table_.of(core_.self_id))
         if (value->says.is_set && value->says.version + kAgeMs < now.wall.ms)
             sign(value->says, now.wall.ms - kAgeMs, now);
 }
 
+// It ends once the values of a neighbour are here, or have stopped coming, and its clock is known.
 void Board::end_listening(Now now) {
-    listen_until_.reset();
+    if (is_catching_up(core_.sync.values) || !links_.clock_offset_ms()) return;
+    is_listening_ = false;
     has_listened_ = can_listen();
     sign_at_ = now.monotonic;
 }
@@ -246,7 +248,7 @@ void Board::tell_event(const Value& value) {
 }
 
 void Board::handle_timeout(Now now) {
-    if (listen_until_ && *listen_until_ <= now.monotonic) end_listening(now);
+    if (is_listening_) end_listening(now);
     if (sign_at_ && *sign_at_ <= now.monotonic) sign_again(now);
     if (save_at_ && *save_at_ <= now.monotonic) {
         save_at_.reset();
@@ -257,7 +259,7 @@ void Board::handle_timeout(Now now) {
 }
 
 std::optional<Instant> Board::next_deadline() const {
-    const auto own = earliest(earliest(sign_at_, listen_until_), save_at_);
+    const auto own = earliest(sign_at_, save_at_);
     return earliest(own, earliest(comparison_.next_deadline(), sweep_at_));
 }
 
@@ -282,6 +284,18 @@ bool Board::tell_digest(Link& link, bool /*wants_answer*/) {
 void Board::send_differing(Link& link, std::size_t bucket, std::uint64_t parts) {
     for (const SignedValue* value : table_.sums().list(bucket, parts))
         if (!link.queue_extra(wire::Extra::value, value->encode())) return;
+}
+
+// The table also holds what has expired or been forbidden since it came, which others refuse.
+std::vector<CatalogEntry> Board::offered(std::size_t bucket, Now now) const {
+    std::vector<CatalogEntry> entries;
+    for (const SignedValue* const value : table_.sums().list(bucket, UINT64_MAX)) {
+        const Value& says = value->says;
+        if (!is_over(says, now.wall) && !is_ahead(says, now.wall) &&
+            !keeping_.refusal(says.host, config::acl_topic_of_key(says.key)))
+            entries.push_back(CatalogEntry::of(bucket, place_hash_of(says), says.version));
+    }
+    return entries;
 }
 
 void Board::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now) {
@@ -334,8 +348,6 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     if (!is_valid) return core_.count(Counter::refused_values);
     const SignedValue* known = table_.find(value.says.host, value.says.key);
     if (known != nullptr && known->says.version >= value.says.version) return;
-    if (listen_until_ && value.says.version < core_.started_wall.ms)
-        listen_until_ = now.monotonic + kListen;  // there may be more
     if (value.says.host == core_.self_id) return answer_for_us(std::move(value), now);
     while (known == nullptr && table_.bytes() >= kBytesMax) {
         const Value* const evicted = value_to_evict_for(value.says.host);

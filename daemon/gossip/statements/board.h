@@ -23,7 +23,7 @@ namespace hearsay::gossip {
 // What is new goes to every neighbour at once. What was missed is found by a Comparison.
 //
 // Bounds: kOwnMax keys of one host, kRecordsMax with those it has unset, kBytesMax in all.
-class Board final : private Compared {
+class Board final : public Catalog, private Compared {
 public:
     static constexpr Duration kLifetime = std::chrono::hours(1);
     static constexpr Duration kSignAgain = std::chrono::minutes(25);
@@ -38,7 +38,6 @@ public:
                                               .buckets_together = 16,
                                               .tell_again = std::chrono::milliseconds(200),
                                               .tell_again_max = std::chrono::seconds(10)};
-    static constexpr Duration kListen = Comparison::kQuickRounds * kTerms.tell_again;
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kSweepPause = std::chrono::minutes(1);
 
@@ -113,6 +112,8 @@ private:
     Sums part_sums(std::size_t bucket) const override { return table_.sums().of_parts(bucket); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
+    std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
+    bool agrees_with(const Link& link) const override { return comparison_.agrees_with(link); }
     void handle_value(Link& from, ByteView bytes, Now now);
 
     Core& core_;
@@ -129,7 +130,7 @@ private:
     std::set<std::string> daemon_keys_;  // ValueOrder::is_of_daemon
     Places routing_news_;
     bool has_listened_ = false;
-    std::optional<Instant> listen_until_;
+    bool is_listening_ = false;
     bool is_save_due_ = false;
 };
 

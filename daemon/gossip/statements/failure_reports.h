@@ -36,9 +36,10 @@ public:
     void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Instant now);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
+    bool is_compared_with(const Link& link) const override;
+    bool agrees_with(const Link& link) const { return comparison_.agrees_with(link); }
 
 private:
-    bool is_compared_with(const Link& link) const override;
     std::uint64_t digest(const Link&) const override { return membership_.living().digest(); }
     Sums bucket_sums(const Link&) const override { return membership_.living().buckets(); }
     bool tell_digest(Link& link, bool wants_answer) override;

@@ -231,6 +231,20 @@ void Keeping::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now no
 
 bool Keeping::is_compared_with(const Link& link) const { return keeper_ && link.reads_extras(); }
 
+// No number says which of two decisions wins, so each is a subject of its own. A neighbour that
+// lists the loser gets the winner from this host, and lists that the next time.
+std::vector<CatalogEntry> Keeping::offered(std::size_t bucket, Now /*now*/) const {
+    std::vector<CatalogEntry> entries;
+    for (const SignedDecision* const decision : decisions_.list(std::uint64_t{1} << bucket))
+        entries.push_back(
+            CatalogEntry::of(bucket, ByteReader(decision->signature.view()).u64(), 0));
+    return entries;
+}
+
+bool Keeping::ignores(const Link& link) const {
+    return follows_[link.slot()] && follows_[link.slot()] != keeper_;
+}
+
 bool Keeping::tell_digest(Link& link, bool wants_answer) {
     Bytes said;
     ByteWriter writer(said);
@@ -608,8 +622,8 @@ void Keeping::look_who_has_come(Now now) {
     if (decisions_.is_closed())
         return sign(Deciding(decisions_, admitted_to_list(), now.wall.ms).list_seen(), now);
     bool has_changed = seen_.note(membership_, now.wall);
-    // Just after a start, the oldest servers are as absent as the oldest pods.
-    if (now.monotonic - membership_.own().started() >= Membership::kHearsayTime)
+    // Until this host knows the members, the oldest servers are as absent as the oldest pods.
+    if (core_.sync.members == SyncStage::current && links_.size() > 0)
         has_changed |= seen_.evict(membership_, now.wall);
     if (has_changed) save_at_ = save_at_.value_or(now.monotonic + kSavePause);
 }

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "daemon/gossip/statements/catalog.h"
 #include "daemon/gossip/statements/checks.h"
 #include "daemon/gossip/statements/comparison.h"
 #include "daemon/gossip/statements/deciding.h"
@@ -26,7 +27,7 @@ namespace hearsay::gossip {
 // that it was let in.
 //
 // Where nothing was decided nobody is judged, and a message costs nothing more.
-class Keeping final : private Compared {
+class Keeping final : public Catalog, private Compared {
 public:
     static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::hashes,
                                               .parts = std::nullopt,
@@ -62,7 +63,9 @@ public:
     const std::optional<crypto::NodeId>& keeper() const { return keeper_; }
     const crypto::Signer* keeper_signer() const { return signer_; }  // null: not kept here
     // Neither has a decision that the other lacks, as far as this host can know.
-    bool agrees_with(const Link& link) const { return !keeper_ || comparison_.agrees_with(link); }
+    bool agrees_with(const Link& link) const override {
+        return !keeper_ || comparison_.agrees_with(link);
+    }
     KeepingSnapshot snapshot() const;
     Standing own_standing() const;
     // Its messages are taken.
@@ -115,6 +118,8 @@ private:
     Sums bucket_sums(const Link&) const override { return decisions_.bucket_hashes(); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
+    std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
+    bool ignores(const Link& link) const override;
     bool may_have_list(const Link& link) const;
     bool lead_with_admission(Link& link) const;
     void serve(Link& link) const;

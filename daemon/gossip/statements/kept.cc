@@ -195,15 +195,27 @@ bool Kept::has_decisions_of(const Link& link, Instant now) const {
     return keeping_.agrees_with(link) || now - link.opened_at >= kDecisionsFirst;
 }
 
-// A neighbour that has nothing to compare counts only after a better one has had time to link.
-bool Kept::has_caught_up_with(const Link& link, Instant now) const {
-    const Duration linked_for = now - link.opened_at;
-    if (linked_for >= kComparedAfter) return true;
-    if (!link.reads_extras() || link.service() != Link::Service::all)
-        return linked_for >= kDecisionsFirst;
-    if (!link.reads(wire::Extra::reads) || !keeping_.agrees_with(link)) return false;
-    if (!is_compared_with(link)) return linked_for >= kDecisionsFirst;
+bool Kept::agrees_with(const Link& link) const {
     return comparison_.agrees_with(link) && courier_.is_idle() && checks_.size() == 0;
+}
+
+std::vector<CatalogEntry> Kept::offered(std::size_t bucket, Now /*now*/) const {
+    std::vector<CatalogEntry> entries;
+    for (const KeptStatement* const statement : shelf_.sums().list(bucket, UINT64_MAX)) {
+        const KeptName name = statement->name();
+        entries.push_back(CatalogEntry::of(bucket, kept_place_hash(name.place), name.version));
+    }
+    return entries;
+}
+
+std::vector<CatalogEntry> Kept::known(std::size_t bucket, Now now) const {
+    std::vector<CatalogEntry> entries = offered(bucket, now);
+    for (const KeptName& name : refused_) {
+        const std::uint64_t place = kept_place_hash(name.place);
+        if (SumTree<KeptStatement>::bucket_of(place) == bucket)
+            entries.push_back(CatalogEntry::of(bucket, place, name.version));
+    }
+    return entries;
 }
 
 bool Kept::tell_digest(Link& link, bool wants_answer) {
@@ -499,9 +511,6 @@ void Kept::handle_timeout(Now now) {
     courier_.handle_timeout(now.monotonic);
     comparison_.handle_timeout(now.monotonic);
     note_agreement();
-    if (has_compared_) return;
-    links_.for_each(
-        [&](const Link& link) { has_compared_ |= has_caught_up_with(link, now.monotonic); });
 }
 
 std::optional<Instant> Kept::next_deadline() const {

@@ -24,7 +24,7 @@ namespace hearsay::gossip {
 // Bounds: KeptUse. A publisher is refused at its share; others take twice that of it, since it may
 // have lost its disk. Where all room is taken the receipts of hosts that have gone leave, and then
 // the oldest messages.
-class Kept final : private Compared {
+class Kept final : public Catalog, private Compared {
 public:
     static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::kept_buckets,
                                               .parts = wire::Extra::kept_parts,
@@ -47,8 +47,6 @@ public:
     // After a step of the clock: heartbeats have told by then what the neighbours think of it.
     static constexpr Duration kClockPause = std::chrono::seconds(5);
     static constexpr std::uint64_t kMarkOutlivesMs = 48 * std::uint64_t{wire::kLifetimeMsMax};
-    // Two hosts may differ for good: one has less room, or follows another keeper. A guess.
-    static constexpr Duration kComparedAfter = std::chrono::minutes(1);
     static constexpr std::size_t kDueTogether = 16;  // in one call of the engine: 1 MiB at most
     // Of one publisher with its withdrawals: what every release takes of it, less its receipt.
     static constexpr std::size_t kOwnBytesMax = 2 * KeptUse::kShareBytes - (std::size_t{64} << 10);
@@ -76,8 +74,6 @@ public:
     std::vector<const KeptMessage*> unsent() const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     KeptUse use(Now now) const;
-    // KeepingSnapshot::has_compared
-    bool has_compared() const { return has_compared_; }
     // The text of a sealed one; nullopt: it is not sealed, or not for this host.
     std::optional<Bytes> open(const KeptMessage& message, Bytes* headers = nullptr) const;
     const Shelf& shelf() const { return shelf_; }
@@ -118,10 +114,12 @@ private:
     Sums part_sums(std::size_t bucket) const override { return shelf_.sums().of_parts(bucket); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
+    std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
+    std::vector<CatalogEntry> known(std::size_t bucket, Now now) const override;
+    bool agrees_with(const Link& link) const override;
     void handle_digest(Link& from, ByteView bytes, Instant now);
     void note_agreement();
     bool has_decisions_of(const Link& link, Instant now) const;
-    bool has_caught_up_with(const Link& link, Instant now) const;
     void offer_news(Instant now);
 
     Clocks clocks(Now now) const;
@@ -174,7 +172,6 @@ private:
     Instant deliver_by_{};         // though more is on its way
     Instant catching_up_until_{};  // though neighbours differ
     std::uint64_t catching_up_since_ms_ = 0;
-    bool has_compared_ = false;
     std::optional<Instant> judge_at_;
     std::optional<Instant> sweep_at_;
     std::optional<Instant> receipt_at_;

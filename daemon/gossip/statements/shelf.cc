@@ -36,8 +36,6 @@ Bytes record_of_older_host(const crypto::NodeId& host, std::uint64_t until_ms) {
     return bytes;
 }
 
-std::uint64_t kept_place_hash(const crypto::Uid& place) { return ByteReader(place.view()).u64(); }
-
 // Of the name alone: who has signed a withdrawal makes no difference.
 std::uint64_t kept_hash(const KeptName& name) {
     Bytes version;
@@ -47,6 +45,8 @@ std::uint64_t kept_hash(const KeptName& name) {
 }
 
 }  // namespace
+
+std::uint64_t kept_place_hash(const crypto::Uid& place) { return ByteReader(place.view()).u64(); }
 
 bool Shelf::ByAge::operator()(const KeptStatement* a, const KeptStatement* b) const {
     return std::tie(a->says.created_ms, a->says.seq, a->says.uid) <

@@ -8,6 +8,9 @@
 
 namespace hearsay::gossip {
 
+// Where a statement lies in Shelf::sums().
+std::uint64_t kept_place_hash(const crypto::Uid& place);
+
 // All that this host keeps on disk of kept messages: the newest statement of each place, and a mark
 // for each message that it has delivered. A mark outlives its message, so that one that was dropped
 // (for room, by a ban, under a wrong clock) and comes again is not delivered again.

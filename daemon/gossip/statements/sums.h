@@ -16,6 +16,8 @@ using Sums = std::array<std::uint64_t, kSumCount>;
 template <typename Statement>
 class SumTree {
 public:
+    static std::size_t bucket_of(std::uint64_t place) { return place % kParts / kSumCount; }
+
     // The statement stays at its address until it is removed.
     void add(const Statement& statement, std::uint64_t place, std::uint64_t hash) {
         parts_.resize(kParts);
@@ -53,7 +55,7 @@ private:
     };
     void count(std::uint64_t place, std::uint64_t hash) {
         parts_[place % kParts].sum += hash;
-        buckets_[place % kParts / kSumCount] += hash;
+        buckets_[bucket_of(place)] += hash;
         digest_ += hash;
     }
 

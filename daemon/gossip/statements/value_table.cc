@@ -32,18 +32,18 @@ std::uint64_t hash_of(ByteView bytes) {
     return ByteReader(hash.view()).u64();
 }
 
+std::size_t bytes_of_value(const Value& value) {
+    return kOverhead + value.key.size() + value.text.size();
+}
+
+}  // namespace
+
 std::uint64_t place_hash_of(const Value& value) {
     Bytes place;
     ByteWriter(place).bytes(value.host.view());
     ByteWriter(place).bytes(bytes_of(value.key));
     return hash_of(place);
 }
-
-std::size_t bytes_of_value(const Value& value) {
-    return kOverhead + value.key.size() + value.text.size();
-}
-
-}  // namespace
 
 SignedValue SignedValue::make(Value value, const crypto::Signer& signer,
                               const crypto::NetworkId& network) {

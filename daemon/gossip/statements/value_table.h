@@ -26,6 +26,9 @@ struct SignedValue {
     Bytes signed_bytes(const crypto::NetworkId& network) const;
 };
 
+// The same for all versions of a value.
+std::uint64_t place_hash_of(const Value& value);
+
 // The newest value of each host and key, what was unset among them.
 class ValueTable {
 public:

@@ -151,6 +151,18 @@ def mixing_notice(publisher, uid, hops, patterns):
     return publisher + uid + bytes([hops]) + b"".join(bytes([len(each)]) + each for each in patterns)
 
 
+def catalog_request(catalog, number, first_key, digest):
+    """Extra 58 (sections 6 and 31)."""
+    return (bytes([catalog]) + number.to_bytes(4, "little") + first_key.to_bytes(8, "little")
+            + digest.to_bytes(8, "little"))
+
+
+def catalog_page(catalog, number, entries):
+    """Extra 59. An entry is a bucket, a subject and a version."""
+    fields = [field for bucket, subject, version in entries for field in (bucket << 58 | subject >> 6, version)]
+    return bytes([catalog]) + number.to_bytes(4, "little") + b"".join(field.to_bytes(8, "little") for field in fields)
+
+
 def request_numbers(publisher, epoch, ranges):
     """Extra 48 (sections 6 and 13)."""
     numbers = [epoch, *(end for each in ranges for end in each)]

@@ -336,6 +336,7 @@ void Network::start(Node& node) {
     setup.codecs = node.codecs.get();
     setup.self = {node.name(), node.settings.tags, "hearsay-sim", node.at.port};
     setup.epoch = node.epoch;
+    setup.expects_others = !node.seeds.empty();
     setup.saved = node.saved.state;
     setup.saved_deliveries = node.saved.deliveries.names;
     setup.saved_topics = node.saved.deliveries.topics;

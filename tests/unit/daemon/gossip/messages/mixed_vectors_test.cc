@@ -3,6 +3,7 @@
 
 #include "crypto/ed25519.h"
 #include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/statements/catalog_exchange.h"
 #include "daemon/gossip/told/headers.h"
 #include "daemon/gossip/told/sealed.h"
 #include "tests/catch.h"
@@ -111,6 +112,18 @@ TEST_CASE("golden: sealed headers open with their payload, and not if changed", 
     CHECK_FALSE(open_sealed(context, payload, host, &headers));
     letter.headers.resize(3);
     CHECK_FALSE(open_sealed(context, payload, host, &headers));
+}
+
+TEST_CASE("a catalog is asked for and listed as in the vectors", "[sync]") {
+    const Bytes request = mixed_vector("request", "catalogs.txt");
+    CHECK(CatalogRequest{2, 7, 1000, 5}.encode() == request);
+    CHECK(CatalogRequest::decode(request).value().encode() == request);
+    CHECK_FALSE(CatalogRequest::decode(CatalogRequest{kCatalogCount}.encode()));
+    const Bytes page = mixed_vector("page", "catalogs.txt");
+    CHECK(CatalogPage{2, 7, {CatalogEntry::of(3, 6400, 9)}}.encode() == page);
+    CHECK(CatalogPage::decode(page).value().encode() == page);
+    CHECK_FALSE(CatalogPage::decode(ByteView(page).first(page.size() - 1)));
+    CHECK_FALSE(CatalogPage::decode(CatalogPage{2, 7, {{2, 0}, {1, 0}}}.encode()));
 }
 
 }  // namespace

@@ -210,7 +210,9 @@ TEST_CASE("an older member ends mixing, and gets one copy of what still lives", 
     Presence newer;
     newer.features = kFeatureReadsMixed;
     stage.add_member(2, newer);
-    CHECK_FALSE(stage.mixing.is_on(ground::kStart));
+    stage.core.sync.values = SyncStage::syncing;
+    CHECK_FALSE(stage.mixing.is_on(ground::kStart + 2s));
+    stage.core.sync.values = SyncStage::current;
     CHECK(stage.mixing.is_on(ground::kStart + 2s));
     stage.publish_mixed({"a", "b"}, 60'000);
     stage.publish_mixed({"short", "lived"}, 1'000);
