@@ -82,11 +82,15 @@ void OneReplyQuestions::try_next(Question& question) {
         try_again_at(question, std::min({now + pause, last, question.until - Duration(1)}));
     };
     if (found.hosts.empty()) {
-        // A host that is busy has answered the doubt whether anybody serves the topic.
-        if (!question.doubt_until)
-            question.doubt_until = question.busy_hosts > 0 ? now : now + found.doubt;
         ApiError error = nobody();
         for (const std::string& warning : found.warnings) error.message += "; " + warning;
+        if (found.stage != gossip::SyncStage::current)
+            error.message += "; this host has not caught up with the network";
+        // A host that is busy has answered the doubt whether anybody serves the topic.
+        if (question.busy_hosts == 0 && is_catching_up(found.stage))
+            return pause_until(question.until, error);
+        if (!question.doubt_until)
+            question.doubt_until = question.busy_hosts > 0 ? now : now + found.doubt;
         return pause_until(*question.doubt_until, error);
     }
     const Responders::Candidate& to = least_loaded(found.hosts, request.topic);

@@ -19,11 +19,10 @@ constexpr Duration kAnnouncePause = 1s;
 // Reading the announcements takes time in the number of all values, so they are read again only
 // after this long for each of those.
 constexpr Duration kReadPausePerValue = 10us;
-// How long an announcement may take: from a responder that has just started, from a host that has
-// just come, and to a daemon that has yet to hear from its first neighbour.
+// How long an announcement may take: from a responder that has just started, and from a host that
+// has just come.
 constexpr Duration kDoubtOfResponder = 25ms;
 constexpr Duration kDoubtOfMember = 1s;
-constexpr Duration kDoubtOfStart = 3s;
 constexpr std::size_t kShownMax = 4096;
 // Selections and announcements are kept until an event says that they may have changed. Some
 // changes have no event, as when a suspicion ends.
@@ -149,8 +148,6 @@ Responders::Choice Responders::select(const SelectionWords& words, bool is_seale
         choice.hosts.push_back({std::move(one), host.member.is_self, host.member.reads_headers,
                                 can_announce(host, keeping), now - host.member.age});
     }
-    const bool expects_others = known.all().size() > 1 || (keeping.keeper && !keeping.is_keeper);
-    choice.is_starting = !keeping.has_compared && expects_others;
     return choice;
 }
 
@@ -191,8 +188,7 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
         best = rank;
         found.hosts.push_back({one.host, std::string(pattern)});
     }
-    if (found.hosts.empty() && choice.is_starting)
-        found.doubt = std::max(found.doubt, node_.identity().started + kDoubtOfStart - now);
+    if (found.hosts.empty()) found.stage = node_.sync().values;
     return found;
 }
 

@@ -24,6 +24,8 @@ public:
         Duration doubt{};
         std::vector<std::string> warnings;
         std::optional<ApiError> error;  // of the selection
+        // Without any: whether this host would know of one.
+        gossip::SyncStage stage = gossip::SyncStage::current;
     };
 
     // The hosts that a question has gone to.
@@ -61,7 +63,6 @@ private:
         std::vector<Selected> hosts;
         std::vector<std::string> warnings;
         std::optional<ApiError> error;
-        bool is_starting = false;  // this host has yet to hear from its first neighbour
     };
     using Words = std::vector<std::string>;
 
