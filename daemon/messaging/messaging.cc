@@ -28,7 +28,6 @@ std::size_t Messaging::continue_run(gossip::DeliveryRun rest) {
 }
 
 void Messaging::handle_event(const gossip::Event& event) {
-    dispatch_.links.handle_event(event, now_().monotonic);
     groups_.handle_event(event);
     queues_.handle_event(event);
     if (is_end_of_member(event.kind))

@@ -57,9 +57,9 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request) {
         groups_.try_emplace(name, node_, name, dispatch_.budget, began, left_, now()).first->second;
     if (!rosters.by_group.contains(name))
         group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
-    group.reader().note_catching_up(dispatch_.links.others_known_at() + kCatchUpTime, now());
+    group.reader().note_catching_up(catching_up_until(), now());
     group.add_patterns(request.topics, now());
-    group.follow(rosters, dispatch_.links.others_known_at(), now());
+    group.follow(rosters, Others::awaited, now());
     are_rosters_stale_ = true;
     // Without a network the group waits for one, as a subscriber does.
     const auto refusal = group.announce(now());
@@ -162,6 +162,7 @@ bool QueueGroups::take(const gossip::Delivery& delivery) {
 
 void QueueGroups::handle_event(const gossip::Event& event) {
     using enum gossip::EventKind;
+    if (event.kind == sync_changed) follow_sync();
     if (event.kind == link_lost || event.kind == member_suspected) return;
     if (event.kind == value_changed &&
         (!event.name.starts_with(api::kGroupPrefix) || event.name.ends_with(api::kStateSuffix)))
@@ -197,10 +198,20 @@ void QueueGroups::add_patterns_to(std::set<std::string>& patterns) const {
 
 // ---- one turn -----------------------------------------------------------------------------------
 
-// A first link brings old jobs, and only a moment later the news that others have done them.
+// Syncing begins with a first link.
+void QueueGroups::follow_sync() {
+    synced_at_ = now().monotonic;
+    const bool is_syncing = node_.sync().values == gossip::SyncStage::syncing;
+    if (!std::exchange(was_syncing_, is_syncing) && is_syncing)
+        farewells_due_ = synced_at_ + kFarewellDelay;
+}
+
+Instant QueueGroups::catching_up_until() const {
+    return (is_catching_up(node_.sync().overall()) ? now().monotonic : synced_at_) + kCatchUpTime;
+}
+
 bool QueueGroups::may_read() const {
-    const LinkWatch& links = dispatch_.links;
-    return !links.has_links() || has_left_ || now().monotonic >= links.others_known_at();
+    return has_left_ || (node_.sync().values != gossip::SyncStage::syncing && !farewells_due_);
 }
 
 bool QueueGroups::has_work() const {
@@ -212,18 +223,21 @@ bool QueueGroups::has_work() const {
 
 void QueueGroups::follow_rosters() {
     const Rosters rosters = read_rosters(node_);
-    const auto others_known_at = dispatch_.links.others_known_at(node_, rosters);
-    for (auto& [name, group] : groups_) group.follow(rosters, others_known_at, now());
+    const Others others = farewells_due_ ? Others::awaited : others_of(node_, rosters);
+    for (auto& [name, group] : groups_) group.follow(rosters, others, now());
 }
 
 void QueueGroups::serve() {
     if (groups_.empty()) return;
     is_changed_ = false;
+    if (farewells_due_ && *farewells_due_ <= now().monotonic) {
+        farewells_due_.reset();
+        are_rosters_stale_ = true;
+    }
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
     for (auto& [name, group] : groups_) {
         tell_gap(group, {});
-        if (const Instant until = dispatch_.links.others_known_at() + kCatchUpTime;
-            now().monotonic < until)
+        if (const Instant until = catching_up_until(); now().monotonic < until)
             group.reader().note_catching_up(until, now());
         const gossip::Gap gap = group.serve(may_read(), now());
         if (gap.reason == gossip::ReplayGap::dropped) {
@@ -239,7 +253,7 @@ void QueueGroups::serve() {
 
 std::optional<Instant> QueueGroups::next_deadline() const {
     std::optional<Instant> next;
-    if (!groups_.empty() && !may_read()) next = dispatch_.links.others_known_at();
+    if (!groups_.empty()) next = farewells_due_;
     for (const auto& [name, group] : groups_)
         if (const auto due = group.next_deadline()) next = next ? std::min(*next, *due) : *due;
     return next;

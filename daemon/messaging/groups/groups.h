@@ -12,11 +12,10 @@ inline constexpr const char* kQueueHint =
 
 // What the groups and the durable queues of a host share.
 struct Dispatch {
-    Dispatch(NodePort& node, const ApiClock& now) : workers(node, now), links(now().monotonic) {}
+    Dispatch(NodePort& node, const ApiClock& now) : workers(node, now) {}
 
     JobBudget budget;
     WorkerConnections workers;
-    LinkWatch links;
 };
 
 // The queue groups of this host. It serves their operations, and passes on what the node says. A
@@ -35,6 +34,9 @@ public:
     // Of `since`, a timeout and a delay: no job lives longer.
     static constexpr Duration kJobTimeMax =
         std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
+    // A first link brings old jobs, and only a moment later the farewell that says which of them
+    // are done. That is a message, which the sync state does not cover.
+    static constexpr Duration kFarewellDelay = std::chrono::milliseconds(500);
     // So long after it knows the others, a host may still be fetching older messages
     // (docs/DELIVERY.md).
     static constexpr Duration kCatchUpTime = std::chrono::seconds(5);
@@ -88,6 +90,8 @@ private:
     void erase(const std::string& name);
     void follow_rosters();
     bool may_read() const;
+    void follow_sync();
+    Instant catching_up_until() const;
     void tell_gap(LocalGroup& group, gossip::Gap gap);
     void report_losses(const std::string& name, LocalGroup& group);
 
@@ -103,6 +107,9 @@ private:
     std::uint64_t left_ = 0;  // groups, since the daemon started
     std::uint64_t saved_revision_ = 0;
     Instant save_from_{};
+    Instant synced_at_ = now().monotonic;  // when the sync state last changed
+    std::optional<Instant> farewells_due_;
+    bool was_syncing_ = false;
     bool has_saved_ = false;
     bool are_rosters_stale_ = true;
     bool is_changed_ = true;

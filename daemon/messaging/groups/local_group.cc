@@ -53,7 +53,7 @@ std::optional<Refusal> LocalGroup::announce(Now now) {
     return value_.set(std::move(text), now.monotonic);
 }
 
-void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now) {
+void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     const Roster& roster = rosters.of(member_.name());
     if (roster.began < began_) {
         began_ = roster.began;
@@ -61,7 +61,7 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
     }
     announced_patterns_ = roster.topics;
     track_patterns(now);
-    if (member_.follow(rosters, others_known_at, now)) return;
+    if (member_.follow(rosters, others, now)) return;
     value_.forget();
     state_value_.forget();
     told_revision_ = UINT64_MAX;

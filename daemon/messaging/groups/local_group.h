@@ -37,8 +37,7 @@ public:
 
     // Sets the value, if it has changed.
     std::optional<Refusal> announce(Now now);
-    // `others_known_at`: by then this host has the values of the others, if there are any.
-    void follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now);
+    void follow(const Rosters& rosters, Others others, Now now);
     // The keeper has decided something, which may allow jobs again that were forbidden.
     void note_decision() { has_new_rules_ = true; }
     // Returns what was missing from the store. `may_read`: it may look for new jobs.

@@ -12,7 +12,7 @@ LocalMember::LocalMember(NodePort& node, GroupName name, JobBudget& budget, std:
       group_([this](const auto& to, ByteView update) { return send(to, update); }, budget,
              name_.is_queue) {}
 
-bool LocalMember::follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now) {
+bool LocalMember::follow(const Rosters& rosters, Others others, Now now) {
     epoch_ = rosters.snapshot.epoch;
     self_ = member_id(rosters.snapshot.self, epoch_, left_);
     members_ = rosters.of(name_).members;
@@ -25,9 +25,12 @@ bool LocalMember::follow(const Rosters& rosters, std::optional<Instant> others_k
     } else if (!is_active_) {
         listed_since_ = listed_since_.value_or(now.monotonic);
         const bool has_company = std::ranges::count_if(members_, &GroupMember::is_alive) > 1;
-        active_at_ = has_company || !others_known_at
-                         ? now.monotonic
-                         : std::max(*listed_since_ + kSettleTime, *others_known_at);
+        if (has_company || others == Others::none)
+            active_at_ = now.monotonic;
+        else if (others == Others::known)
+            active_at_ = *listed_since_ + kSettleTime;
+        else
+            active_at_.reset();
     }
     group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
     return is_listed;

@@ -35,9 +35,8 @@ public:
     std::uint64_t epoch() const { return epoch_; }
     std::uint64_t left() const { return left_; }
 
-    // `others_known_at`: by then this host has the values of the others, if there are any. Returns
-    // whether its own value is among them.
-    bool follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now);
+    // Returns whether this host's own value is in the roster.
+    bool follow(const Rosters& rosters, Others others, Now now);
     const std::vector<GroupMember>& members() const { return members_; }
     // Fills in how many jobs each of them holds.
     void count_held(std::vector<api::GroupHost>& hosts) const;

@@ -111,22 +111,15 @@ std::vector<api::GroupHost> list_hosts(const Roster& roster, const crypto::NodeI
     return hosts;
 }
 
-void LinkWatch::handle_event(const gossip::Event& event, Instant now) {
-    if (event.kind == gossip::EventKind::link_lost) links_.erase(event.member);
-    if (event.kind != gossip::EventKind::link_up) return;
-    if (links_.empty()) others_known_at_ = now + kLearnTime;
-    links_.insert(event.member);
-}
-
-std::optional<Instant> LinkWatch::others_known_at(const NodePort& node,
-                                                  const Rosters& rosters) const {
+Others others_of(const NodePort& node, const Rosters& rosters) {
+    if (is_catching_up(node.sync().values)) return Others::awaited;
     const auto is_other = [&](const RememberedHost& host) {
         return host.member.id != rosters.snapshot.self;
     };
     const bool expects_others = rosters.snapshot.members.size() > 1 ||
                                 !node.config().discovery.seeds.empty() ||
                                 std::ranges::any_of(node.remembered_hosts(), is_other);
-    return expects_others ? std::optional(others_known_at_) : std::nullopt;
+    return expects_others ? Others::known : Others::none;
 }
 
 }  // namespace hearsay::host

@@ -61,25 +61,12 @@ bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host
 // Of the values with its counts.
 std::string state_key(const GroupName& group);
 
-// From when on this host knows the values of the others.
-class LinkWatch {
-public:
-    // After its first link a host needs a moment to learn who else is in its groups. After its
-    // start it waits for that link, but not for ever.
-    static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
-    static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
-
-    explicit LinkWatch(Instant now) : others_known_at_(now + kLinkWaitMax) {}
-
-    void handle_event(const gossip::Event& event, Instant now);
-    bool has_links() const { return !links_.empty(); }
-    Instant others_known_at() const { return others_known_at_; }
-    // nullopt: nothing suggests that there are others.
-    std::optional<Instant> others_known_at(const NodePort& node, const Rosters& rosters) const;
-
-private:
-    std::set<crypto::NodeId> links_;
-    Instant others_known_at_;
+// What a host knows of the other hosts, and so of the other members of its groups and queues.
+enum class Others : std::uint8_t {
+    none,     // Nothing suggests that there are any.
+    awaited,  // It is catching up.
+    known,    // It has their values, or has given up waiting for them.
 };
+Others others_of(const NodePort& node, const Rosters& rosters);
 
 }  // namespace hearsay::host

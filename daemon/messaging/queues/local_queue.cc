@@ -31,13 +31,12 @@ void LocalQueue::warn(const std::string& sentence) const {
     services_.dispatch.workers.warn(name_.text() + ": " + sentence);
 }
 
-std::optional<Instant> LocalQueue::follow(const Rosters& rosters,
-                                          std::optional<Instant> others_known_at) {
+std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others) {
     const Now now = services_.now();
-    const bool are_known = others_known_at.value_or(now.monotonic) <= now.monotonic;
+    const bool are_known = others != Others::awaited;
     holders_ = choice_.update(record_, rosters, are_known && !has_stopped_, now.monotonic);
     holders_.are_known = are_known;
-    has_company_ = others_known_at.has_value() || holders_.all.size() > 1;
+    has_company_ = others != Others::none || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
     replicator_.follow(rosters);
 
@@ -55,15 +54,14 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters,
         state_value_.unset();
     }
     if (seat_ && !has_stopped_) {
-        if (!seat_->member.follow(rosters, others_known_at, now)) state_value_.forget();
+        if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
         seat_->member.group().expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
     }
     if (const api::QueueCounts* const told = counts(); told != nullptr && *told != told_counts_) {
         told_counts_ = *told;
         load_ = {told->jobs(), told->bytes};
     }
-    return earliest(choice_.next_deadline(now.monotonic),
-                    are_known ? std::nullopt : others_known_at);
+    return choice_.next_deadline(now.monotonic);
 }
 
 bool LocalQueue::has_candidates(const Rosters& rosters) const {

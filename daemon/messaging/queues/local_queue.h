@@ -50,7 +50,7 @@ public:
     LocalQueue& operator=(const LocalQueue&) = delete;
 
     // It may change the holders in the record. Returns when it has to be called again.
-    std::optional<Instant> follow(const Rosters& rosters, std::optional<Instant> others_known_at);
+    std::optional<Instant> follow(const Rosters& rosters, Others others);
     const std::string& name() const { return name_.name; }
     const Holders& holders() const { return holders_; }
     bool has_candidates(const Rosters& rosters) const;

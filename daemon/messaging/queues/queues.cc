@@ -211,11 +211,10 @@ Rosters DurableQueues::refresh() {
     refreshed_at_ = now().monotonic;
     services_.is_changed = true;
     if (entries_.empty()) return rosters;
-    const auto others_known_at = services_.dispatch.links.others_known_at(services_.node, rosters);
+    const Others others = others_of(services_.node, rosters);
     for (auto& [name, entry] : entries_) {
         const std::uint64_t term = entry.record.term;
-        if (entry.queue)
-            refresh_at_ = earliest(refresh_at_, entry.queue->follow(rosters, others_known_at));
+        if (entry.queue) refresh_at_ = earliest(refresh_at_, entry.queue->follow(rosters, others));
         if (has_stopped_) continue;
         plan_passing_on(name, entry, rosters);
         if (entry.record.term != term) {
