@@ -39,7 +39,7 @@ endfunction()
 # Holds that header, and has no definitions of its own, or the others could not take it over.
 add_executable(precompiled precompiled.cc)
 target_link_libraries(precompiled PRIVATE hearsay_options hearsay_catch)
-target_precompile_headers(precompiled PRIVATE catch.h
+target_precompile_headers(precompiled PRIVATE <tests/catch.h>  # CMake would make "catch.h" an absolute path
   <algorithm> <fstream> <functional> <map> <memory> <optional> <random> <set> <span> <string> <vector>
   <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
 hearsay_test_sources(precompiled)
@@ -74,6 +74,11 @@ function(hearsay_link_first NAME)
   target_link_options(${NAME} PRIVATE -Wl,--whole-archive ${FILES} -Wl,--no-whole-archive)
 endfunction()
 
+add_library(test_paths STATIC support/paths.cc)
+target_link_libraries(test_paths PRIVATE hearsay_options)
+target_compile_definitions(test_paths PRIVATE
+  HEARSAY_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HEARSAY_BUILD_DIR="${PROJECT_BINARY_DIR}")
+
 # hearsay_test(NAME LABEL unit LINK libs... [ALSO folders...] [WITHOUT folder]): one Catch2 program of every
 # *_test.cc below the caller.
 function(hearsay_test NAME)
@@ -84,7 +89,7 @@ function(hearsay_test NAME)
     list(FILTER SOURCES EXCLUDE REGEX "/tests/unit/${ARG_WITHOUT}/")
   endif()
   add_executable(${NAME} ${SOURCES})
-  target_link_libraries(${NAME} PRIVATE ${ARG_LINK} hearsay_options hearsay_catch)
+  target_link_libraries(${NAME} PRIVATE ${ARG_LINK} test_paths hearsay_options hearsay_catch)
   hearsay_test_sources(${NAME})
   add_test(NAME ${NAME} COMMAND ${NAME})
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)

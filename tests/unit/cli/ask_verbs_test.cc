@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/cli/run_command.h"
 #include "tests/unit/client/fake_daemon.h"
 
@@ -69,7 +70,7 @@ Replied reply_to(const std::string& question, const std::string& command,
         connection.answer(replied.line, R"("ok":true)");
     });
     const std::string pid_file = daemon.path() + ".pid";
-    const std::string line = "timeout 20 " HEARSAY_COMMAND " answer load " + options +
+    const std::string line = "timeout 20 " + command_path() + " answer load " + options +
                              " --socket " + daemon.path() + " --exec " + command +
                              " 2>/dev/null & echo $! >" + pid_file;
     REQUIRE(std::system(line.c_str()) == 0);

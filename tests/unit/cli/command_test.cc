@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/support/skip.h"
 #include "tests/unit/cli/run_command.h"
 #include "tests/unit/client/fake_daemon.h"
@@ -72,7 +73,7 @@ std::string refused_with_group(gid_t group) {
     chmod(daemon.path().c_str(), 0660);
     // Where the command was built may be closed to others.
     const std::string copy = std::filesystem::path(daemon.path()).parent_path() / "hearsay";
-    std::filesystem::copy_file(HEARSAY_COMMAND, copy);
+    std::filesystem::copy_file(command_path(), copy);
     const std::string command = "setpriv --reuid=65534 --regid=65534 --clear-groups " + copy +
                                 " status --socket " + daemon.path() + " 2>&1";
     std::FILE* const pipe = popen(command.c_str(), "r");

@@ -6,13 +6,14 @@
 #include "cli/doctor/firewall.h"
 #include "cli/doctor/firewall/xtables.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 
 // The rule sets in firewalls/ are what ufw, firewalld and nft have written: firewalls/make.sh.
 namespace hearsay::client {
 namespace {
 
 std::string firewall_text(const std::string& name) {
-    std::ifstream file(std::string(HEARSAY_FIREWALLS) + "/" + name);
+    std::ifstream file(source_path("tests/unit/cli/firewalls/" + name));
     std::ostringstream text;
     text << file.rdbuf();
     REQUIRE_FALSE(text.str().empty());

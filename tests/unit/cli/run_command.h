@@ -9,6 +9,7 @@
 #include <string>
 
 #include "api/status.h"
+#include "tests/support/paths.h"
 #include "tests/unit/client/fake_daemon.h"
 
 // Runs the command itself.
@@ -35,7 +36,7 @@ inline Outcome run(const std::string& arguments, const std::string& input = "</d
     std::string pattern = "/tmp/hearsay-command-XXXXXX";
     const std::string folder = mkdtemp(pattern.data());
     const bool is_pipe = input.ends_with("|");
-    const std::string shell = (is_pipe ? input + " " : "") + "HEARSAY_SOCKET= " + HEARSAY_COMMAND +
+    const std::string shell = (is_pipe ? input + " " : "") + "HEARSAY_SOCKET= " + command_path() +
                               " " + arguments + " " + (is_pipe ? "" : input) + " >" + folder +
                               "/out 2>" + folder + "/err";
     const int status = std::system(shell.c_str());

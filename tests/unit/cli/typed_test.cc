@@ -10,6 +10,7 @@
 #include "cli/shared/lines.h"
 #include "cli/shared/text.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/cli/run_command.h"
 #include "tests/unit/client/fake_daemon.h"
 
@@ -85,7 +86,7 @@ TEST_CASE("a token that was wrapped is taken whole at the prompt") {
         connection.answer(line, kJoined);
     });
     const std::string shown =
-        on_terminal(HEARSAY_COMMAND " network join --socket " + daemon.path() +
+        on_terminal(command_path() + " network join --socket " + daemon.path() +
                         "; rest=$(timeout 1 head -n 1); "
                         "echo \"left:$rest.\"",
                     80, "> hearsay1-abc\n> def\n");
@@ -259,7 +260,7 @@ TEST_CASE("a command that needs a shell is told how to have one") {
 TEST_CASE("a terminal that is dumb gets no colours, and each the lines that fit") {
     FakeDaemon daemon(
         [](FakeConnection& connection) { connection.answer(connection.line(), kStatus); }, 3);
-    const std::string command = HEARSAY_COMMAND " status --socket " + daemon.path();
+    const std::string command = command_path() + " status --socket " + daemon.path();
     CHECK(on_terminal("TERM=xterm NO_COLOR= " + command, 40).find('\x1b') != std::string::npos);
     const std::string narrow = on_terminal("TERM=dumb " + command, 40);
     CHECK(narrow.find('\x1b') == std::string::npos);

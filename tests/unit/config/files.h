@@ -7,10 +7,12 @@
 
 #include <stdlib.h>
 
+#include "tests/support/paths.h"
+
 namespace hearsay::config {
 
 inline std::string read_source_file(const std::string& path) {
-    std::ifstream stream(std::string(HEARSAY_SOURCE_DIR) + "/" + path);
+    std::ifstream stream(source_path(path));
     std::ostringstream text;
     text << stream.rdbuf();
     return text.str();

@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "crypto/session.h"
 #include "tests/support/merkle.h"
+#include "tests/support/paths.h"
 #include "tests/unit/crypto/support.h"
 
 namespace hearsay::crypto::test {
@@ -17,7 +18,7 @@ namespace {
 class Vectors {
 public:
     explicit Vectors(const std::string& name) {
-        std::ifstream file(std::string(HEARSAY_VECTORS) + "/crypto_" + name + ".txt");
+        std::ifstream file(vector_path("crypto_" + name + ".txt"));
         std::string line;
         while (std::getline(file, line)) {
             if (line.empty() || line[0] == '#') continue;

@@ -1,5 +1,4 @@
 hearsay_test(wire_tests LABEL unit LINK hearsay_wire)
-target_compile_definitions(wire_tests PRIVATE HEARSAY_VECTORS="${CMAKE_CURRENT_SOURCE_DIR}/../../vectors")
 target_sources(wire_tests PRIVATE "${CMAKE_SOURCE_DIR}/tests/support/allocations.cc")
 if(HEARSAY_PROTOBUF)
   # What protoc makes of the schema, to hold the codec to; and the codec, without loading it.

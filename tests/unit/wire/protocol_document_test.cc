@@ -3,6 +3,7 @@
 
 #include "crypto/ids.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/wire/vectors.h"
 #include "wire/limits.h"
 
@@ -11,7 +12,7 @@ namespace hearsay::wire {
 namespace {
 
 std::string document() {
-    std::ifstream stream(HEARSAY_VECTORS "/../../docs/PROTOCOL.md");
+    std::ifstream stream(source_path("docs/PROTOCOL.md"));
     REQUIRE(stream);
     std::ostringstream text;
     text << stream.rdbuf();

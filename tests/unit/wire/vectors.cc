@@ -5,6 +5,7 @@
 
 #include "crypto/ids.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 
 namespace hearsay::wire::test {
 namespace {
@@ -20,7 +21,7 @@ std::string without_spaces(std::string text) {
 
 Bytes vector_of(const std::string& file, const std::string& name) {
     INFO(file << ": " << name);
-    std::ifstream stream(std::string(HEARSAY_VECTORS "/") + file);
+    std::ifstream stream(vector_path(file));
     REQUIRE(stream);
     std::string hex;
     std::string line;

@@ -6,6 +6,7 @@
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/daemon/api/fixture.h"
 
 namespace hearsay::host {
@@ -187,7 +188,7 @@ TEST_CASE("replies are byte for byte those that were recorded") {
                "\n" +
                ask(R"({"op":"topics"})");
 
-    const std::string path = HEARSAY_VECTORS "/api/replies.txt";
+    const std::string path = vector_path("api/replies.txt");
     if (std::getenv("HEARSAY_RECORD") != nullptr) std::ofstream(path) << replies;
     std::ifstream recorded(path);
     std::istringstream now(replies);

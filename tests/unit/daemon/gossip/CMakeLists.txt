@@ -6,7 +6,6 @@ hearsay_unite(fuzz_ground AS_ONE)
 target_link_libraries(fuzz_ground PUBLIC hearsay_gossip hearsay_options)
 
 hearsay_test(gossip_tests LABEL unit LINK fuzz_ground hearsay_host)  # the host seals
-target_compile_definitions(gossip_tests PRIVATE HEARSAY_VECTORS="${CMAKE_SOURCE_DIR}/tests/vectors")
 hearsay_link_first(gossip_tests hearsay_gossip)
 get_target_property(SOURCES gossip_tests SOURCES)
 list(REMOVE_ITEM SOURCES ${GROUND})

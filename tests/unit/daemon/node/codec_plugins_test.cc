@@ -8,6 +8,7 @@
 #include "daemon/loop/startup_error.h"
 #include "os/log.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/support/temporary_folder.h"
 #include "wire/codec_plugin.h"
 #include "wire/sample_frames.h"
@@ -17,7 +18,7 @@ using namespace hearsay::host;
 
 namespace {
 
-std::string plugin(const std::string& name) { return HEARSAY_PLUGINS "/" + name + ".so"; }
+std::string plugin(const std::string& name) { return build_path("tests/plugins/" + name + ".so"); }
 
 // What load_codec() says of the file; empty: it has loaded.
 std::string problem_of(const std::string& path) {

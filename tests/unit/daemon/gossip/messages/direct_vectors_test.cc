@@ -3,13 +3,14 @@
 
 #include "daemon/gossip/told/letter.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "wire/direct.h"
 
 namespace hearsay::gossip {
 namespace {
 
 Bytes direct_vector(const std::string& name) {
-    std::ifstream file(HEARSAY_VECTORS "/direct.txt");
+    std::ifstream file(vector_path("direct.txt"));
     std::string line;
     while (std::getline(file, line) && !line.starts_with(name + " ")) continue;
     REQUIRE(file);

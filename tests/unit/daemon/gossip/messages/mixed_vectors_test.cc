@@ -7,6 +7,7 @@
 #include "daemon/gossip/told/headers.h"
 #include "daemon/gossip/told/sealed.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "wire/signed_bytes.h"
 
 // tests/vectors/mixed.txt and headers.txt, which the second implementation has computed.
@@ -14,7 +15,7 @@ namespace hearsay::gossip {
 namespace {
 
 Bytes mixed_vector(const std::string& name, const std::string& of = "mixed.txt") {
-    std::ifstream file(HEARSAY_VECTORS "/" + of);
+    std::ifstream file(vector_path(of));
     std::string line;
     while (std::getline(file, line) && !line.starts_with(name + " ")) {
     }

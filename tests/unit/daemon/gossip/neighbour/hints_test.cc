@@ -1,6 +1,7 @@
 #include <fstream>
 
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
 namespace hearsay::gossip::ground {
@@ -13,7 +14,7 @@ TEST_CASE("golden: hints about a packet", "[hints]") {
     wire::PlaintextWriter writer(buffer);
     for (const std::uint8_t hint : {wire::kHintFollowsProbe, wire::kHintAckMayWait})
         writer.add_extra(wire::Extra::hints, {&hint, 1});
-    std::ifstream file(HEARSAY_VECTORS "/hints.txt");
+    std::ifstream file(vector_path("hints.txt"));
     std::string word;
     while (file >> word && word != "plaintext") continue;
     REQUIRE(file >> word);

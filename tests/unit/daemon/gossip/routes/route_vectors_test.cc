@@ -4,6 +4,7 @@
 #include "crypto/ed25519.h"
 #include "daemon/gossip/messages/portable.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 #include "tests/unit/daemon/gossip/routes/route_stage.h"
 
 namespace hearsay::gossip {
@@ -15,7 +16,7 @@ constexpr std::uint64_t kVectorLetterRoute =
     kVectorRun | wire::kRoutesMax << wire::kRouteShift | wire::kLetterEpoch;
 
 Bytes route_vector(const std::string& name) {
-    std::ifstream file(HEARSAY_VECTORS "/routes.txt");
+    std::ifstream file(vector_path("routes.txt"));
     std::string line;
     while (std::getline(file, line) && !line.starts_with(name + " ")) continue;
     REQUIRE(file);

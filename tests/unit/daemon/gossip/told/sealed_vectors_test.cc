@@ -6,13 +6,14 @@
 #include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/told/sealed.h"
 #include "tests/catch.h"
+#include "tests/support/paths.h"
 
 // tests/vectors/sealed.txt, which the second implementation has computed.
 namespace hearsay::gossip {
 namespace {
 
 Bytes sealed_vector(const std::string& name) {
-    std::ifstream file(HEARSAY_VECTORS "/sealed.txt");
+    std::ifstream file(vector_path("sealed.txt"));
     std::string line;
     while (std::getline(file, line) && !line.starts_with(name + " ")) {
     }
