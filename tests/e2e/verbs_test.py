@@ -3,11 +3,12 @@ import json
 import os
 import pathlib
 import pty
+import re
+import select
 import shutil
 import signal
 import socket
 import subprocess
-import threading
 import time
 import unittest
 
@@ -211,51 +212,57 @@ class Exec(Case):
 
 
 class Views(Case):
-    def shown(self, daemon, *words, seconds=1.5):
-        """What the command writes to a terminal in that time."""
+    def on_terminal(self, daemon, *words):
+        """The command's process, and a function that gives the views that it has begun to draw so far."""
         master, slave = pty.openpty()
-        process = subprocess.Popen(daemon.command_line(*words), stdin=subprocess.DEVNULL,
-                                   stdout=slave, stderr=slave)
-        os.close(slave)
-        time.sleep(seconds + SLACK - 1)
-        process.send_signal(signal.SIGINT)
-        process.wait(10)
-        out = b""
-        try:
-            while chunk := os.read(master, 65536):
-                out += chunk
-        except OSError:  # the other end is closed
-            pass
-        os.close(master)
-        return out.decode()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        process = self.enterContext(subprocess.Popen(daemon.command_line(*words), stdin=subprocess.DEVNULL,
+                                                     stdout=slave, stderr=slave))
+        self.addCleanup(process.kill)
+        out = bytearray()
+
+        def views():
+            while select.select([master], [], [], 0)[0]:
+                out.extend(os.read(master, 65536))
+            return out.decode(errors="replace").split("\x1b[H")[1:]
+        return process, views
 
     def test_members_are_shown_again_on_a_terminal_when_one_leaves(self):
         a, b = self.network_of("alpha", "beta")
-        stop = threading.Timer(0.5 * SLACK, b.stop)
-        stop.start()
-        out = self.shown(a, "--color", "never", "members", "--watch", seconds=3)
-        stop.join()
-        views = out.split("\x1b[H")
-        self.assertGreaterEqual(len(views), 3)
-        self.assertIn("alive", views[1].split("beta")[1].splitlines()[0])
-        self.assertIn("left", views[-1].split("beta")[1].splitlines()[0])
+        process, views = self.on_terminal(a, "--color", "never", "members", "--watch")
+        eventually(lambda: views() and re.search("beta.*alive", views()[0]), "beta to be shown alive")
+        b.stop()
+        eventually(lambda: len(views()) > 1 and re.search("beta.*left", views()[-1]), "beta to be shown as left")
+        process.send_signal(signal.SIGINT)
+        process.wait(10)
 
     def test_top_refreshes_on_a_terminal_and_knows_rates(self):
         a, b = self.network_of("alpha", "beta")
-        out = self.shown(a, "top", "--interval", "200ms", seconds=2)
-        self.assertGreaterEqual(out.count("\x1b[H"), 3)
+        process, views = self.on_terminal(a, "top", "--interval", "200ms")
+        eventually(lambda: len(views()) >= 3, "three views")
+        process.send_signal(signal.SIGINT)
+        process.wait(10)
         for word in ("network office", "LINK", "beta", "No messages yet."):
-            self.assertIn(word, out)
-        process = subprocess.Popen(a.command_line("top", "--interval", f"{SLACK:g}s", "--json"),
-                                   stdout=subprocess.PIPE, text=True)
-        time.sleep(0.3 * SLACK)
+            self.assertIn(word, "".join(views()))
+        process = self.enterContext(subprocess.Popen(
+            a.command_line("top", "--interval", "400ms", "--count", "100", "--json"), stdout=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        process.stdout.readline()  # from here on, each message falls into exactly one of the intervals
         for _ in range(20):
             b.call("publish", b"12345", topic="busy")
-        read = json.loads(process.communicate(timeout=20)[0])
-        topic = {t["topic"]: t for t in read["topics"]}["busy"]
-        self.assertAlmostEqual(topic["messages"] * read["over"], 20, delta=0.1)
-        self.assertAlmostEqual(topic["bytes"] * read["over"], 100, delta=0.5)
-        self.assertGreater(read["links"][0]["bytes_received"], 0)
+        messages = payload = received = 0
+        for read in map(json.loads, process.stdout):
+            is_last = messages > 19.5  # one more, in which nothing may be counted again
+            busy = [topic for topic in read["topics"] if topic["topic"] == "busy"]
+            messages += sum(topic["messages"] * read["over"] for topic in busy)
+            payload += sum(topic["bytes"] * read["over"] for topic in busy)
+            received += read["links"][0]["bytes_received"]
+            if is_last:
+                break
+        self.assertAlmostEqual(messages, 20, delta=0.1)
+        self.assertAlmostEqual(payload, 100, delta=0.5)
+        self.assertGreater(received, 0)
 
 
 class Duplicates(Case):
