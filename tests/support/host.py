@@ -1,4 +1,6 @@
 """The daemon of every test: with a state folder, configuration and API socket of its own. Every wait is bounded."""
+import atexit
+import contextlib
 import ctypes
 import json
 import os
@@ -124,7 +126,12 @@ class Host:
         """Sends the signal; the exit code."""
         if self.process:
             self.process.send_signal(number)
-            return self.process.wait(seconds)
+            code = self.process.wait(seconds)
+            # The next start needs the record, and the log that names it may be gone when the script ends.
+            with contextlib.suppress(OSError):
+                for file in self.memory_files():
+                    atexit.register(file.unlink, missing_ok=True)
+            return code
 
     def kill(self):
         return self.end(signal.SIGKILL, 10)
