@@ -173,10 +173,9 @@ def check_paths():
     for document in documents():
         for code in CODE.findall(without_dumps(read(document))):
             is_pattern = re.search(r"[A-Z]{4,}", code) and not code.endswith((".md", ".txt"))
-            if is_pattern or code in NOT_OF_THE_TREE:
+            if is_pattern or code in NOT_OF_THE_TREE or not re.fullmatch(f"{tops}|{files}", code):
                 continue
-            is_there = (ROOT / code).exists() or any(path.endswith("/" + code) for path in known)
-            if re.fullmatch(f"{tops}|{files}", code) and not is_there:
+            if not (ROOT / code).exists() and not any(path.endswith("/" + code) for path in known):
                 yield f"{document}: there is no {code}"
     for document in documents():
         for number in re.findall(r"\bdecisions/(\d{4})\b(?!-)", read(document)):
