@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What a reviewer should not have to say: source rules, formatting, shell scripts, clang-tidy.
-# Usage: lint.sh [--all | FILE...]; without either, the files changed since the main branch.
+# Usage: lint.sh [--all | --since COMMIT | FILE...]; without any, the files changed since the main branch.
 # Formatting is only reported; any other finding fails. build/dev has to be configured.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -8,11 +8,17 @@ cd "$(dirname "$0")/.."
 git() { command git -c core.quotePath=false -c safe.directory="$(pwd -P)" "$@"; }
 
 changed() {
-    local base
-    base=$(git merge-base HEAD origin/main 2>/dev/null || git rev-parse HEAD~ 2>/dev/null || git rev-parse HEAD)
+    local base=$since
+    [ -n "$base" ] ||
+        base=$(git merge-base HEAD origin/main 2>/dev/null || git rev-parse HEAD~ 2>/dev/null || git rev-parse HEAD)
     { git diff --name-only --diff-filter=d "$base"; git ls-files --others --exclude-standard; } | sort -u
 }
 
+since=""
+if [ $# -eq 2 ] && [ "$1" = --since ]; then
+    since=$(git rev-parse --verify --quiet "$2^{commit}") || { echo "lint: '$2' is not a commit" >&2; exit 1; }
+    shift 2
+fi
 if [ "$*" != --all ]; then
     for file in "$@"; do
         [ -f "$file" ] || { echo "lint: '$file' is not a file; give paths from $PWD, or --all alone" >&2; exit 1; }
@@ -49,7 +55,9 @@ if [ ${#sources[@]} -gt 0 ]; then
         sed 's/$/ places clang-format would write otherwise (clang-format -i FILE does)/' || true
 
     echo "== clang-tidy"
-    python3 tests/tools/clang_tidy.py build/dev "${sources[@]}" || result=1
+    chosen=("${sources[@]}")
+    [ -z "$since" ] || chosen=(--since "$since")  # the batches of --all, which then finds them in the cache
+    python3 tests/tools/clang_tidy.py build/dev "${chosen[@]}" || result=1
 fi
 
 [ "$result" -eq 0 ] || { echo "== not clean"; exit 1; }

@@ -3,6 +3,7 @@
 import argparse
 import bisect
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -11,15 +12,22 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import typing
 
-from lint_new import C_SUFFIXES, added_since, has_commit
+from clean_batches import CleanBatches, language_of
+from lint_new import C_SUFFIXES, added_since, git, has_commit
 from unite import set_apart
 
 EXEMPT = "fa1f5ea"
 DIAGNOSTIC = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
-BATCH_SIZE = 24
+BATCH_SIZE_MAX = 40
 # The analyzer's default of 225,000 steps a function takes ten times as long, nearly all in the standard library.
 ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=15000"]
+
+
+class Batch(typing.NamedTuple):
+    files: list[pathlib.Path]
+    inputs: list[pathlib.Path]  # with all that they include; empty if that is unknown
 
 
 def preprocessor_flags(build: pathlib.Path) -> list[str]:
@@ -44,6 +52,16 @@ def without_included(files: set[pathlib.Path]) -> set[pathlib.Path]:
                     for name in re.findall(r'^#include "(.+)"', file.read_text(), re.MULTILINE)}
 
 
+def halved(files: list[pathlib.Path], bit: int = 0) -> list[list[pathlib.Path]]:
+    """By the hash of each path, so that a file that is added or removed leaves the other batches as they were."""
+    if len(files) <= BATCH_SIZE_MAX:
+        return [files] if files else []
+    halves: list[list[pathlib.Path]] = [[], []]
+    for file in files:
+        halves[int(hashlib.sha256(os.fsencode(os.path.relpath(file))).hexdigest(), 16) >> bit & 1].append(file)
+    return [batch for half in halves for batch in halved(half, bit + 1)]
+
+
 def batches_of(files: set[pathlib.Path]) -> list[list[pathlib.Path]]:
     """Sources that the build compiles as one are checked as one: most of a run goes into others' headers."""
     groups: dict[tuple[str, ...], list[pathlib.Path]] = {}
@@ -54,7 +72,18 @@ def batches_of(files: set[pathlib.Path]) -> list[list[pathlib.Path]]:
         depth = {"cli": 1, "tests": 3, "daemon": 2, "addons": 2}.get(parts[0], len(parts))
         group = (*parts[:-1][:depth], "tests" if is_test else "sources")
         groups.setdefault(parts if is_program or file.suffix != ".cc" else group, []).append(file)
-    return [group[at:at + BATCH_SIZE] for group in groups.values() for at in range(0, len(group), BATCH_SIZE)]
+    return [batch for group in groups.values() for batch in halved(group)]
+
+
+def covering(batches: list[Batch], changed: set[pathlib.Path]) -> list[Batch]:
+    """Those with a changed file, and for each changed header that these leave out, the smallest that includes it."""
+    chosen = [batch for batch in batches if changed.intersection(batch.files) or not batch.inputs]
+    left = changed.difference(*(batch.inputs for batch in chosen))
+    for batch in sorted(batches, key=lambda batch: len(batch.files)):
+        if left.intersection(batch.inputs):
+            chosen.append(batch)
+            left.difference_update(batch.inputs)
+    return chosen
 
 
 def diagnostics_of(file: pathlib.Path, flags: list[str]) -> tuple[bool, str]:
@@ -63,10 +92,8 @@ def diagnostics_of(file: pathlib.Path, flags: list[str]) -> tuple[bool, str]:
     if file.suffix in (".h", ".hpp"):  # what a header declares is used elsewhere
         command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls,"
                        "-clang-diagnostic-pragma-once-outside-header")
-    # Not -xc++-header: clang-tidy 14 then drops all flags.
-    language = ["-std=gnu11"] if file.suffix == ".c" else ["-xc++", "-std=c++20"]
-    done = subprocess.run([*command, "--", *language, *ANALYZER_FLAGS, *flags], capture_output=True, text=True,
-                          errors="replace")
+    done = subprocess.run([*command, "--", *language_of(file), *ANALYZER_FLAGS, *flags], capture_output=True, text=True,
+                          errors="replace", env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ})
     is_checked = done.returncode == 0 and "Running without flags" not in done.stderr
     return is_checked, done.stdout if is_checked else done.stdout + done.stderr
 
@@ -98,27 +125,55 @@ def findings_in(files: list[pathlib.Path], flags: list[str], new: set[pathlib.Pa
     return [f"{files[0]}: clang-tidy could not check it\n{said}"]
 
 
+def check(batch: Batch, clean: CleanBatches) -> list[str] | None:
+    """Its findings, or None if it is known to be clean."""
+    key = clean.key_of(batch.inputs)
+    if key and clean.has(key):
+        return None
+    findings = findings_in(batch.files, clean.flags, clean.new)
+    if key and not findings and key == clean.key_of(batch.inputs):  # a file may have been edited meanwhile
+        clean.add(key)
+    return findings
+
+
+def changed_since(commit: str) -> set[pathlib.Path]:
+    names = git("diff", "--name-only", commit) + git("ls-files", "--others", "--exclude-standard")
+    return {pathlib.Path(name).resolve() for name in names}
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=pathlib.Path, help="a folder that CMake has configured")
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="only the new ones among these")
     parser.add_argument("--exempt", default=EXEMPT, help="the commit whose files are left alone")
+    parser.add_argument("--since", metavar="COMMIT", help="only the batches with a file that has changed since")
     options = parser.parse_intermixed_args()
     for file in options.files:
         if not file.is_file():
             sys.exit(f"clang-tidy: '{file}' is not a file")
     if not has_commit(options.exempt):
         sys.exit(f"clang-tidy: commit {options.exempt} is needed to tell new files from old (git fetch --unshallow)")
+    if options.since and not has_commit(options.since):
+        sys.exit(f"clang-tidy: '{options.since}' is not a commit")
     new = {pathlib.Path(name).resolve() for name in added_since(options.exempt) if name.endswith(C_SUFFIXES)}
     files = new & {file.resolve() for file in options.files} if options.files else new
     generate_headers(options.build)
-    flags = preprocessor_flags(options.build)
+    clean = CleanBatches(preprocessor_flags(options.build), new)
+    remembered = 0
     seen: set[str] = set()  # a header's findings come again with each file that includes it
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        batches = sorted(batches_of(without_included(files)), key=len, reverse=True)
-        for findings in pool.map(lambda batch: findings_in(batch, flags, new), batches):
+        groups = sorted(batches_of(without_included(files)), key=len, reverse=True)
+        batches = list(map(Batch, groups, pool.map(clean.inputs_of, groups)))
+        if options.since:
+            files = files & changed_since(options.since)
+            batches = covering(batches, files)
+        for findings in pool.map(lambda batch: check(batch, clean), batches):
+            if findings is None:
+                remembered += 1
+                continue
             print("".join(text for text in findings if text not in seen), end="", flush=True)
             seen.update(findings)
+    print(f"clang-tidy: {remembered} of {len(batches)} batches from the cache, {sum(os.times()[:4]):.0f} core-seconds")
     print(f"clang-tidy: {len(seen)} findings in {len(files)} new files")
     return bool(seen)
 

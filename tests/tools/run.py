@@ -18,14 +18,18 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 from sanitizer_reports import UNKNOWN_TEST, SanitizerReports
 
 SKIPPED = 77
 CORES = len(os.sched_getaffinity(0))
-PER_CORE = 3  # tests of real daemons side by side: each uses about a sixth of a core
+# Tests of real daemons side by side, for each core. Those above the minimum start only while a core has time for them.
+PER_CORE_MIN, PER_CORE = 3, 5
+USUAL_LOAD = 1 / 6  # the mean share of a core that such a test uses; those of the libraries are taken for twice that
 SIDE_BY_SIDE_MAX = 12
 SLACK = 5  # times as long as alone may anything take beside others
+CONFIRMATIONS = 3  # passes in a row that must follow a successful retry
 PROGRAMS, TESTS = "build programs", "build tests"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 USUAL_SECONDS = pathlib.Path(__file__).with_name("seconds.json")
@@ -92,7 +96,8 @@ def chosen(tests: list[Job], words: list[str], is_long: bool) -> list[Job]:
 
 def left_out(known: list[Job]) -> str:
     """What a run without names does not cover, and the commands that do."""
-    later, long = (sum(label in test.labels for test in known) for label in ("later", "long"))
+    long = sum("long" in test.labels for test in known)
+    later = sum("later" in test.labels and "long" not in test.labels for test in known)
     return f"tests left to later steps: {later} (./dev test later); long tests: {long} (./dev test --long)"
 
 
@@ -149,15 +154,34 @@ def minutes(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
 
+def read_seconds(file: pathlib.Path) -> dict[str, dict[str, float]]:
+    """By job: its "wall" seconds and, if they are known, its "cpu" seconds."""
+    return json.loads(file.read_text()) if file.exists() else {}
+
+
+def write_seconds(file: pathlib.Path, seconds: dict[str, dict[str, float]]) -> None:
+    lines = (f"{json.dumps(name)}: {json.dumps(seconds[name])}" for name in sorted(seconds))
+    file.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+
+
+def cache_hits_in(log: pathlib.Path) -> str:
+    """ccache's statistics log has a line `# SOURCE` for each call, and then one for each result."""
+    lines = log.read_text(errors="replace").splitlines() if log.exists() else []
+    hits = lines.count("direct_cache_hit") + lines.count("preprocessed_cache_hit")
+    return f" ({hits} of {sum(line.startswith('#') for line in lines)} units from the cache)" if lines else ""
+
+
 class Run:
+    ends_retries_at_failure = True  # the run has failed, whatever the other retries would show
+
     def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool,
                  installer: int = 0, per_core: int = PER_CORE) -> None:
         self.installer = installer
         self.side_by_side = min(per_core * CORES, SIDE_BY_SIDE_MAX)
         self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
-        self.began = self.last_said = time.monotonic()
         self.running: dict[subprocess.Popen[bytes], Job] = {}
-        self.usual: dict[str, float] = json.loads(USUAL_SECONDS.read_text())
+        self.retry_seconds = 0.0  # of a core
+        self.usual = read_seconds(USUAL_SECONDS)
         folders = [f"{path.parent.name}/all" for path in build.glob("*/cmake_install.cmake")]
         ninja = ["ninja", f"-j{CORES}"]
         self.builds = [Job(PROGRAMS, ninja + sorted(set(folders) - {"tests/all"}), str(build), set())]
@@ -166,9 +190,12 @@ class Run:
             self.builds.append(Job(TESTS, ninja + targets, str(build), set()))
         self.queue = self.builds + sorted(tests, key=self.expected, reverse=True)
         (build / "logs").mkdir(exist_ok=True)
-        self.sanitizers = SanitizerReports(build)
+        self.cache_log = build / "logs/ccache.log"
+        self.cache_log.unlink(missing_ok=True)
 
     def run(self, note: str) -> bool:
+        self.began = self.last_said = time.monotonic()
+        self.sanitizers = SanitizerReports(self.build)
         try:
             self.work()
             self.try_alone()
@@ -180,15 +207,23 @@ class Run:
 
     def work(self) -> None:
         while (self.queue or self.running) and not any(job.verdict == "FAILED" for job in self.builds):
+            self.look_at_installer()
             for job in list(self.queue):
                 if self.may_start(job):
                     self.start(job)
+            self.wait_for_change()
+
+    def wait_for_change(self) -> None:
+        """Until a job or the installer has ended. Nothing else lets a queued job start."""
+        state = len(self.running), self.installer
+        while any(state) and state == (len(self.running), self.installer):
             time.sleep(0.05)
+            self.look_at_installer()
             for process in list(self.running):
                 self.look_at(process)
             if time.monotonic() - self.last_said > 15:
                 self.say("...", ", ".join([*map(self.state_of, self.running.values()),
-                                           *["installing packages"] * self.is_installing()]))
+                                           *["installing packages"] * bool(self.installer)]))
 
     def try_alone(self) -> None:
         """A daemon that others keep from the processor is rightly taken for failed, so its test is retried."""
@@ -197,14 +232,20 @@ class Run:
         for job in self.tests:
             if job.verdict == "FAILED" and job.is_in_real_time and not job.has_sanitizer_report:
                 self.log_of(job).rename(self.log_of(job).with_suffix(".first"))
-                self.say("again", f"{job.name}, alone")
-                job.verdict = ""
-                self.queue.append(job)
-                self.work()
-                if job.verdict != "ok":
-                    job.verdict = "FAILED"
+                if all(again.verdict == "ok" for again in self.runs_alone(job)):
+                    job.verdict = "retried"
+                elif self.ends_retries_at_failure:
                     return
-                job.verdict = "retried"
+
+    def runs_alone(self, job: Job) -> Iterator[Job]:
+        """The retry and its confirmations, each when it has ended. The caller stops at the first that fails."""
+        for number in range(1 + CONFIRMATIONS):
+            self.say("again", f"{job.name}, alone" + (f", to confirm ({number} of {CONFIRMATIONS})" if number else ""))
+            again = dataclasses.replace(job, verdict="")
+            self.queue.append(again)
+            self.work()
+            self.retry_seconds += again.processor_seconds
+            yield again
 
     def may_start(self, job: Job) -> bool:
         others = list(self.running.values())
@@ -212,20 +253,22 @@ class Run:
             return False
         if job.name == PROGRAMS:
             return True
-        if not self.builds[0].verdict or (job.name != TESTS and self.is_installing()):
+        if not all(build.verdict for build in self.builds[:1]) or (job.name != TESTS and self.installer):
             return False
         if job.waits:
-            return sum(other.waits for other in others) < self.side_by_side
+            waiting = [job, *(other for other in others if other.waits)]
+            has_room = len(waiting) <= PER_CORE_MIN * CORES or sum(map(self.load_of, waiting)) <= CORES
+            return has_room and len(waiting) <= self.side_by_side
         is_built = job.name == TESTS or "source" in job.labels or bool(self.builds[-1].verdict)
         return is_built and sum(not other.waits for other in others) <= CORES
 
-    def is_installing(self) -> bool:
+    def look_at_installer(self) -> None:
         """The installer is never ended from here, since an interrupted dpkg needs a repair by hand."""
         try:
-            return bool(self.installer) and os.waitpid(self.installer, os.WNOHANG)[0] == 0
+            if self.installer and os.waitpid(self.installer, os.WNOHANG)[0]:
+                self.installer = 0
         except ChildProcessError:  # it has ended before
             self.installer = 0
-            return False
 
     def start(self, job: Job) -> None:
         self.queue.remove(job)
@@ -234,6 +277,8 @@ class Run:
         yields = not job.is_in_real_time and job.name != PROGRAMS
         environment = {"HEARSAY_SLACK": str(1 if self.is_timed else SLACK), **os.environ, **job.environment,
                        **self.sanitizers.environment(job.name)}
+        if job in self.builds:
+            environment["CCACHE_STATSLOG"] = str(self.cache_log)
         command = job.command + ["-v"] * job.uses_unittest  # only then does it name what it skips, and why
         job.began = time.monotonic()
         with self.log_of(job).open("wb") as log:
@@ -295,7 +340,13 @@ class Run:
     def expected(self, job: Job) -> float:
         """The longest tests start first, so a long one that nobody has timed must not be taken for a short one."""
         guess = 120 if "long" in job.labels else 15 if job.waits else 2
-        return self.usual.get(job.name, guess)
+        return self.usual.get(job.name, {}).get("wall", guess)
+
+    def load_of(self, job: Job) -> float:
+        """The share of a core that it usually takes."""
+        if "cpu" in self.usual.get(job.name, {}):
+            return self.usual[job.name]["cpu"] / max(self.expected(job), 1)
+        return USUAL_LOAD * (2 if "libraries" in job.labels else 1)
 
     def seconds_left(self) -> float:
         def left(jobs: list[Job], at_once: int) -> float:
@@ -321,10 +372,24 @@ class Run:
         if by_reason:
             print(f"the logs in {self.build / 'logs'} name the skipped cases")
 
+    def report_costs(self) -> None:
+        """The file of times also keeps those of earlier runs in this build, so that CI's steps add up."""
+        file = self.build / "logs" / USUAL_SECONDS.name
+        measured = {job.name: {"wall": round(job.seconds), "cpu": round(job.processor_seconds, 1)}
+                    for job in self.builds + self.tests if job.verdict == "ok"}
+        write_seconds(file, self.usual | read_seconds(file) | measured)
+        costliest = sorted(self.tests, key=lambda job: job.processor_seconds, reverse=True)[:10]
+        print("most core-seconds:", ", ".join(f"{job.name} {job.processor_seconds:.0f}" for job in costliest))
+        print(self.costs())
+
+    def costs(self) -> str:
+        building, testing = (sum(job.processor_seconds for job in jobs) for jobs in (self.builds, self.tests))
+        return (f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} core-seconds: "
+                f"{building:.0f} to build{cache_hits_in(self.cache_log)}, {testing:.0f} to test"
+                + (f", {self.retry_seconds:.0f} to retry" if self.retry_seconds else ""))
+
     def report(self, stray_reports: str, note: str) -> bool:
         jobs = self.builds + self.tests
-        seconds = {job.name: round(job.seconds) for job in jobs if job.verdict == "ok"}
-        (self.build / USUAL_SECONDS.name).write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")
         self.report_skips()
         for job in jobs:
             log = self.log_of(job)
@@ -342,7 +407,7 @@ class Run:
             print(note)
         failed = sum(job.verdict == "FAILED" for job in jobs) + bool(stray_reports)
         skipped = sum(test.skipped for test in self.tests)
-        print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
+        self.report_costs()
         flaky = verdicts.count("retried")
         print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {flaky} flaky" if flaky else "")
               + (f", {skipped} {'case' if skipped == 1 else 'cases'} skipped" if skipped else ""))

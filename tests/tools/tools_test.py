@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
 """The runner on a small project, the linters on a small repository, ./dev on machines that will not do."""
+import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
+
+from clang_tidy import BATCH_SIZE_MAX, batches_of
 
 TOOLS = pathlib.Path(__file__).resolve().parent
 HAS_LINTERS = all(map(shutil.which, ("flake8", "mypy", "shellcheck", "cppcheck")))
@@ -87,6 +91,23 @@ class Runner(InFolder):
         self.assertEqual(self.run_tests(a=("e2e", "! mkdir a"), b=("unit", "! mkdir b")),
                          (1, "0 passed, 1 failed, 1 flaky"))
         self.assertRegex(self.said, r"FLAKY a: .*a fault to trace.*\nFAILED b ")
+
+    def test_a_retry_must_be_confirmed_three_times_running(self):
+        for last, code in [(run, 1) for run in range(2, 7)] + [(4, 77)]:
+            self.write("runs", "")
+            self.write("a", f"echo >>../runs; case $(wc -l <../runs) in 1) exit 1 ;; {last}) exit {code} ;; esac")
+            self.assertEqual(self.run_tests(a=("e2e", "sh ../a"), b=("unit", "true")),
+                             (0, "1 passed, 0 failed, 1 flaky") if last == 6 else (1, "1 passed, 1 failed"), last)
+            self.assertEqual((self.folder / "runs").stat().st_size, min(last, 5))
+
+    def test_processor_time_is_told_and_recorded_across_runs(self):
+        self.write("spin.py", "import time\nwhile time.process_time() < 0.7: pass")
+        tests = dict(busy=("unit", "python3 ../spin.py"), idle=("unit", "sleep 1"))
+        for name, seconds in (("busy", 1), ("idle", 0)):
+            self.run_tests(name, **tests)
+            self.assertIn(f"core-seconds: 0 to build, {seconds} to test", self.said)
+        recorded = json.loads((self.folder / "build/logs/seconds.json").read_text())
+        self.assertEqual([round(recorded[name]["cpu"]) for name in tests], [1, 0])
 
     def test_skipped_cases_are_counted_and_a_test_without_cases_does_not_pass(self):
         self.write("cases.py", "import unittest\nclass Cases(unittest.TestCase):\n"
@@ -223,7 +244,8 @@ class Linters(InFolder):
     @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
     def test_clang_tidy_fails_on_new_sources_and_headers_alone(self):
         def tidy(exempt="HEAD"):
-            return self.call(sys.executable, TOOLS / "clang_tidy.py", "build", "--exempt", exempt)
+            return self.call(sys.executable, TOOLS / "clang_tidy.py", "build", "--exempt", exempt,
+                             XDG_CACHE_HOME=str(self.folder / "build"))
 
         shutil.copy(TOOLS.parents[1] / ".clang-tidy", self.folder)
         self.write(".gitignore", "build\n")
@@ -235,7 +257,8 @@ class Linters(InFolder):
         self.write("build/compile_commands.json", '[{"command": "c++ -I. -DOF_TARGET=1 -c unity.cxx"}]')
         self.write("web/new.cc", '#include "web/old.h"\nint one() { return OF_TARGET; }\n')
         self.write("web/new.h", "#pragma once\nnamespace a { struct B; }\nusing a::B;\n")
-        self.assertEqual(tidy(), (0, "clang-tidy: 0 findings in 2 new files\n"))
+        code, said = tidy()
+        self.assertEqual((code, said.splitlines()[1:]), (0, ["clang-tidy: 0 findings in 2 new files"]))
         self.assertEqual(tidy("0123abc")[0], 1)
         for name, text, cause in (("tests/new_test.cc", "int* none() { return 0; }\n", "use-nullptr"),
                                   ("files/alone.h", "inline int* none() { return 0; }\n", "use-nullptr"),
@@ -247,6 +270,93 @@ class Linters(InFolder):
             self.assertEqual(code, 1)
             self.assertRegex(said, f"{name}:.*{cause}")
             (self.folder / name).unlink()
+
+
+@unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
+class CleanBatches(InFolder):
+    def setUp(self):
+        super().setUp()
+        self.cache = self.enterContext(tempfile.TemporaryDirectory())
+        self.write(".clang-tidy", "Checks: -*,modernize-use-nullptr\nHeaderFilterRegex: .*\n")
+        self.write(".gitignore", "build\n")
+        self.write("a/old.h", "using Result = int;\n")
+        self.commit()
+        self.write("a/a.cc", '#include "a/old.h"\nResult a() { return 0; }\nTYPE other() { return 0; }\n')
+        self.write("b/b.h", "int b();\n")
+        self.write("b/b.cc", '#include "b/b.h"\n')
+        self.commit()
+        self.write("build/build.ninja", "")
+
+    def commit(self):
+        self.call("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@localhost commit -m next")
+
+    def tidy(self, *words, flag="-DTYPE=int"):
+        """The exit code, and how many batches of how many came from the cache."""
+        self.write("build/compile_commands.json", json.dumps([{"command": f"c++ -I{self.folder} {flag}"}]))
+        code, said = self.call(sys.executable, TOOLS / "clang_tidy.py", "build", "--exempt", "HEAD~", *words,
+                               XDG_CACHE_HOME=self.cache)
+        return code, *re.findall(r"(\d+ of \d+) batches", said)
+
+    def test_another_clone_checks_only_what_could_have_another_result(self):
+        self.assertEqual(self.tidy(), (0, "0 of 2"))
+        self.folder = shutil.copytree(self.folder, pathlib.Path(self.cache, "clone"))
+        self.assertEqual(self.tidy(), (0, "2 of 2"))
+        self.assertEqual(self.tidy(flag="-DTYPE=int*"), (1, "0 of 2"))
+        self.write("a/old.h", "using Result = int*;\n")
+        self.assertEqual([self.tidy(), self.tidy()], [(1, "1 of 2")] * 2)
+        self.write(".clang-tidy", "Checks: -*,modernize-use-trailing-return-type\n")
+        self.assertEqual(self.tidy(), (1, "0 of 2"))
+
+    def test_since_a_commit_only_the_batches_of_changed_files_are_checked(self):
+        self.assertEqual(self.tidy("--since", "HEAD"), (0, "0 of 0"))
+        self.write("a/more.cc", "int more();\n")
+        self.assertEqual(self.tidy("--since", "HEAD"), (0, "0 of 1"))
+        self.assertEqual(self.tidy(), (0, "1 of 2"))
+        self.write("b/b.h", "inline int* b() { return 0; }\n")
+        self.assertEqual(self.tidy("--since", "HEAD"), (1, "1 of 2"))
+        self.assertEqual(self.tidy("--since", "typo"), (1,))
+
+    def test_an_added_file_changes_one_batch(self):
+        files, before = set(), []
+        for number in range(3 * BATCH_SIZE_MAX):
+            files.add(pathlib.Path(f"cli/{number}.cc").resolve())
+            batches = batches_of(files)
+            self.assertCountEqual(sum(batches, []), files)
+            self.assertLessEqual(max(map(len, batches)), BATCH_SIZE_MAX)
+            self.assertLessEqual(sum(batch not in batches for batch in before), 1)
+            before = batches
+
+
+@unittest.skipUnless(shutil.which("clang++") and shutil.which("ccache"), "needs clang and ccache")
+class WithClang(InFolder):
+    def build(self, clone, header="#define BASE 10\n", text=""):
+        """The program's exit code, which is odd if clang compiled it, and whether it came from the cache."""
+        self.write(f"{clone}/base.h", header)
+        self.write(f"{clone}/a.cc", f"#ifdef __clang__\n{text}\nint main() {{ int unused; return BASE + 1; }}\n"
+                                    "#else\nint main() { return BASE; }\n#endif\n")
+        self.write(f"{clone}/CMakeLists.txt", f"""cmake_minimum_required(VERSION 3.25)
+            project(small CXX)
+            set(CMAKE_CXX_COMPILER_LAUNCHER {sys.executable} "{TOOLS}/with_clang.py" clang++ ${{CMAKE_CXX_COMPILER}}
+              ccache)
+            add_executable(a a.cc)
+            target_include_directories(a PRIVATE ${{PROJECT_SOURCE_DIR}})
+            target_compile_options(a PRIVATE -Wall -Werror -fpch-preprocess)
+            target_precompile_headers(a PRIVATE <base.h>)""")
+        self.write("log", "")
+        code, said = self.call("sh", "-c", f"cd {clone} && cmake -GNinja -Bbuild && ninja -C build", CXX="g++",
+                               CCACHE_DIR=f"{self.folder}/cache", CCACHE_STATSLOG=f"{self.folder}/log",
+                               CCACHE_BASEDIR=f"{self.folder}/{clone}",
+                               CCACHE_SLOPPINESS="pch_defines,time_macros,include_file_mtime,include_file_ctime")
+        self.assertEqual(code, 0, said)
+        return self.call(f"{clone}/build/a")[0], "_cache_hit" in (self.folder / "log").read_text()
+
+    def test_clones_share_objects_but_no_paths(self):
+        self.assertEqual([self.build("first"), self.build("second")], [(11, False), (11, True)])
+        self.assertNotIn("/first/", self.call("ninja", "-C", "second/build", "-t", "deps")[1])
+        self.assertEqual(self.build("second", header="#define BASE 20\n"), (21, False))
+
+    def test_what_clang_refuses_is_left_to_gcc(self):
+        self.assertEqual(self.build("first", text="#error"), (10, False))
 
 
 class CloneOfAnotherUser(InFolder):
