@@ -16,6 +16,7 @@ from collections.abc import Callable
 from differences import LIST, differences_of, is_within
 from release import GOLDEN, Build, newest_release, release, this_tree
 from released_tests import SUITES, ReleasedRun, chosen, tests_of
+from scenario_run import ScenarioRun, scenario_job
 from scenarios import SCENARIOS
 from support.lab import SKIPPED, Skip
 
@@ -49,6 +50,14 @@ def released_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun
     return ReleasedRun(this_tree().build.resolve(), commit, chosen(tests, words), listed, jobs)
 
 
+def scenario_run(commits: list[str], names: list[str], jobs: int | None) -> ScenarioRun:
+    for commit in commits:
+        built(commit)
+    command = [sys.executable, os.path.abspath(__file__), "--in-this-process", "--release"]
+    return ScenarioRun(this_tree().build.resolve(), [scenario_job(commit, name, [*command, commit, name])
+                                                     for commit in commits for name in names], jobs)
+
+
 def exit_code_of(verdicts: list[str]) -> int:
     if not verdicts or FAILING & set(verdicts):
         return 1
@@ -60,7 +69,9 @@ def options_of(releases: list[str]) -> argparse.Namespace:
     parser.add_argument("names", nargs="*", metavar="NAME",
                         help="scenarios, tests, e2e, cluster, libraries, long; a scenario; a test, or TEST.CLASS.CASE")
     parser.add_argument("--release", choices=releases, help="only this one, also for the tests")
-    parser.add_argument("--jobs", type=int, choices=range(1, 13), metavar="N", help="at most so many tests at a time")
+    parser.add_argument("--jobs", type=int, choices=range(1, 13), metavar="N",
+                        help="at most so many scenarios or tests at a time")
+    parser.add_argument("--in-this-process", action="store_true", help=argparse.SUPPRESS)  # one scenario of a run
     parser.add_argument("--list", action="store_true", help="name the scenarios and the tests")
     return parser.parse_intermixed_args()
 
@@ -68,29 +79,30 @@ def options_of(releases: list[str]) -> argparse.Namespace:
 def main() -> int:
     releases = sorted(folder.name for folder in GOLDEN.iterdir())
     options = options_of(releases)
+    if options.in_this_process:
+        verdict, seen = run(BY_NAME[options.names[0]], release(options.release), this_tree())
+        print(seen)
+        return exit_code_of([verdict])
     tested = options.release or newest_release(releases)
     if options.list:
         print(*BY_NAME, *(test.name for test in tests_of(release(tested), this_tree())), sep="\n")
         return 0
     names = [name for word in options.names or GROUPS for name in GROUPS.get(word, [word])]
-    scenarios = [name for name in names if name in BY_NAME]
+    scenarios = [name for name in dict.fromkeys(names) if name in BY_NAME]
     words = [name for name in names if name not in BY_NAME]
     tests = released_run(tested, words, options.jobs) if words else None  # a mistyped name shows at once
 
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit(130))
     rows, verdicts = [], []
-    for commit in ([options.release] if options.release else releases) if scenarios else []:
-        old = built(commit)
-        for name in scenarios:
-            print(f"== {name}", flush=True)
-            started = time.monotonic()
-            verdict, seen = run(BY_NAME[name], old, this_tree())
-            print(seen, flush=True)
-            verdicts.append(verdict)
-            rows.append(f"{commit:9} {name:32} {time.monotonic() - started:5.0f} s  {verdict}")
+    if scenarios:
+        together = scenario_run([options.release] if options.release else releases, scenarios, options.jobs)
+        verdicts += together.verdicts()
+        for job, verdict in zip(together.tests, verdicts):
+            name, commit = job.name.split()
+            rows.append(f"{commit:9} {name:32} {job.seconds:5.0f} s  {verdict}")
     if tests:
         print(f"== the tests of {tested}", flush=True)
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            signal.signal(number, lambda *_: sys.exit(130))
         started = time.monotonic()
         counts = collections.Counter(tests.verdicts())
         verdicts += counts

@@ -11,6 +11,7 @@ from compat import exit_code_of
 from differences import Difference, differences_of
 from release import GOLDEN
 from released_tests import Job, ReleasedRun, chosen, in_parts
+from scenario_run import ScenarioRun, scenario_job
 
 SCRIPT = """import os, unittest
 class Cases(unittest.TestCase):
@@ -21,6 +22,9 @@ class Cases(unittest.TestCase):
             with self.subTest(text[0]): self.fail(text)
     def test_fails_once(self):
         if not os.path.exists("once"): os.mkdir("once"), self.fail("too slow")
+    def test_fails_again(self):
+        with open("runs", "a") as runs: runs.write("x")
+        self.assertNotIn(os.path.getsize("runs"), (1, 5))
     def test_is_skipped(self): self.skipTest("no radio")
     def test_ends_the_script(self): os._exit(0)
 unittest.main(defaultTest=os.environ["CASES"].split())
@@ -59,6 +63,7 @@ class Verdicts(unittest.TestCase):
                 ("is_skipped", "", "skipped", 77),
                 ("is_skipped", "is_skipped", "skipped", 77),
                 ("fails ends_the_script", "fails", "BROKEN", 1),
+                ("fails_again", "", "BROKEN", 1),
                 ("fails_once", "", "retried", 0)):
             with self.subTest(cases=cases, excused=excused):
                 verdicts = self.verdicts(SCRIPT, " ".join(f"Cases.test_{case}" for case in ["passes", *cases.split()]),
@@ -87,6 +92,26 @@ class Verdicts(unittest.TestCase):
         with tempfile.NamedTemporaryFile("w") as file:
             print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "break"', file=file, flush=True)
             self.assertRaises(ValueError, differences_of, "1234567", pathlib.Path(file.name))
+
+
+class Scenarios(unittest.TestCase):
+    def verdicts(self, *lines, jobs=None):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        scenarios = [scenario_job("1234567", f"s{number}", ["timeout", "60", "sh", "-c", f"cd {folder}; {line}"])
+                     for number, line in enumerate(lines)]
+        with contextlib.redirect_stdout(io.StringIO()):
+            return ScenarioRun(pathlib.Path(folder), scenarios, jobs).verdicts()
+
+    def test_each_gets_its_own_verdict(self):
+        fails_again = "echo >>runs; wc -l <runs | grep -qv '[15]'"
+        self.assertEqual(self.verdicts("true", "false", "exit 77", "! mkdir once", fails_again),
+                         ["kept", "BROKEN", "skipped", "retried", "BROKEN"])
+
+    def test_they_run_side_by_side(self):
+        self.assertEqual(self.verdicts("mkfifo pipe; echo >pipe", "mkfifo pipe; cat pipe"), ["kept", "kept"])
+
+    def test_one_at_a_time_they_get_no_retry(self):
+        self.assertEqual(self.verdicts("true", "! mkdir once", jobs=1), ["kept", "BROKEN"])
 
 
 if __name__ == "__main__":

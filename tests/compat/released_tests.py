@@ -141,7 +141,7 @@ class ReleasedRun(Run):
             self.say(outcome.verdict, f"{job.name} ({job.seconds:.0f} s)")
 
     def try_alone(self) -> None:
-        """As in `./dev test`, but only the cases that broke get the second run."""
+        """As in `./dev test`, but only the cases that broke are run again."""
         if len(self.tests) == 1 and "." in self.tests[0].name:
             return
         for test in self.tests:
@@ -149,15 +149,20 @@ class ReleasedRun(Run):
             for case in list(outcome.broken) if outcome and not test.has_sanitizer_report else []:
                 if case == test.name:
                     self.log_of(test).rename(self.log_of(test).with_suffix(".first"))
-                self.say("again", f"{case}, alone")
-                self.queue.append(of_case(test, case))
-                self.work()
-                second, self.outcomes[test.name] = self.outcomes.pop(case), outcome
-                if not second.broken and not second.skipped:
+                if passed := self.outcome_alone(of_case(test, case)):
                     del outcome.broken[case]
                     outcome.retried.append(case)
-                    outcome.expected += second.expected
-                    outcome.outdated += second.outdated
+                    outcome.expected += passed.expected
+                    outcome.outdated += passed.outdated
+                self.outcomes[test.name] = outcome
+
+    def outcome_alone(self, case: Job) -> Outcome | None:
+        """None unless it passes the retry and all confirmations."""
+        for _ in self.runs_alone(case):
+            outcome = self.outcomes.pop(case.name)
+            if outcome.broken or outcome.skipped:
+                return None
+        return outcome
 
     def show(self, test: Job, outcome: Outcome) -> None:
         for each in outcome.expected:
@@ -176,6 +181,7 @@ class ReleasedRun(Run):
         for test in self.tests:
             self.show(test, self.outcomes.get(test.name, Outcome()))
         print(stray_reports, end="")
+        print(self.costs())
         return not stray_reports
 
     def verdicts(self) -> list[str]:
