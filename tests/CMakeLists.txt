@@ -22,7 +22,7 @@ else()
   target_link_libraries(hearsay_catch PUBLIC Catch2::Catch2 PRIVATE hearsay_options)
 endif()
 
-# hearsay_test_sources(TARGET): compiled for one short run. Reading Catch2 is most of the work, so all
+# hearsay_test_sources(TARGET [PREFER_CLANG]): compiled for one short run. Reading Catch2 is most of the work, so all
 # programs share one precompiled header; with that, g++ 12 crashes when it optimises.
 function(hearsay_test_sources TARGET)
   target_compile_options(${TARGET} PRIVATE ${HEARSAY_UNOPTIMISED} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
@@ -31,18 +31,33 @@ function(hearsay_test_sources TARGET)
     set_target_properties(${TARGET} PROPERTIES
       CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${CMAKE_CXX_COMPILER_LAUNCHER}")
   endif()
-  if(NOT "${TARGET}" STREQUAL precompiled)
+  if(WITH_CLANG AND "PREFER_CLANG" IN_LIST ARGN)
+    set_property(TARGET ${TARGET} PROPERTY CXX_COMPILER_LAUNCHER ${WITH_CLANG})
+    target_precompile_headers(${TARGET} REUSE_FROM precompiled_by_clang)
+  elseif(NOT "${TARGET}" MATCHES "^precompiled")
     target_precompile_headers(${TARGET} REUSE_FROM precompiled)
   endif()
 endfunction()
 
-# Holds that header, and has no definitions of its own, or the others could not take it over.
-add_executable(precompiled precompiled.cc)
-target_link_libraries(precompiled PRIVATE hearsay_options hearsay_catch)
-target_precompile_headers(precompiled PRIVATE <tests/catch.h>  # CMake would make "catch.h" an absolute path
-  <algorithm> <fstream> <functional> <map> <memory> <optional> <random> <set> <span> <string> <vector>
-  <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
-hearsay_test_sources(precompiled)
+# hearsay_precompiled(NAME): holds that header, and has no definitions of its own, or the others could not take it over.
+function(hearsay_precompiled NAME)
+  add_executable(${NAME} precompiled.cc)
+  target_link_libraries(${NAME} PRIVATE hearsay_options hearsay_catch)
+  target_precompile_headers(${NAME} PRIVATE <tests/catch.h>  # CMake would make "catch.h" an absolute path
+    <algorithm> <fstream> <functional> <map> <memory> <optional> <random> <set> <span> <string> <vector>
+    <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
+  hearsay_test_sources(${NAME})
+endfunction()
+hearsay_precompiled(precompiled)
+
+# clang compiles unoptimised code sooner. The sanitized builds keep g++, and with it the warnings about unit tests.
+find_program(HEARSAY_TEST_CLANG clang++ DOC "Compiles the unit tests of a quick build; OFF leaves them to g++")
+if(HEARSAY_TEST_CLANG AND HEARSAY_QUICK AND NOT HEARSAY_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  set(WITH_CLANG python3 "${CMAKE_CURRENT_SOURCE_DIR}/tools/with_clang.py" "${HEARSAY_TEST_CLANG}"
+    "${CMAKE_CXX_COMPILER}" ${CMAKE_CXX_COMPILER_LAUNCHER})
+  hearsay_precompiled(precompiled_by_clang)
+  set_property(TARGET precompiled_by_clang PROPERTY CXX_COMPILER_LAUNCHER ${WITH_CLANG})
+endif()
 
 # hearsay_unite_tests(NAME): a quick or package build compiles the program's *_test.cc as one. NAME_apart is
 # the same file by file: for whoever works on one of them, and for editors.
@@ -57,6 +72,7 @@ function(hearsay_unite_tests NAME)
     set_property(TARGET ${NAME}_apart PROPERTY ${WHAT} ${${WHAT}})
   endforeach()
   get_property(NEEDS TARGET ${NAME} PROPERTY MANUALLY_ADDED_DEPENDENCIES)
+  list(REMOVE_ITEM NEEDS precompiled_by_clang)
   add_dependencies(${NAME}_apart precompiled ${NEEDS})
   set(TESTS ${SOURCES})
   list(FILTER TESTS INCLUDE REGEX "_test\\.cc$")
@@ -90,7 +106,7 @@ function(hearsay_test NAME)
   endif()
   add_executable(${NAME} ${SOURCES})
   target_link_libraries(${NAME} PRIVATE ${ARG_LINK} test_paths hearsay_options hearsay_catch)
-  hearsay_test_sources(${NAME})
+  hearsay_test_sources(${NAME} PREFER_CLANG)
   add_test(NAME ${NAME} COMMAND ${NAME})
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
   if(HEARSAY_SANITIZE MATCHES thread)  # gossip_tests has then taken 13 minutes on a busy machine
@@ -123,6 +139,11 @@ function(hearsay_scripts LABEL)
   endforeach()
 endfunction()
 
+# hearsay_slow(test...): left to the second step of .ci/run, so that ./dev test stays within its budget.
+function(hearsay_slow)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS slow later)
+endfunction()
+
 add_test(NAME tidy COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tidy.py" WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME core_is_pure
   COMMAND "${CMAKE_SOURCE_DIR}/tests/core_is_pure.sh" "$<TARGET_FILE:hearsay_gossip>" "${CMAKE_CXX_COMPILER}")
@@ -136,12 +157,14 @@ set_tests_properties(ci_runs_later PROPERTIES ENVIRONMENT "HEARSAY_BUILD=${CMAKE
 set_tests_properties(tidy core_is_pure messaging_is_pure docs lint tools ci_runs_later
   PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
+hearsay_slow(tools)
 
 add_subdirectory(plugins)
 foreach(FOLDER crypto wire config daemon/gossip daemon platform client addons/handlers addons/files addons/services)
   add_subdirectory(unit/${FOLDER})
 endforeach()
 add_subdirectory(sim)
+set_property(DIRECTORY sim PROPERTY LABELS slow later)
 add_subdirectory(fuzz)
 add_subdirectory(e2e)
 add_subdirectory(compat)

@@ -1,2 +1,3 @@
 # Real daemons in network namespaces; exit code 77 where those cannot be made.
 hearsay_scripts(cluster)
+hearsay_slow(cluster_amplification cluster_days cluster_doctor cluster_turnover)

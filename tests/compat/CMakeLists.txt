@@ -8,5 +8,5 @@ foreach(SCRIPT ${COMPAT_TESTS})
 CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER};HEARSAY_SANITIZE=${HEARSAY_SANITIZE};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 set_tests_properties(compat_vectors_test PROPERTIES LABELS unit)
-set_property(TEST compat_command_test APPEND PROPERTY LABELS later)  # .ci/run
+hearsay_slow(compat_command_test)
 set_tests_properties(compat_command_test PROPERTIES TIMEOUT 600)  # 50 s of a core under the sanitizers

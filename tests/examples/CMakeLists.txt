@@ -14,6 +14,7 @@ if(NOT HEARSAY_SANITIZE)
   # These two compile for a minute.
   set_property(TEST examples_codec examples_outside APPEND PROPERTY LABELS long)
   example_test(fetched outside_test.py -k fetched)
+  hearsay_slow(examples_fetched)
 endif()
 foreach(HEADING ${HEADINGS})
   string(TOLOWER "${HEADING}" NAME)

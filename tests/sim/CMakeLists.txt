@@ -72,9 +72,21 @@ set_tests_properties(sim_queues PROPERTIES LABELS sim TIMEOUT 1800)
 set_tests_properties(sim_queues_long PROPERTIES LABELS "sim;long" TIMEOUT ${LONG_TIMEOUT}
   ENVIRONMENT HEARSAY_SIM_SEEDS=500)
 
+# CI runs only this simulation under sanitizers, where all of sim_tests takes minutes to compile.
+if(HEARSAY_SANITIZE)
+  add_executable(sim_invariant bandwidth/invariant_test.cc)
+  target_link_libraries(sim_invariant PRIVATE sim_load hearsay_catch)
+  hearsay_test_sources(sim_invariant)
+  hearsay_link_first(sim_invariant hearsay_gossip sim_world sim_load)
+endif()
+
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
-  add_test(NAME ${NAME} COMMAND sim_tests "${CASES}")
+  set(PROGRAM sim_tests)
+  if(HEARSAY_SANITIZE AND NAME STREQUAL sim_invariant)
+    set(PROGRAM sim_invariant)
+  endif()
+  add_test(NAME ${NAME} COMMAND ${PROGRAM} "${CASES}")
   set_tests_properties(${NAME} PROPERTIES LABELS "${LABELS}" TIMEOUT 1800)
   if("long" IN_LIST LABELS)
     set_tests_properties(${NAME} PROPERTIES TIMEOUT ${LONG_TIMEOUT})
@@ -87,15 +99,15 @@ set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]
 sim_part(sim_tests sim ${OTHERS}
   HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
-sim_part(sim_liars "sim;later" "[liars]~[long]" HEARSAY_SIM_MESSAGES=100)  # .ci/run
+sim_part(sim_liars sim "[liars]~[long]" HEARSAY_SIM_MESSAGES=100)
 sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=1)
-sim_part(sim_chaos "sim;later" "[chaos][even]")  # .ci/run
+sim_part(sim_chaos sim "[chaos][even]")
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
 sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_churn sim "[churn]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_programs sim "[programs]" HEARSAY_SIM_SEEDS=24)
 sim_part(sim_routed sim "[routed]" HEARSAY_SIM_SEEDS=24)
-sim_part(sim_slow_links "sim;later" "[slow_links]")  # .ci/run
+sim_part(sim_slow_links sim "[slow_links]")
 
 # The same code with more seeds, hosts and hours: for what is rare.
 sim_part(sim_long "sim;long" "[long]")

@@ -10,14 +10,19 @@ import unittest
 from run import ROOT, chosen, known_tests
 
 
-def steps_of_ci():
-    """The arguments of each call of ./dev, as a copy of .ci/run gives them to a ./dev that only prints them."""
+def run_ci(failing="nothing"):
+    """A copy of .ci/run, with a ./dev that prints its arguments and fails if they are `failing`."""
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(ROOT / ".ci", f"{folder}/.ci")
         dev = pathlib.Path(folder, "dev")
-        dev.write_text('#!/bin/sh\necho "$@"\n')
+        dev.write_text(f'#!/bin/sh\necho dev "$@"\ntest "$*" != "{failing}"\n')
         dev.chmod(0o755)
-        return [line.split() for line in subprocess.check_output([f"{folder}/.ci/run"], text=True).splitlines()]
+        return subprocess.run([f"{folder}/.ci/run"], text=True, capture_output=True)
+
+
+def steps_of_ci():
+    """The arguments of each call of ./dev."""
+    return [line.split()[1:] for line in run_ci().stdout.splitlines() if line.startswith("dev ")]
 
 
 class LaterSteps(unittest.TestCase):
@@ -32,6 +37,11 @@ class LaterSteps(unittest.TestCase):
             elif chore == "lint":
                 left.discard("lint")
         self.assertEqual(left, set())
+
+    def test_any_step_that_fails_makes_ci_fail(self):
+        self.assertEqual(run_ci().returncode, 0)
+        for step in steps_of_ci():
+            self.assertNotEqual(run_ci(failing=" ".join(step)).returncode, 0, step)
 
 
 if __name__ == "__main__":
