@@ -18,17 +18,23 @@ class Outbox {
   #client;
   #topic;
   #warn;
+  #onAccepted;
   /** @type {{bytes: Buffer, at: number}[]} */
   #unsent = [];
   /** @type {Promise<void> | undefined} */
   #sending;
   #isStarted = false;
+  #isRefused = false;
 
-  /** @param {import("./index").Client} client @param {string} topic @param {(error: unknown) => void} warn of a loss */
-  constructor(client, topic, warn) {
+  /**
+   * @param {import("./index").Client} client @param {string} topic @param {(error: unknown) => void} warn of a loss
+   * @param {() => void} onAccepted is called at the first success after a refusal
+   */
+  constructor(client, topic, warn, onAccepted) {
     this.#client = client;
     this.#topic = topic;
     this.#warn = warn;
+    this.#onAccepted = onAccepted;
   }
 
   /** @param {Buffer} bytes which fit a payload */
@@ -65,8 +71,11 @@ class Outbox {
     const { payload, count } = pack(this.#unsent);
     try {
       await this.#client.publish(this.#topic, payload, isAgain ? { headers: { [AGAIN]: "1" } } : {});
+      if (this.#isRefused) this.#onAccepted();
+      this.#isRefused = false;
     } catch (error) {
       if (mayPass(error)) return false;
+      this.#isRefused = true;
       this.#warn(error);
     }
     this.#unsent.splice(0, count);

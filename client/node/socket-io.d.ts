@@ -5,7 +5,7 @@ export interface AdapterOptions {
   topic?: string;
   /** Milliseconds between the heartbeats of a server: 5,000. */
   heartbeatInterval?: number;
-  /** After so many without one, the other servers stop waiting for it: 10,000. */
+  /** After so many without one, the other servers stop waiting for it, if they have not seen it exit: 10,000. */
   heartbeatTimeout?: number;
 }
 

@@ -2,27 +2,27 @@
 // socket-io.d.ts documents what this module exports.
 
 const { createHash } = require("node:crypto");
-const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
-const v8 = require("node:v8");
-// @ts-ignore: it comes with the program's socket.io, and this package depends on neither.
-const socketIo = require("socket.io-adapter");
-const { RETRY_PAUSE_MS } = require("./connection");
-const { mayPass } = require("./errors");
 const { PAYLOAD_MAX, checkOptions } = require("./options");
+const { decode, encode, snapshot } = require("./socket-io-codec");
+const { MessageType, Operations } = require("./socket-io-operations");
 const { AGAIN, Outbox, unpack } = require("./socket-io-outbox");
+const { Presence } = require("./socket-io-presence");
 const { Recovery } = require("./socket-io-recovery");
+const { keepTrying } = require("./socket-io-retry");
 
 /**
- * That of the base class, with `seq`, which counts those of a server, and `closed` after that server's farewell.
+ * That of the base class, with `seq`, which counts those of an adapter, `server`, its id in Presence, and `closed` if
+ * it will not answer. Adapters ignore the types and keys that they do not know.
  * @typedef {Record<string, any>} ClusterMessage
  */
+/**
+ * What the namespaces of one server share, with their adapters by name.
+ * @typedef {{client: import("./index").Client, presence: Presence, adapters: Map<string, Adapter>}} Shared
+ */
 
-/** @type {new (namespace: any, heartbeats: object) => Record<string, any>} */
-const ClusterAdapterWithHeartbeat = socketIo.ClusterAdapterWithHeartbeat;
-
+const MAIN = "/"; // the namespace that every server has
 const SERVERS_MAX = 10000; // that are remembered; the one that has been silent for longest goes
-const OPENING_BRACE = 0x7b; // JSON begins with it, and V8's format with 0xff
 const PART_SIZE = PAYLOAD_MAX - 1024; // leaves room for the rest of a part's cluster message
 const PACKET_MAX = 16 << 20; // fetchSockets() of 10,000 browsers, with 1.5 KiB of handshake each
 
@@ -30,72 +30,98 @@ const PACKET_MAX = 16 << 20; // fetchSockets() of 10,000 browsers, with 1.5 KiB 
 function createAdapter(client, options = {}) {
   checkOptions(options, "topic", "heartbeatInterval", "heartbeatTimeout");
   const { topic = "socket.io", heartbeatInterval = 5000, heartbeatTimeout = 10000 } = options;
+  /** @type {WeakMap<object, Shared>} */
+  const servers = new WeakMap();
   return function (namespace) { // Socket.IO calls it with `new`
-    const { name } = namespace;
+    const { name, server } = namespace;
+    let shared = servers.get(server);
+    if (!shared?.adapters.size) servers.set(server, shared = createShared(client, topic));
     const ending = /^\/[\w/.-]{0,100}$/.test(name) ? name : `/~${createHash("sha256").update(name).digest("hex")}`;
-    return new Adapter(namespace, { heartbeatInterval, heartbeatTimeout }, client, topic + ending);
+    return new Adapter(namespace, { heartbeatInterval, heartbeatTimeout }, shared, topic + ending);
   };
 }
 
-/** One namespace on one server. */
-class Adapter extends ClusterAdapterWithHeartbeat {
-  #client;
+/** @param {import("./index").Client} client @param {string} topic @returns {Shared} */
+function createShared(client, topic) {
+  /** @type {Shared["adapters"]} */
+  const adapters = new Map();
+  const presence = new Presence(client, topic, (error) => warn(`only heartbeats tell who serves ${topic}`, error));
+  presence.on("exit", (id) => adapters.forEach((adapter) => adapter.peers.removeServer(id)));
+  presence.on("return", () => adapters.forEach((adapter) => adapter.init()));
+  return { client, presence, adapters };
+}
+
+/** One namespace on one server: carries its messages to and from the other servers. */
+class Adapter extends Operations {
+  #shared;
   #topic;
   #outbox;
-  #subscribed;
+  #listening;
+  /** @type {import("./index").Subscription | undefined} */
+  #subscription;
   #recovery;
   #seq = 0;
   /** @type {Map<string, number>} The highest `seq` of each other server. */
   #heard = new Map();
   /** @type {Map<string, {first: number, parts: Buffer[]}>} The beginning of a large packet, of each server. */
   #partial = new Map();
-  #isClosed = false;
+  #closing = new AbortController();
+  #isRefused = false; // the daemon does not let it subscribe
 
-  /**
-   * @param {any} namespace @param {object} heartbeats @param {import("./index").Client} client @param {string} topic
-   */
-  constructor(namespace, heartbeats, client, topic) {
+  /** @param {any} namespace @param {object} heartbeats @param {Shared} shared @param {string} topic */
+  constructor(namespace, heartbeats, shared, topic) {
     super(namespace, heartbeats);
     const recovery = namespace.server.opts.connectionStateRecovery;
     this.#recovery = recovery ? new Recovery(recovery.maxDisconnectionDuration) : undefined;
-    this.#client = client;
+    this.#shared = shared;
+    shared.adapters.set(namespace.name, this);
     this.#topic = topic;
-    this.#outbox = new Outbox(client, topic, (error) => warn(`packets on ${topic} may be lost`, error));
-    this.#subscribed = this.#subscribe().finally(() => this.#outbox.start()); // answers must find the subscription
-    this.#listen().catch((error) => warn(`${topic} is no longer received`, error));
+    this.#outbox = new Outbox(shared.client, topic, (error) => warn(`packets on ${topic} may be lost`, error),
+      () => this.init());
+    const need = { rights: ["read"], subject: topic, signal: this.#closing.signal };
+    this.#listening = keepTrying(shared.client, need, () => this.#listen(), (error) => this.#onRefusal(error));
+    this.#discover();
     this.init(); // older releases of Socket.IO do not call it
   }
 
   /** @param {ClusterMessage} message */
-  async doPublish(message) {
+  send(message) {
     const seq = ++this.#seq; // also if it fails, so that the others know of the loss
-    const envelope = { uid: this.uid, closed: this.#isClosed || undefined };
+    const closed = this.#closing.signal.aborted || this.#isRefused || undefined;
+    const envelope = { uid: this.uid, server: this.#shared.presence.id, closed };
     try {
-      const body = encode({ ...message, ...envelope, seq });
+      const body = encode({ ...message, ...envelope, nsp: this.nsp.name, seq });
       if (body.length > PACKET_MAX) throw new RangeError(`${body.length} bytes are more than 16 MiB`);
       if (body.length <= PART_SIZE) this.#outbox.add(body);
       else this.#addParts(body, envelope);
     } catch (error) {
-      // After an exception the base class would say nothing, and leave out this server's clients too.
       warn(`a packet on ${this.#topic} stays on this server`, error);
     }
     return { uid: this.uid, seq };
   }
 
+  /** @param {ClusterMessage} message */
+  async doPublish(message) {
+    return this.send(message);
+  }
+
   /** @param {string} _ the server that has asked; the others ignore it @param {ClusterMessage} response */
   async doPublishResponse(_, response) {
-    await this.doPublish(response);
+    this.send(response);
   }
 
   /**
-   * The base class calls it just before a broadcast goes to this server's clients.
+   * It is called just before a broadcast goes to this server's clients.
    * @param {any} packet @param {any} options @param {{uid: string, seq: number}} origin
    */
   addOffsetIfNecessary(packet, options, origin) {
     if (!this.#recovery) return;
-    const length = packet.data?.length;
-    super.addOffsetIfNecessary(packet, options, "");
-    if (packet.data?.length !== length) packet.data[length] = this.#recovery.record(origin, packet.data, options);
+    const data = [...packet.data];
+    super.addOffsetIfNecessary({ ...packet, data }, options, "");
+    if (data.length === packet.data.length) return;
+    const kept = origin.uid === this.uid ? snapshot(data) : data; // the program may change its objects later
+    data[data.length - 1] = kept[data.length - 1] = this.#recovery.record(origin, kept, options);
+    packet.data = data;
   }
 
   /** @param {import("./socket-io-recovery").Session} session */
@@ -106,7 +132,7 @@ class Adapter extends ClusterAdapterWithHeartbeat {
 
   /** @param {string} pid @param {string} offset */
   async restoreSession(pid, offset) {
-    const session = this.#recovery?.restore(pid, offset);
+    const session = this.#isRefused ? undefined : this.#recovery?.restore(pid, offset);
     if (this.#recovery?.forget(pid)) this.publish({ type: "restored", data: pid });
     return session ?? null;
   }
@@ -118,27 +144,48 @@ class Adapter extends ClusterAdapterWithHeartbeat {
   removeNode(uid) {
     super.removeNode(uid);
     this.#partial.delete(uid);
+    this.peers.remove(uid);
   }
 
   async close() {
     super.close();
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#recovery?.close();
-    const subscription = await this.#subscribed.catch(() => undefined);
+    this.peers.expect([]);
+    this.#outbox.start();
     await this.#outbox.flush();
-    await subscription?.close();
+    await this.#subscription?.close();
+    await this.#listening;
+    const { adapters, presence } = this.#shared;
+    if (adapters.get(this.nsp.name) === this) adapters.delete(this.nsp.name);
+    if (adapters.size === 0) presence.close();
   }
 
-  /** A namespace may be made while the daemon is away. */
-  async #subscribe() {
-    for (;;) {
-      try {
-        return await this.#client.subscribe(this.#topic, { ordered: true });
-      } catch (error) {
-        if (this.#isClosed || !mayPass(error)) throw error;
-      }
-      await sleep(RETRY_PAUSE_MS);
-    }
+  /** The servers that have this namespace answer init(). The others can be asked only in the main namespace. */
+  async #discover() {
+    const servers = await this.#shared.presence.others();
+    this.peers.expect(servers);
+    if (servers.length === 0 || this.nsp.name === MAIN) return;
+    this.#shared.adapters.get(MAIN)?.send({ type: "discover", data: this.nsp.name });
+  }
+
+  /** @param {string} name of a namespace that another server has made */
+  #onDiscover(name) {
+    const adapter = this.#shared.adapters.get(name);
+    if (!adapter || adapter.#isRefused || adapter.#closing.signal.aborted) this.send({ type: "absent", data: name });
+  }
+
+  /**
+   * It goes on publishing, which may be all that its account is meant to do.
+   * @param {unknown} error
+   */
+  #onRefusal(error) {
+    if (this.#isRefused) return;
+    warn(`${this.#topic} is no longer received, until the daemon allows it`, error);
+    this.#isRefused = true;
+    this.send({ type: MessageType.HEARTBEAT }); // which is `closed`, so that the others stop waiting
+    this.#outbox.start();
+    this.peers.expect([]);
   }
 
   /**
@@ -156,7 +203,16 @@ class Adapter extends ClusterAdapterWithHeartbeat {
 
   async #listen() {
     const began = new Date();
-    for await (const { payload, headers, repeat, created } of await this.#subscribed) {
+    this.#subscription = await this.#shared.client.subscribe(this.#topic, { ordered: true });
+    if (this.#closing.signal.aborted) return this.#subscription.close();
+    this.#outbox.start(); // answers must find the subscription
+    if (this.nsp.name === MAIN) this.#shared.presence.announce();
+    if (this.#isRefused) {
+      this.#isRefused = false;
+      this.#recovery?.noteLoss();
+      this.init();
+    }
+    for await (const { payload, headers, repeat, created } of this.#subscription) {
       if (repeat && created < began) continue; // a daemon that has crashed gives earlier messages again
       for (const body of unpack(payload)) {
         try {
@@ -181,12 +237,22 @@ class Adapter extends ClusterAdapterWithHeartbeat {
     this.#heard.set(uid, Math.max(seq, last));
     if (this.#heard.size > SERVERS_MAX) this.#heard.delete(this.#heard.keys().next().value);
     const whole = message.type === "part" ? this.#assemble(message) : message;
-    if (!whole) return;
-    if (whole.type === "session") this.#recovery?.keep(whole.data);
-    if (whole.type === "restored") this.#recovery?.forget(whole.data);
-    this.onMessage(whole, whole);
-    // A handler of "disconnect" may still broadcast, and the base class would wait for that server again.
-    if (whole.closed) this.removeNode(uid);
+    if (whole) this.#handle(whole);
+  }
+
+  /** @param {ClusterMessage} message */
+  #handle(message) {
+    const { uid, server, closed, type, data } = message;
+    // A handler of "disconnect" may broadcast after the farewell, and the news of an exit may overtake messages.
+    const isGone = closed || this.#shared.presence.hasExited(server);
+    if (isGone) this.peers.accountFor(server);
+    else this.peers.add(uid, server, type === MessageType.INITIAL_HEARTBEAT);
+    if (type === "session") this.#recovery?.keep(data);
+    if (type === "restored") this.#recovery?.forget(data);
+    if (type === "discover") this.#onDiscover(data);
+    if (type === "absent") this.#shared.adapters.get(data)?.peers.accountFor(server);
+    this.onMessage(message, message);
+    if (closed) this.removeNode(uid);
   }
 
   /**
@@ -201,26 +267,6 @@ class Adapter extends ClusterAdapterWithHeartbeat {
     this.#partial.delete(uid);
     return decode(Buffer.concat(partial.parts));
   }
-}
-
-/**
- * JSON, as for the clients, unless there is binary data.
- * @param {ClusterMessage} message
- */
-function encode(message) {
-  return hasBinary(message) ? v8.serialize(message) : Buffer.from(JSON.stringify(message));
-}
-
-/** @param {Buffer} body @returns {ClusterMessage} */
-function decode(body) {
-  return body[0] === OPENING_BRACE ? JSON.parse(body.toString()) : v8.deserialize(body);
-}
-
-/** @param {any} value @returns {boolean} */
-function hasBinary(value) {
-  if (typeof value !== "object" || value === null) return false;
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return true;
-  return typeof value.toJSON === "function" ? false : Object.values(value).some(hasBinary);
 }
 
 /** @param {string} text @param {unknown} error */

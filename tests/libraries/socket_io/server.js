@@ -28,7 +28,8 @@ function serve(namespace, socket) {
 }
 
 async function main() {
-  const { REDIS_URL, OPTIONS = "{}" } = process.env;
+  const { REDIS_URL, SERVER_UID, OPTIONS = "{}" } = process.env;
+  if (SERVER_UID) process.setuid(Number(SERVER_UID));
   const { adapter: options, ...others } = JSON.parse(OPTIONS);
   const adapter = REDIS_URL ? await redisAdapter(REDIS_URL) : createAdapter(await connect(), options);
   const http = createServer();
