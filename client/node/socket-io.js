@@ -10,6 +10,7 @@ const { AGAIN, Outbox, unpack } = require("./socket-io-outbox");
 const { Presence } = require("./socket-io-presence");
 const { Recovery } = require("./socket-io-recovery");
 const { keepTrying } = require("./socket-io-retry");
+const { Sequence } = require("./socket-io-sequence");
 
 /**
  * That of the base class, with `seq`, which counts those of an adapter, `server`, its id in Presence, and `closed` if
@@ -61,7 +62,7 @@ class Adapter extends Operations {
   #subscription;
   #recovery;
   #seq = 0;
-  /** @type {Map<string, number>} The highest `seq` of each other server. */
+  /** @type {Map<string, Sequence>} What has come from each other server. */
   #heard = new Map();
   /** @type {Map<string, {first: number, parts: Buffer[]}>} The beginning of a large packet, of each server. */
   #partial = new Map();
@@ -229,12 +230,13 @@ class Adapter extends Operations {
   /** @param {ClusterMessage} message @param {boolean} mayBeRepeat */
   #receive(message, mayBeRepeat) {
     const { uid, seq } = message;
-    const last = this.#heard.get(uid) ?? seq - 1;
-    if (mayBeRepeat && seq <= last) return;
+    const sequence = this.#heard.get(uid) ?? new Sequence();
+    const last = sequence.highest || seq - 1;
+    if (!sequence.add(seq) && mayBeRepeat) return;
     // The daemon waits only some seconds for a missing message, and delivers it later if it still comes.
     if (seq !== last + 1) this.#recovery?.noteLoss();
     this.#heard.delete(uid);
-    this.#heard.set(uid, Math.max(seq, last));
+    this.#heard.set(uid, sequence);
     if (this.#heard.size > SERVERS_MAX) this.#heard.delete(this.#heard.keys().next().value);
     const whole = message.type === "part" ? this.#assemble(message) : message;
     if (whole) this.#handle(whole);

@@ -3,7 +3,7 @@
 
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
-const { Adapter } = require("socket.io-adapter");
+const { Adapter, MessageType } = require("socket.io-adapter");
 const { until } = require("./chat");
 const { hears, idsOf, withCluster } = require("./cluster");
 
@@ -140,4 +140,21 @@ withCluster("a recovered packet is as it was emitted, also by a parent namespace
   user.connect();
   await until(() => user.heard.length === 2);
   assert.deepEqual(user.heard, ["first", { score: 1 }]);
+});
+
+withCluster("packets that may be repeats are handled once each, in any order", async (cluster, hosts) => {
+  const server = await cluster.server(hosts[0]);
+  await cluster.announced(1);
+  const orders = sequences([1, 2, 3, 4], 5);
+  const told = orders.map(() => []);
+  server.on("tell", (sender, seq) => told[sender].push(seq));
+  const records = orders.flatMap((order, sender) => order.flatMap((seq) => {
+    const data = { packet: ["tell", sender, seq] };
+    const body = JSON.stringify({ uid: `sender${sender}`, nsp: "/", seq, type: MessageType.SERVER_SIDE_EMIT, data });
+    return [Buffer.of(0, 0, 0, body.length), Buffer.from(body)];
+  }));
+  const client = await hosts[0].connect();
+  await client.publish("socket.io/", Buffer.concat(records), { headers: { "socket-io-again": "1" } });
+  await until(() => told.at(-1).length > 0);
+  orders.forEach((order, sender) => assert.deepEqual(told[sender], [...new Set(order)]));
 });
