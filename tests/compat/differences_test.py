@@ -9,7 +9,7 @@ import unittest
 
 from compat import exit_code_of
 from differences import Difference, differences_of
-from release import GOLDEN
+from release import GOLDEN, require_history
 from released_tests import Job, ReleasedRun, chosen, in_parts
 from scenario_run import ScenarioRun, scenario_job
 
@@ -85,6 +85,24 @@ class Verdicts(unittest.TestCase):
     def test_what_has_not_run_is_not_kept(self):
         verdicts = self.verdicts(SCRIPT, "Cases.test_passes", [], build="fail")
         self.assertEqual((verdicts, exit_code_of(verdicts), exit_code_of([])), (["NOT RUN"], 1, 1))
+
+    def test_a_corrected_result_cites_a_promise_of_its_release_or_a_harm(self):
+        promise = "a request runs at most once, also if a daemon crashes"
+        rows = [("fdbe7d64", "", False), ("fdbe7d64", 'harm = "bad"', False),
+                ("fdbe7d64", 'harm = "a deploy was killed halfway on every host"', True),
+                ("fdbe7d64", f'promise = "docs/REQUEST-REPLY.md: {promise}"', True),
+                ("fdbe7d64", 'promise = "docs/REQUEST-REPLY.md: a request"', False),
+                ("fdbe7d64", f'promise = "{promise}"', False)]
+        with contextlib.suppress(SystemExit):  # these need the history
+            require_history("0a01b83")
+            rows += [("0a01b83", f'promise = "docs/REQUEST-REPLY.md: {promise}"', False),
+                     ("fdbe7d64", f'promise = "docs/API.md: {promise}"', False)]
+        for commit, citation, is_taken in rows:
+            with self.subTest(citation), tempfile.NamedTemporaryFile("w") as file, \
+                    contextlib.nullcontext() if is_taken else self.assertRaisesRegex(ValueError, "promise"):
+                print(f'[[{commit}]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "corrected result"',
+                      citation, sep="\n", file=file, flush=True)
+                self.assertEqual(len(differences_of(commit, pathlib.Path(file.name))), 1)
 
     def test_the_list_is_complete_in_each_entry(self):
         for release in GOLDEN.iterdir():
