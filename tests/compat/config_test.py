@@ -3,7 +3,8 @@ what they meant."""
 import json
 import unittest
 
-from golden import Promises, output_of
+from golden import ROOT, Promises, output_of
+from record_config import packaged_file_of
 from support.harness import HEARSAY
 
 
@@ -29,6 +30,14 @@ class Configuration(Promises):
                 meant = json.loads(file.with_suffix(".json").read_text())
                 broken += changes(file.name, meant, json.loads(said)["config"])
             self.keep(release, broken)
+
+    def test_the_packaged_file_changes_only_with_its_settings(self):
+        packaged = packaged_file_of(ROOT)
+        for file in self.recorded("config/packaged.json"):
+            released = json.loads(file.read_text())
+            self.assertTrue(packaged == released or packaged["settings"] != released["settings"],
+                            "only comments of packaging/hearsay.toml have changed, and apt would stop to ask everybody "
+                            "who has edited it; describe keys in hearsay.toml(5)")
 
     def test_what_a_reload_changed_it_still_changes(self):
         for release in self.releases():

@@ -8,12 +8,14 @@ A conversation is a list of steps, each a dict:
     {"stop": "beta"}, {"kill": "beta"}
     {"quiet": [ADDRESS...], "port_of": "alpha"}       hosts that answer nothing; $quiet is their port
     {"at": "alpha", "ask": REQUEST, "payload": TEXT}  a request; the payload stands "times" times
+    {"at": "alpha", "send": REQUEST}                  a request in a channel, whose reply is an event
     {"at": "alpha/x", "hear": "link_up"}              the next event of that kind; x is a connection
     {"at": "alpha", "run": [WORD...]}                 the hearsay command; "meanwhile": a step that is
                                                       taken again and again until it ends, as $turn
 
 "until": {PATH: VALUE} repeats a request until its reply has that value ("*": any), "keep": {NAME: PATH} puts a
-field aside, and $NAME in a later step is what was kept; $beta is the address of beta.
+field aside, and $NAME in a later step is what was kept; $beta is the address of beta. A repeated request
+can have "meanwhile" too.
 """
 import contextlib
 import json
@@ -147,6 +149,8 @@ class Conversation:
             self.quiet += [self.silence(address) for address in step["quiet"]]
         elif "ask" in step:
             return self.ask(step)
+        elif "send" in step:
+            self.line_to(step["at"]).socket.sendall(json.dumps(step["send"]).encode() + b"\n")
         elif "hear" in step:
             return self.line_to(step["at"]).hear(step["hear"])
         elif "run" in step:
@@ -190,6 +194,8 @@ class Conversation:
                    for path, value in wanted.items()):
                 break
             assert time.monotonic() < deadline, f"never {wanted}, but {json.dumps(reply)[:500]}"
+            if "meanwhile" in step:
+                self.take(step["meanwhile"])
             time.sleep(0.02)
         self.kept.update({name: at_path(reply, path) for name, path in step.get("keep", {}).items()})
         return reply

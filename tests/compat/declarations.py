@@ -18,7 +18,7 @@ def go_declarations(source: pathlib.Path) -> list[str]:
 def node_declarations(source: pathlib.Path) -> list[str]:
     """Names alone, since a type may be widened. `./dev lint` checks the code against these declarations."""
     names = set()
-    for module in ("index", "testing"):
+    for module in ("index", "testing", "socket-io"):
         text = re.sub(r"/\*.*?\*/", "", (source / f"client/node/{module}.d.ts").read_text(), flags=re.S)
         names.update(f"{module}.{name}" for name in re.findall(r"^export \w+ (\w+)", text, re.M))
         for name, head, body in re.findall(r"^export (?:class|interface) (\w+)([^\n]*)\{\n(.*?)^\}", text, re.M | re.S):

@@ -1,8 +1,12 @@
-"""A durable queue that a host of an earlier release feeds, and in which it has no part."""
+"""Durable queues with hosts of a release. Before 0.4.0 those can only feed them."""
+import signal
 import tempfile
 
-from full_host import network
+from full_host import FullHost, network
+from golden import as_recorded
+from record_queues import contents_of, fill_queue, require_work_goes_on
 from release import Build
+from support.jobs import count_on, publish, queue_on
 from support.waiting import eventually
 
 JOBS = 50
@@ -23,9 +27,10 @@ def addressed_job(old: Build, new: Build) -> None:
 def durable_queues(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, holder=new, publisher=old) as (holder, publisher):
         holder.call("queue.create", queue="work", topics=["jobs"])
+        brief = {} if old.has_queues else {"lifetime": 2}  # from 0.4.0 on, a stated lifetime is also the job's
         with publisher.daemon.api() as reader:
             reader.call("subscribe", topics=["*"])
-            sent = [publisher.call("publish", b"%d" % number, topic="jobs", lifetime=2)["message"]
+            sent = [publisher.call("publish", b"%d" % number, topic="jobs", **brief)["message"]
                     for number in range(JOBS)]
             sent.append(holder.call("publish", b"new", topic="jobs")["message"])
             assert {reader.next_event("message")[0]["id"] for _ in sent} == set(sent)
@@ -40,3 +45,54 @@ def durable_queues(old: Build, new: Build) -> str:
     if old.knows_keepers:
         addressed_job(old, new)
     return f"{JOBS} jobs of the release's publisher outlasted a stop of both hosts, and its subscriber got them too"
+
+
+def queue_upgrade(old: Build, new: Build) -> str:
+    """The publisher has gone, so the database has the only copy of each job."""
+    if not old.has_queues:
+        return "nothing to show: the release has no durable queues"
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        with tempfile.TemporaryDirectory() as place, network(place, holder=old, publisher=old) as (holder, publisher):
+            fill_queue(holder, publisher)
+            before = contents_of(holder.daemon)
+            publisher.stop()
+            holder.stop(number)
+            holder.build = new
+            after = as_recorded(contents_of(holder.start().daemon), before)
+            assert after == before, f"{before} has become {after}"
+            require_work_goes_on(holder.daemon)
+    return "after a stop and after a crash, this tree had the release's settings, jobs of every state, and used ids"
+
+
+def take_jobs(host: FullHost, numbers: range) -> None:
+    with host.daemon.api() as worker:
+        worker.call("subscribe", topics=["jobs/*"], queue="work", limit=len(numbers))
+        jobs = [worker.next_event("message") for _ in numbers]
+        got = sorted(int(payload) for _, payload in jobs)
+        assert got == list(numbers), f"{host.name} got {got}"
+        worker.call("confirm", messages=[head["id"] for head, _ in jobs])
+        eventually(lambda: count_on(host, "waiting") == 0, "the jobs to be done")
+
+
+def hand_queue_over(first: FullHost, second: FullHost) -> None:
+    first.call("queue.create", queue="work", topics=["jobs/*"], holders=[first.name])
+    eventually(lambda: queue_on(second), "the queue to be known")
+    publish(second.daemon, range(JOBS))
+    take_jobs(second, range(JOBS))
+    publish(first.daemon, range(JOBS, 2 * JOBS))
+    second.call("queue.create", queue="work", holders=[first.name, second.name])
+    for turn, host in enumerate((first, second), 2):
+        eventually(lambda: [one["state"] for one in queue_on(host)["holders"]] == ["ok", "ok"], "both holders")
+        assert publish(host.daemon, range(turn * JOBS, (turn + 1) * JOBS), copies=2)["copies"] == 2
+    first.stop(signal.SIGKILL)
+    second.stop()
+    take_jobs(second.start(), range(JOBS, 4 * JOBS))
+
+
+def mixed_holders(old: Build, new: Build) -> str:
+    if not old.has_queues:
+        return "nothing to show: the release has no durable queues"
+    for first, second in ((old, new), (new, old)):
+        with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
+            hand_queue_over(*hosts)
+    return "each version worked from the other's database, was filled by it, and then alone had just the open jobs"

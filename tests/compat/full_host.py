@@ -22,6 +22,7 @@ class FullHost(contextlib.ExitStack):
         self.processes = []
         for below in ("handlers.d", "services.d", "runs", "run"):
             (self.folder / below).mkdir()
+        self.callback(self.daemon.remove_memory_files)
         self.callback(self.stop, signal.SIGKILL)
 
     def start(self):

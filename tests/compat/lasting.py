@@ -1,5 +1,5 @@
-"""A network that a release has run for long: it offers the records of the dead for ever, and its keeper has seen more
-hosts than a list holds."""
+"""A network that a release has run for long: its keeper has seen more hosts than a list holds, and up to 0.3.0 it
+offers the records of the dead for ever."""
 import contextlib
 import signal
 import tempfile
@@ -50,7 +50,7 @@ def dead_among_older_hosts(folder: str, old: Build, new: Build) -> None:
         upgrade_host(first, new, second)
         eventually(lambda: alive(fresh.daemon) == {"first", "second", "fresh"}, "the living")
         time.sleep(3)  # more than a round of record repair
-        assert "dead" in second.daemon.members(), "the release no longer offers the record"
+        assert old.has_queues or "dead" in second.daemon.members(), "0.3.0 no longer offers the record"
         assert "dead" not in {**first.daemon.members(), **fresh.daemon.members()}
         assert all(name != "dead" for _, name in events.close())
 
@@ -125,14 +125,14 @@ def keeper_of_thousands(folder: str, old: Build, new: Build, bans_before_upgrade
 
 def lasting_network(old: Build, new: Build) -> str:
     if not old.has_headers:
-        return "nothing to show: the newest release stands for those before it"
+        return "nothing to show: 0.3.0 stands for those before it"
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder:
         dead_among_older_hosts(folder, old, new)
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder:
         servers_of_short_lived_hosts(folder, old, new)
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder:
         seed_that_leads_back(folder, old, new)
-    for bans_before_upgrade in (False, True):
+    for bans_before_upgrade in (False,) if old.has_queues else (False, True):  # only 0.3.0 shuts the server out
         with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder:
             keeper_of_thousands(folder, old, new, bans_before_upgrade)
     return ("the dead that the release offers or remembers stay dead; a seed that led back is asked again; after "
@@ -141,7 +141,7 @@ def lasting_network(old: Build, new: Build) -> str:
 
 def upgraded_two_lans(old: Build, new: Build) -> str:
     if not old.has_headers:
-        return "nothing to show: the newest release stands for those before it"
+        return "nothing to show: 0.3.0 stands for those before it"
     with Lab() as lab:
         def add_host(name: str, namespace: str) -> BuiltHost:
             lab.hosts[name] = BuiltHost(old, name, lab.folder, lab.network, namespace)

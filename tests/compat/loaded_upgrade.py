@@ -18,7 +18,7 @@ def upgrade_daemon(shop: Shop, review: Review, name: str, new: Build) -> None:
     host = shop.hosts[name]
     assert host.stop() == 0, f"{name} did not stop cleanly"
     host.build = new
-    del review.monitor.lasting[name, "port_blocked"]
+    review.monitor.lasting.pop((name, "port_blocked"), None)
     shop.configure(name)
     start_hosts([host])
     shop.await_members()
@@ -38,25 +38,38 @@ def move_to_queue(shop: Shop, review: Review, version: Version) -> None:
     review.conclude(Allowance())
 
 
+def upgrade_programs(shop: Shop, review: Review, version: Version) -> None:
+    review.begin("the programs")
+    for name in NAMES:
+        shop.stop_programs(name)
+        shop.start_programs(name, version)
+        review.await_orders()
+    review.conclude(Allowance())
+
+
 def loaded_upgrade(old: Build, new: Build) -> str:
     if not old.has_headers:
         return "the release has no queue groups and no example to run"
     with Lab() as lab, Shop(lab) as shop:
-        before = Version(old.source, lab.folder / "version-old", "group")
+        before = Version(old.source, lab.folder / "version-old", "queue" if old.has_queues else "group")
         after = Version(new.source, lab.folder / "version-new", "queue")
         for name in NAMES:
             shop.add(BuiltHost(old, name, lab.folder, None, shop.places[name]))
+            if old.has_queues:
+                shop.configure(name)
         shop.create_network()
+        if old.has_queues:
+            shop.create_queue()
         with Monitor(shop.hosts) as monitor, Review(shop, monitor) as review:
             # 0.3.0 can blame a firewall for a host that is restarting, so only upgraded hosts are judged on that.
-            monitor.lasting.update({(name, "port_blocked"): math.inf for name in NAMES})
+            monitor.lasting.update({(name, "port_blocked"): math.inf for name in NAMES if not old.has_queues})
             shop.open(before)
             review.conclude(Allowance())
             for name in random.sample(NAMES, len(NAMES)):
                 upgrade_daemon(shop, review, name, new)
             eventually(lambda: all(host.ask(op="status")["counters"]["batches_routed"] for host in shop.hosts.values()),
                        "the logs to be routed")
-            move_to_queue(shop, review, after)
+            (upgrade_programs if old.has_queues else move_to_queue)(shop, review, after)
             review.begin("closing")
             for name in GATEWAYS:
                 shop.stop_program(name, "gateway")

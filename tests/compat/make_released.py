@@ -66,6 +66,7 @@ def main() -> None:
     from record_export import record_export
     from record_library import record_library
     from record_messaging import record_messaging
+    from record_queues import record_queues
     from record_restart import record_restart
     from record_state import record_state, record_tokens
     from record_stores import record_stores
@@ -78,6 +79,7 @@ def main() -> None:
     record_restart(build, folder / "restart")
     record_bundles(build, folder / "bundles.json")
     record_messaging(build, folder / "messaging")
+    record_queues(build, folder / "queues")
     record_export(build, folder / "export")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")

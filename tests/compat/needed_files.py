@@ -60,6 +60,17 @@ def check_old_target(sender, target):
     assert (target.folder / "applied").read_text() == "first\n"
 
 
+def check_stated_file(sender, target):
+    switch_off(target, sender)
+    runs = []
+    for text in ("first", "replaced"):
+        share(sender, target, text)
+        runs.append(queue(sender, target, "--needs", "step"))
+    switch_on(target, sender)
+    assert [outcome(sender, run)["status"] for run in runs] == ["failed", "ok"]
+    assert (target.folder / "applied").read_text() == "replaced\n"
+
+
 def check_old_sender(sender, target):
     switch_off(target, sender)
     runs = []
@@ -95,11 +106,13 @@ def needed_files(old: Build, new: Build) -> str:
             host.start_files()
             host.start_runs(other.call("key")["node"])
         try:
-            if not old.checks_needs:
+            if old.has_queues:
+                check_stated_file(*hosts)
+            else:
                 check_old_target(*hosts)
             check_old_sender(*reversed(hosts))
             check_same_content(*reversed(hosts))
         except AssertionError as failure:  # the logs tell why a command was refused, and go with the folder
             logs = "".join(f"---- log of {host.name}\n{host.daemon.log}" for host in hosts)
             raise AssertionError(traceback.format_exc() + logs) from failure
-    return "the old host ran nothing with --needs, and the new one its orders with the right version"
+    return "the old host ran no wrong version with --needs, and the new one its orders with the right version"

@@ -34,6 +34,10 @@ OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["subscribe", "t", "--group", "workers", "--attempts", "2", "--confirm-timeout", "1s", "--exec", "true"],
                ["publish", "t", "x", "--header", "a=b"], ["ask", "t", "--one", "--retry", "--header", "a=b"],
                ["answer", "t", "--header", "a=b", "--exec", "true"],
+               ["subscribe", "t", "--queue", "work", "--attempts", "2", "--exec", "true"],
+               ["answer", "t", "--drain-timeout", "1s", "--exec", "true"],
+               ["setup", "--dry-run", "--add", "--allow-run", "@ops"],
+               ["queue", "create", "work", "t", "--max-bytes", "1GiB", "--since", "1min"],
                ["config", "check", "/nothing/hearsay.toml", "--as", "handlers"]]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]

@@ -1,8 +1,10 @@
 """Records the configuration of a release: three files that use every key (at its least, at its most,
 and with ordinary values), and what the release took them for."""
+import hashlib
 import json
 import pathlib
 import tempfile
+import tomllib
 
 from release import Build, run
 
@@ -39,6 +41,8 @@ USUAL = {
     "flood.routed": ["telemetry/*"],
     "api.runners": ["@wheel"], "api.keepers": ["root"],
     "api.topic": [{"match": "db/*", "read": ["alice"], "write": ["@wheel"]}],
+    "api.account": [{"users": ["alice", "@wheel", 10001], **{
+        right: [f"{right}*"] for right in ("publish", "read", "ask", "answer", "work", "manage", "get", "set")}}],
 }
 
 
@@ -69,6 +73,8 @@ def at_bound(path: str, kind: str, amount: int, is_most: bool) -> object:
         return "debug" if is_most else "error"
     if kind == "tags":
         return {f"tag{number}": "x" for number in range(amount)}
+    if path == "api.account":
+        return [{"users": [10_000 + number]} for number in range(amount)]
     if kind == "topics":
         return [{"match": f"topic{number}/*", "read": ["alice"]} for number in range(amount)]
     if kind == "hosts":
@@ -99,6 +105,13 @@ def toml_of(values: dict[str, object]) -> str:
     return text
 
 
+def packaged_file_of(source: pathlib.Path) -> dict[str, object]:
+    """What the package's hearsay.toml sets, and the digest of its bytes."""
+    content = (source / "packaging/hearsay.toml").read_bytes()
+    return {"settings": {section: keys for section, keys in tomllib.loads(content.decode()).items() if keys},
+            "sha256": hashlib.sha256(content).hexdigest()}
+
+
 def record_config(build: Build, folder: pathlib.Path) -> None:
     keys = keys_of(build)
     assert {path for path, *_ in keys} == set(USUAL), "USUAL needs a value for each key"
@@ -113,5 +126,6 @@ def record_config(build: Build, folder: pathlib.Path) -> None:
         file.write_text(toml_of(values))
         shown = json.loads(run(build.command, "config", "show", file, "--json"))["config"]
         (folder / f"{name}.json").write_text(json.dumps(shown, indent=1) + "\n")
+    (folder / "packaged.json").write_text(json.dumps(packaged_file_of(build.source), indent=1) + "\n")
     (folder / "reloadable.txt").write_text(
         "".join(f"{path}\n" for path, *_, reloads in keys if reloads))

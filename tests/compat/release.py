@@ -24,7 +24,8 @@ class Build:
         self.seals = commit not in ("9dfde4d", "25bfaef", "fa1f5ea")
         # And all else of 0.3.0: mixed batches, queue groups, one reply, network exports, Go and Node.js.
         self.has_headers = self.seals and commit != "0a01b83"
-        self.checks_needs = self.has_headers and commit != "351572f3"
+        # And all else of 0.4.0: routes, direct links, the record of requests, channels, `run --needs`.
+        self.has_queues = self.has_headers and commit != "351572f3"
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"

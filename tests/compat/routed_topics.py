@@ -1,5 +1,7 @@
-"""Routed topics beside a host of a release, which knows no routes and was promised a copy of every message."""
+"""Routed topics beside hosts of a release. One before 0.4.0 knows no routes, and was promised every message."""
 import collections
+import itertools
+import signal
 import tempfile
 import time
 
@@ -82,7 +84,38 @@ def is_there_first(old: Build, new: Build) -> None:
             assert not [one for one in values if one["key"].startswith("hearsay/route/")], values
 
 
+def routes_between(publishing: Build, reading: Build) -> None:
+    """All other hosts are of the second version, so it also holds the spare copies and serves them."""
+    with tempfile.TemporaryDirectory() as folder, FullHost(publishing, folder, "late") as late, \
+            network(folder, source=publishing, reader=reading, c=reading, d=reading, e=reading) as hosts:
+        source, reader, *others = hosts
+        at_reader = Listener(reader.name, reader.socket, ["t"])
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n')
+        source.call("reload")
+        with source.daemon.api() as api:
+            await_route(api, "t", lifetime=LIFETIME)
+        sent, routed = publish(source, b"routed")
+        assert routed == COUNT, f"only {routed} messages were routed"
+        require_once(at_reader, sent)
+        at_reader.close()
+        spared = [host for host in others if host.call("status")["tables"]["bytes_stored"] < LARGE]
+        assert 0 < len(spared) < len(others), f"{len(spared)} hosts without a reader have no copy"
+        late.start().call("network.join", token=source.call("network.token")["token"], seeds=[reader.daemon.address()])
+        late.wait_for(source, "alive")
+        source.stop(signal.SIGKILL)
+        for host in (spared[0], late):
+            with host.daemon.api() as api:
+                api.call("subscribe", topics=["t"], since=LIFETIME)
+                payloads = filter(None, (api.next_event("message")[1] for _ in itertools.count()))
+                assert sorted(itertools.islice(payloads, COUNT)) == sorted(sent), f"{host.name} fetched others"
+
+
 def routed_topics(old: Build, new: Build) -> str:
+    if old.has_queues:
+        routes_between(old, new)
+        routes_between(new, old)
+        return (f"each version got {COUNT} messages on the other's route once, and later readers of both fetched "
+                "them after the publisher had died")
     is_there_first(old, new)
     for is_publisher_stopped in (False, True):
         joins_later(old, new, is_publisher_stopped)

@@ -10,7 +10,8 @@ import tempfile
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from confirmed_names import confirmed_names
 from conversation import broken_answers
-from durable_queues import durable_queues
+from crashed_responder import crashed_responder
+from durable_queues import durable_queues, mixed_holders, queue_upgrade
 from earlier_setups import earlier_setups
 from exit_codes import exit_codes
 from file_store import file_store
@@ -146,4 +147,5 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
-             lasting_network, upgraded_two_lans, routed_topics, loaded_upgrade]
+             lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
+             loaded_upgrade]

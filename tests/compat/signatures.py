@@ -2,6 +2,8 @@
 import dataclasses
 import inspect
 
+PROTOCOLS = ("__enter__", "__exit__", "__iter__", "__aenter__", "__aexit__", "__aiter__")
+
 
 def plain(function):
     """"(topic, payload, *, lifetime=None)": without annotations, which no caller depends on."""
@@ -28,7 +30,7 @@ def offered_by(module):
             if inspect.isfunction(thing.__init__):
                 found[f"{name}.__init__"] = plain(thing.__init__)
             for member, function in inspect.getmembers(thing, inspect.isfunction):
-                if not member.startswith("_") or member in ("__enter__", "__exit__", "__iter__"):
+                if not member.startswith("_") or member in PROTOCOLS:
                     found[f"{name}.{member}"] = plain(function)
             if dataclasses.is_dataclass(thing):
                 found.update({f"{name}.{field.name}": "field" for field in dataclasses.fields(thing)})

@@ -230,6 +230,25 @@ GROUPS_AND_HEADERS = [
     ask("alpha", "group.leave", group="workers"),
     ask("alpha", "group.leave", group="workers"),
 ]
+CANCELLING_AND_CHANNELS = [
+    ask("beta/limited", "answer", topics=["slow"], limit=1),
+    ask("alpha/asker", "ask", "now?", topic="slow", to=["beta"], while_connected=True, keep={"question": "question"}),
+    hear("beta/limited", "question"),
+    ask("alpha/asker", "cancel", question="$question"),
+    hear("beta/limited", "cancelled"),
+    ask("beta/limited", "reply", "late", question="$question"),
+    ask("beta/limited", "answer", topics=[]),
+    ask("alpha", "publish", "x", topic="secret", to=["$beta_key"], sealed=True),
+    ask("alpha/channels", "channel.open", channel=7, window=65536),
+    {"at": "alpha/channels", "send": {"op": "subscribe", "channel": 7, "topics": ["user/ann"], "since": 0}},
+    hear("alpha/channels", "data"),
+    ask("alpha/channels", "channel.credit", channel=7, bytes=12),
+    ask("alpha/channels", "channel.close", channel=7),
+    ask("alpha/channels", "ping", channel=7),
+    ask("alpha", "rights"),
+    ask("alpha", "rights", uid=54321, gids=["54321"], topic="deploy"),
+    run("alpha", "rights", "--json"),
+]
 CHANGES = [
     {"configure": "alpha", "config": QUEUE + '[flood]\nlifetime = "30s"\n[limits]\nlinks = 9\n'},
     ask("alpha", "reload"),
@@ -277,5 +296,55 @@ PARTING = [
     hear("alpha/events", "duplicate_identity"),
     ask("alpha", "doctor", until={"duplicate": "*"}),
 ]
+# In a network of their own, since queues and routes change what every host reports.
+QUEUES = [
+    *({"kill": name} for name in ("alpha", "delta", "double")),
+    {"start": "holder", "config": '[flood]\nrouted = ["logs"]\n'},
+    ask("holder", "network.create", name="shop", keep={"token": "token"}),
+    ask("holder", "publish", "x", topic="orders", copies=1),
+    ask("holder", "queue.jobs", queue="work"),
+    ask("holder", "queue.create", queue="work", topics=["orders"], max_jobs=100, max_bytes=1 << 20, holders=["holder"]),
+    ask("holder/jobs", "subscribe", topics=["orders"], queue="work", limit=1, timeout=60, attempts=1),
+    ask("holder", "publish", "x", topic="orders", job_id="17", copies=1, headers=HEADERS, keep={"job": "message"}),
+    hear("holder/jobs", "message"),
+    ask("holder/jobs", "release", message="$job", failed=True, error="no disk"),
+    hear("holder/jobs", "job_failed"),
+    ask("holder", "queue.delete", queue="work"),
+    ask("holder/jobs", "unsubscribe"),
+    ask("holder", "publish", "x", topic="orders", delay=3600),
+    ask("holder", "publish", "x", topic="orders"),
+    ask("holder", "queues", until={f"queues.0.counts.{state}": 1 for state in ("waiting", "delayed", "failed")}),
+    *(ask("holder", "queue.jobs", queue="work", state=state, limit=1) for state in ("waiting", "delayed", "failed")),
+    ask("holder", "queue.jobs", queue="work", message="$job"),
+    run("holder", "queue", "list", "--json"),
+    run("holder", "queue", "list"),
+    run("holder", "queue", "show", "work", "--json"),
+    run("holder", "queue", "show", "work", "$job", "--json"),
+    ask("holder", "status"),
+    ask("holder", "queue.retry", queue="work", messages=["$job"]),
+    ask("holder", "queue.cancel", queue="work", messages=["$job"]),
+    ask("holder", "queue.purge", queue="work", state="delayed"),
+    ask("holder", "publish", "x", topic="orders", copies=2),
+    ask("holder", "queue.retire", on=False),
+    ask("holder", "queue.delete", queue="work", until={"ok": True}),
+]
+ROUTES = [
+    *(step for name in ("reader", "c", "d", "e") for step in (
+        {"start": name}, ask(name, "network.join", token="$token", seeds=["$holder"]))),
+    ask("reader/logs", "subscribe", topics=["logs"]),
+    ask("holder", "status", until={"members.alive": 5}),
+    {**ask("holder", "status", until={"delivery.routes": "*", "counters.batches_routed": "*"}),
+     "meanwhile": ask("holder", "publish", "x", topic="logs")},
+    hear("reader/logs", "message"),
+]
+PLANS = [
+    {"start": "planner"},
+    ask("planner", "network.plan", member="$beta_key", name="beta", roles=["ops"]),
+    ask("planner", "network.plan", topic="deploy", roles=["ops"]),
+    ask("planner", "network.create", name="planned"),
+    run("planner", "network", "restrict", "ops", "deploy"),
+    ask("planner", "network.rules"),
+]
 STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
-         + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + GROUPS_AND_HEADERS + CHANGES + PARTING)
+         + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + GROUPS_AND_HEADERS + CANCELLING_AND_CHANNELS + CHANGES
+         + PARTING + QUEUES + ROUTES + PLANS)

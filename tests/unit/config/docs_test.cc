@@ -15,31 +15,6 @@ bool is_key_line(const std::string& line) {
            line.find_first_not_of("abcdefghijklmnopqrstuvwxyz_", 1) == equals;
 }
 
-struct Documented {
-    std::string section;
-    std::string line;     // "name = value"
-    std::string comment;  // the block above it, in one line
-};
-
-std::vector<Documented> documented_keys(const std::string& text) {
-    std::vector<Documented> result;
-    std::istringstream lines(text);
-    std::string section;
-    std::string comment;
-    for (std::string line; std::getline(lines, line);) {
-        if (is_key_line(line)) {
-            result.push_back({section, line.substr(1), comment});
-            comment.clear();
-        } else if (line.starts_with("# ")) {
-            comment += (comment.empty() ? "" : " ") + line.substr(2);
-        } else {
-            comment.clear();
-            if (line.starts_with('[')) section = line.substr(1, line.find(']') - 1);
-        }
-    }
-    return result;
-}
-
 std::string uncommented(const std::string& text) {
     std::istringstream lines(text);
     std::string result;
@@ -59,18 +34,6 @@ TEST_CASE("every key uncommented in the shipped file gives the defaults", "[conf
         load_text(uncommented(read_source_file("packaging/hearsay.toml")), "hearsay.toml");
     for (const Problem& problem : loaded.problems) FAIL_CHECK(to_text(problem));
     CHECK(loaded.config == Config{});
-}
-
-TEST_CASE("the shipped file has every key with its effect, bound and default", "[config][docs]") {
-    const auto documented = documented_keys(read_source_file("packaging/hearsay.toml"));
-    REQUIRE(documented.size() == keys().size());
-    for (std::size_t i = 0; i < documented.size(); ++i) {
-        const Key& key = keys()[i];
-        CHECK(documented[i].section == key.section);
-        CHECK(documented[i].line == std::string(key.name) + " = " + value_text(key, Config{}));
-        const std::string expected = std::string(key.help) + " (" + bound_text(key) + ")";
-        CHECK(documented[i].comment == expected);
-    }
 }
 
 // What a roff line shows: "\-" is '-', "\(dq" is '"', "\e" is '\'; fonts and "\&" are nothing.
