@@ -301,10 +301,13 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
         return std::move(loaded.config);
     }
     const Json reply = Visit(globals).ask("config.show");
-    config::Loaded loaded = config::load_text(reply["text"].get<std::string>(), "hearsayd");
+    config::Loaded loaded = config::load_from_daemon(reply["text"].get<std::string>());
     if (!loaded.is_good())
         throw Stop{kExitRefused,
                    "this command cannot read the configuration of hearsayd: their versions differ"};
+    for (const std::string& key : loaded.unknown)
+        std::fprintf(stderr, "hearsay: %s is not shown, as this command is older than hearsayd\n",
+                     key.c_str());
     loaded.config.flood.adaptive = reply.value("adaptive", false);  // older daemons do not adapt
     loaded.config.flood.auto_leaf = reply.value("auto_leaf", false);
     return std::move(loaded.config);

@@ -61,7 +61,7 @@ bool is_daemon_running(const Globals& globals) {
 
 config::Config running_config(const Globals& globals) {
     const Json reply = Visit(globals).ask("config.show");
-    return config::load_text(reply.value("text", ""), "hearsayd").config;
+    return config::load_from_daemon(reply.value("text", "")).config;
 }
 
 Json reload_daemon(const Globals& globals) {

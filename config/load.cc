@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/installation.h"
+#include "config/allow_lists.h"
 #include "config/assign.h"
 #include "config/correct.h"
 #include "config/keys.h"
@@ -17,6 +18,7 @@
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
 #include "config/toml_value.h"
+#include "config/topic_tables.h"
 #include "config/validate.h"
 
 namespace hearsay::config {
@@ -79,8 +81,16 @@ Value with_uids_as_text(Value value) {
     return value;
 }
 
+// `tables` is api.topic or api.account.
+bool is_key_of_table(const Key& tables, std::string_view name) {
+    if (tables.name == "topic") return std::ranges::count(kTopicKeys, name) > 0;
+    return name == "users" || std::ranges::count(kAllowLists, name, &AllowList::name) > 0;
+}
+
 class Loading {
 public:
+    void skip_unknown_keys() { skips_unknown_ = true; }
+
     void add(const std::string& file, std::string_view text) {
         loaded_.files.push_back(file);
         for (const toml::table& part : parse(text_of_file(text), file, loaded_.problems))
@@ -119,7 +129,7 @@ private:
             const toml::source_position at = key.source().begin;
             const std::string name(key.str());
             if (names_in(name).empty())
-                report(at.line, at.column, shown(name), unknown_section_text(name));
+                note_unknown(at, shown(name), unknown_section_text(name));
             else if (const toml::table* section = node.as_table())
                 read_section(small_letters(name), *section, taken);
             else
@@ -135,12 +145,17 @@ private:
         for (const auto& [name, node] : table) {
             const Key* key = find_key(section, name.str());
             const toml::source_position at = name.source().begin;
-            if (key == nullptr || !taken.insert(key).second) {
-                report(at.line, at.column, section + "." + shown(name.str()),
-                       key == nullptr ? unknown_key_text(section, name.str()) : kTwice);
+            const std::string path = section + "." + shown(name.str());
+            if (key == nullptr) {
+                note_unknown(at, path, unknown_key_text(section, name.str()));
                 continue;
             }
-            const Value value = value_of(node);
+            if (!taken.insert(key).second) {
+                report(at.line, at.column, path, kTwice);
+                continue;
+            }
+            Value value = value_of(node);
+            if (skips_unknown_ && key->kind == Kind::topics) drop_unknown_in_tables(*key, value);
             if (const std::string text = foreign_in(value); !text.empty())
                 report(value.line, value.column, key->path(),
                        in_quotes(without_marks(text)) +
@@ -148,6 +163,19 @@ private:
             else
                 take(*key, key->section == "api" ? with_uids_as_text(value) : value);
         }
+    }
+
+    void note_unknown(toml::source_position at, const std::string& path, const std::string& what) {
+        skips_unknown_ ? loaded_.unknown.push_back(path) : report(at.line, at.column, path, what);
+    }
+
+    void drop_unknown_in_tables(const Key& key, Value& tables) {
+        for (Value& table : tables.items)
+            std::erase_if(table.items, [&](const Value& item) {
+                if (is_key_of_table(key, item.name)) return false;
+                loaded_.unknown.push_back(key.path() + "." + shown(item.name));
+                return true;
+            });
     }
 
     void take(const Key& key, const Value& value) {
@@ -249,6 +277,7 @@ private:
 
     Loaded loaded_;
     std::map<std::string, Place> places_;
+    bool skips_unknown_ = false;
 };
 
 }  // namespace
@@ -257,6 +286,13 @@ Loaded load_text(std::string_view text, std::string_view file_name, const Config
     Loading loading;
     loading.begin_with(base);
     loading.add(std::string(file_name), text);
+    return loading.finish();
+}
+
+Loaded load_from_daemon(std::string_view text) {
+    Loading loading;
+    loading.skip_unknown_keys();
+    loading.add("hearsayd", text);
     return loading.finish();
 }
 

@@ -17,6 +17,7 @@ struct Loaded {
     std::vector<Problem> problems;   // by file, line and column
     std::vector<Problem> doubts;     // what is allowed and could be meant otherwise
     std::vector<std::string> files;  // read, in this order
+    std::vector<std::string> unknown = {};  // only of load_from_daemon()
 
     bool is_good() const { return problems.empty(); }
 };
@@ -38,5 +39,9 @@ std::vector<std::string> files_left_out(const std::string& main_file);
 // As load_files(), for one text, which problems call `file_name`. Keys that it leaves out
 // are as in `base`.
 Loaded load_text(std::string_view text, std::string_view file_name, const Config& base = {});
+
+// The text of `config.show`, from a daemon that may be of a later release. Sections and keys that
+// this one does not know are left out, and named in `unknown`.
+Loaded load_from_daemon(std::string_view text);
 
 }  // namespace hearsay::config

@@ -1,8 +1,6 @@
 #include "config/topic_tables.h"
 
-#include <array>
 #include <set>
-#include <string_view>
 
 #include "config/keys.h"
 #include "config/text/suggest.h"
@@ -12,7 +10,6 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 3> kTopicKeys{"match", "read", "write"};
 constexpr std::size_t kTopicAccountsMax = 256;  // as in the other lists of [api]
 
 class TopicReader {

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "config/settings/config.h"
@@ -10,6 +12,8 @@
 
 // The tables [[api.topic]], from TOML and back. Their grammar is checked by validate.h.
 namespace hearsay::config {
+
+inline constexpr std::array<std::string_view, 3> kTopicKeys{"match", "read", "write"};
 
 // The tables that `file` has. If one has the wrong shape: nothing, and every reason in `problems`.
 std::optional<std::vector<Api::Topic>> read_topic_tables(const Value& value,

@@ -39,7 +39,7 @@ int bounded_wait(const client::Client& client, int wait_ms) {
 
 config::Config config_in_force(client::Client& daemon) {
     const std::string text = text_at(daemon.request(R"({"op":"config.show"})"), "text");
-    const config::Loaded loaded = config::load_text(text, "hearsayd");
+    const config::Loaded loaded = config::load_from_daemon(text);
     if (!loaded.is_good())
         throw std::runtime_error("hearsayd is a different version: " +
                                  config::hint::restart_daemon());

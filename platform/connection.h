@@ -23,7 +23,7 @@ void pin_network(client::Client& client);
 int bounded_wait(const client::Client& client, int wait_ms);
 
 // As the daemon has it; a service that reads no file cannot differ. Throws client::Error, or
-// std::runtime_error if the daemon's version has keys that ours lacks.
+// std::runtime_error if the daemon's version allows a value that ours does not.
 config::Config config_in_force(client::Client& daemon);
 
 }  // namespace hearsay::platform

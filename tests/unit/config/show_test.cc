@@ -33,6 +33,24 @@ TEST_CASE("what the first release does not know is not shown to it while it says
     CHECK(show_to_any(config).find("keeper = ") != std::string::npos);
 }
 
+TEST_CASE("a key of a later daemon changes nothing, wherever it stands", "[config][show]") {
+    const Loaded known = load_text(
+        "[files]\nfolder = '/srv'\n[[api.topic]]\nmatch = 'a'\nread = ['b']\n"
+        "[[api.account]]\nusers = ['c']\nget = ['d']\n",
+        "file");
+    REQUIRE(known.is_good());
+    const std::string text = show(known.config);
+    std::vector<std::string> later{text + "[later]\nkey = 1\n", text + "[[api.later]]\nkey = 1\n"};
+    for (std::size_t at = 0; at < text.size(); ++at)
+        if (text[at] == '\n') later.push_back(std::string(text).insert(at + 1, "later = [1]\n"));
+    for (const std::string& one : later) {
+        const Loaded loaded = load_from_daemon(one);
+        CHECK((loaded.is_good() && loaded.config == known.config && loaded.unknown.size() == 1));
+        CHECK_FALSE(load_text(one, "file").is_good());
+    }
+    CHECK_FALSE(load_from_daemon("[files]\nfolder = 1\n").is_good());
+}
+
 TEST_CASE("a redundancy that is set does not adapt, and released commands can read it",
           "[config][show]") {
     const Config fixed = load_text("[flood]\nredundancy = 2\n", "file").config;
