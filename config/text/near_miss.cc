@@ -11,6 +11,7 @@
 namespace hearsay::config {
 namespace {
 
+constexpr std::size_t kAbbreviationMin = 3;
 constexpr std::size_t kExpandedNamesMax = 4096;
 
 bool is_small_letter(char letter) { return letter >= 'a' && letter <= 'z'; }
@@ -84,6 +85,17 @@ std::optional<std::string> near_miss_of(std::string_view word, const std::set<st
         if (bare(word) == bare(text) || std::ranges::equal(typed, runs_of(text), is_slip))
             return text;
     return std::nullopt;
+}
+
+bool abbreviates_tag(std::string_view word, std::string_view tag) {
+    const std::size_t value_at = tag.find('=') + 1;
+    if (!word.starts_with(tag.substr(0, value_at))) return false;
+    const auto stands_for = [](const std::string& typed, const std::string& meant) {
+        return typed == meant || (is_small_letter(typed[0]) && typed.size() >= kAbbreviationMin &&
+                                  meant.starts_with(typed));
+    };
+    return word != tag && std::ranges::equal(runs_of(word.substr(value_at)),
+                                             runs_of(tag.substr(value_at)), stands_for);
 }
 
 std::optional<std::string> near_miss_of_pattern(std::string_view pattern,

@@ -48,9 +48,11 @@ public:
         if (is_everybody_) add_group(all_that([](const Host&) { return true; }));
         for (const std::string& word : words.to) add(word);
         for (const std::string& word : words.where) narrow(word, true);
+        std::vector<std::string> suspects;
         for (const std::string& word : words.except)
             if (!narrow(word, false) && std::ranges::count(words.except, word) == 1)
-                suspect_typo(word);
+                suspects.push_back(word);
+        for (const std::string& word : suspects) suspect_typo(word);  // now the targets are known
         if (!words.except.empty()) drop_unknown_hosts();
         if (!unknown_.empty())
             return refused({"no_such_member",
@@ -315,11 +317,22 @@ private:
         }
         auto meant =
             is_tag ? config::near_miss_of(word, texts) : config::near_miss_of_pattern(word, texts);
+        if (!meant && is_tag) meant = longer_tag_of_target(word);
         if (!meant) meant = first_of_several(word);
         if (meant)
             selection_.mistake = "no host matches the exception \"" + word + "\" (did you mean \"" +
                                  *meant + "\"?), so nothing was sent; if it is right, use " +
                                  "--except-exactly, or give it twice";
+    }
+
+    // A shorter word is often meant as typed, so it counts only where it would have spared a host.
+    std::optional<std::string> longer_tag_of_target(const std::string& word) const {
+        for (const Host* host : chosen_)
+            for (const config::Tag& tag : host->member.tags)
+                if (std::string text = tag.key + "=" + tag.value;
+                    config::abbreviates_tag(word, text))
+                    return text;
+        return std::nullopt;
     }
 
     // Of "db* web*" or "env=prod db1", which were meant as several words: a part that matches.

@@ -29,6 +29,22 @@ TEST_CASE("other numbers, letters and words are meant as typed") {
         CHECK_FALSE(near_miss_of(typed, tags));
 }
 
+TEST_CASE("three or more letters abbreviate a value, and digits never do") {
+    const std::string value = "production";
+    for (std::size_t size = 0; size <= value.size(); ++size) {
+        const std::string part = value.substr(0, size);
+        const bool is_short_for_it = size >= 3 && size < value.size();
+        CHECK(abbreviates_tag("env=" + part, "env=production") == is_short_for_it);
+        CHECK(abbreviates_tag("env=eu-" + part + "2", "env=eu-production2") == is_short_for_it);
+        CHECK_FALSE(abbreviates_tag("env=production", "env=" + part));
+        CHECK_FALSE(abbreviates_tag("app=" + part, "env=production"));
+        CHECK_FALSE(abbreviates_tag(part + "=yes", "production=yes"));
+        CHECK_FALSE(abbreviates_tag("rack=" + std::string(size, '1'), "rack=1111111111"));
+    }
+    for (const char* const tag : {"env=prod2", "env=prod-eu", "env=preprod"})
+        CHECK_FALSE(abbreviates_tag("env=prod", tag));
+}
+
 TEST_CASE("a pattern is a near miss if one correction makes it match") {
     const std::set<std::string> names{"db1", "db10", "Web-01"};
     CHECK(near_miss_of_pattern("bd1*", names) == "db1*");
