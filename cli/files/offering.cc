@@ -7,6 +7,7 @@
 #include "api/kept.h"
 #include "api/names.h"
 #include "api/run.h"
+#include "api/runs.h"
 #include "cli/shared/sending.h"
 #include "config/text/timestamp.h"
 #include "os/clock.h"
@@ -35,6 +36,20 @@ PublishedOffer publish_for(Client& client, const Json& offer, const std::vector<
 std::optional<api::KeptMessage> kept_offer(Visit& visit, const Json& id) {
     const auto found = visit.ask<api::Kept>({{"message", id}}).messages;
     return found.empty() ? std::nullopt : std::optional(found.front());
+}
+
+// The hosts that lack a queued order or, once all have it, those on which it has yet to start.
+std::vector<std::string> hosts_yet_to_run(Client& client, const api::KeptMessage& order) try {
+    if (!order.waiting.empty()) return order.waiting;
+    std::vector<std::string> labels;
+    const auto recorded = ask_for<api::Runs>(client, R"("run":)" + Json(order.id).dump());
+    for (const api::Run& run : recorded.runs)
+        for (const api::RunHost& host : run.hosts.value_or(std::vector<api::RunHost>()))
+            if (host.state == name_of(api::RunState::later)) labels.push_back(host.label);
+    return labels;
+} catch (const Error& error) {
+    if (error.code() != HEARSAY_REFUSED) throw;
+    return {};  // it has no record
 }
 
 }  // namespace
@@ -113,13 +128,21 @@ void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own
     const auto kept =
         visit.ask<api::Kept>({{"topics", Json::array({api::kRunTopic})}, {"payloads", true}});
     for (const api::KeptMessage& message : kept.messages) {
-        if (message.publisher != own_key || message.waiting.empty()) continue;
+        if (message.publisher != own_key) continue;
         const auto order = api::RunOrder::read(api::decoded(message.payload_base64));
-        if (order && replaces_version_of(*order))
-            warn_once(
-                "run " + message.id + " was queued with another version of " + printable(name) +
-                ", and will fail on hosts that get this one first; it has not reached " +
-                some_of(message.waiting) + ". To keep both, give each version a name with --as");
+        // The order cannot be read here if it is sealed.
+        if (order ? !replaces_version_of(*order) : offer.value("same_earlier", 0) > 0) continue;
+        const std::vector<std::string> hosts = hosts_yet_to_run(visit.client(), message);
+        if (hosts.empty()) continue;
+        std::string text = "run " + message.id + (order ? " was" : " may have been") +
+                           " queued with another version of " + printable(name) +
+                           (order ? ", and will" : ", and would then") +
+                           " fail on hosts that get this one first; it has yet to run on " +
+                           some_of(hosts) + ". To keep both, give each version a name with --as";
+        if (!order || !order->needs)
+            text += ". If the command does not use this file, stop it with `hearsay run --stop " +
+                    message.id + "`, and queue it again there with --needs-nothing or --needs";
+        warn_once(text);
     }
 }
 

@@ -29,6 +29,41 @@ class Scenarios:
         self.assertRegex(outcomes[2][1], "image: .*files.room")
         self.assertIn("app.pkg has been replaced", outcomes[3][1])
 
+    def test_a_command_that_names_a_missing_file_does_not_start(self):
+        self.go_off()
+        self.there.write_config(room="1MiB")
+        self.share("x" * (2 << 20), name="release")
+        self.share("x" * (2 << 20), "--sealed", name="key", to=self.beta_key)
+        runs = [self.queue_run(*self.script("echo removed >> $OUT; ls $FILES/release")),
+                self.queue_run("ls", f"{self.there.folder}/key"),
+                self.queue_run(*self.script("echo prerelease >> $OUT")),
+                self.queue_run("--needs-nothing", *self.script("echo release >> $OUT"))]
+        self.come_back()
+        outcomes = [self.outcome(run) for run in runs]
+        self.assertEqual(([status for status, _ in outcomes], self.written()),
+                         (["failed", "failed", "ok", "ok"], ["prerelease", "release"]))
+        self.assertRegex(outcomes[0][1], "release: .*files.room.*the command names that file.*--needs-nothing")
+        self.assertRegex(outcomes[1][1], r"^(?!.*\bkey\b).*the command names that file")
+
+    def test_a_share_names_each_queued_run_that_it_stops(self):
+        def warnings_of(text, *runs):
+            lines = self.share(text, "--no-wait").stderr.splitlines()
+            return [["--needs-nothing" in line for line in lines if run in line] for run in runs]
+
+        self.go_off()
+        self.share("monday")
+        runs = [self.queue_run(*words, "true") for words in ([], ["--needs", "app.pkg"], ["--needs-nothing"])]
+        self.a.command("run", "--sealed", "--to", self.beta_key, "--later", "7d", "true")
+        runs.append(self.last_run())
+        self.assertEqual(warnings_of("monday", *runs), [[]] * 4)
+        self.assertEqual(warnings_of("tuesday", *runs), [[True], [False], [], [True]])
+        self.switch_on(self.beta)  # without hearsay-files, so it has the orders and cannot start them
+        eventually(lambda: not self.a.call("kept", message=runs[0])["kept"][0]["waiting"], "beta to have the order")
+        self.assertEqual(warnings_of("wednesday", runs[0]), [[True]])
+        self.there.start()
+        eventually(lambda: self.a.call("runs", run=runs[0])["runs"][0]["states"] == {"failed": 1}, "the run to fail")
+        self.assertEqual(warnings_of("thursday", runs[0]), [[]])
+
     def test_it_warns_of_shares_that_do_not_fit_into_the_order(self):
         self.go_off()
         for number in range(17):

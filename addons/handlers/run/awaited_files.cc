@@ -82,6 +82,7 @@ std::vector<NeededFile> earlier_shares(client::Client& daemon, const Event& even
     std::map<std::string, std::string> newest;
     for (NeededFile& need : needed) {
         need.ordered_ms = event.created_ms;
+        need.order = &order;
         newest[need.file.name] = std::max(newest[need.file.name], need.file.created);
     }
     std::erase_if(needed, [&](const NeededFile& need) {

@@ -1,6 +1,7 @@
 #include "addons/handlers/run/needed_file.h"
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 
 #include "config/text/timestamp.h"
@@ -83,6 +84,29 @@ bool takes_replacement(const NeededFile& need, const FileOffer& replacement, con
     return had_content || !host.has_order_without(need.file.id);
 }
 
+// Not as part of a longer word: "data" is in "data.tar", and not in "database" or "www-data".
+bool contains_name(std::string_view text, std::string_view name) {
+    const auto is_in_word = [&](std::size_t at) {
+        return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
+    };
+    const auto begins_word = [&](std::size_t at) {
+        if (at > 0 && (text[at - 1] == '-' || text[at - 1] == '_')) --at;
+        return at == 0 || !is_in_word(at - 1);
+    };
+    for (std::size_t at = text.find(name); at != text.npos; at = text.find(name, at + 1))
+        if (begins_word(at) && !is_in_word(at + name.size())) return true;
+    return false;
+}
+
+// The input counts because it may be the script of a shell.
+bool names_file(const api::RunOrder& order, std::string_view name) {
+    const auto names_it = [&](std::string_view text) { return contains_name(text, name); };
+    return std::ranges::any_of(order.words, names_it) || names_it(order.script) ||
+           names_it(order.input) || names_it(order.directory) ||
+           std::ranges::any_of(order.environment,
+                               [&](const auto& variable) { return names_it(variable.second); });
+}
+
 FileStatus failure_of(const NeededFile& need, std::string why, bool is_offered = false) {
     if (need.is_stated) return {FileState::missing, std::move(why)};
     why += "; if the command does not use it, add --needs-nothing or --needs";
@@ -156,11 +180,19 @@ FileStatus NeededFile::check(const HostFiles& host, const std::vector<NeededFile
     if (is_here()) return {FileState::arrived, "", here->offer.id};
     const bool is_removed = here && here->state == FileRecord::State::removed;
     const bool has_version = here ? !is_removed : host.is_there(name);
-    if (!is_stated && (!has_version || (is_traced && trace->is_removal))) return {};
+    const bool is_superseded =
+        obstacle.empty() && here && ms_of(here->offer.created) >= ms_of(file.created);
+    if (!is_stated && is_traced && trace->is_removal) return {};
+    if (!is_stated && !has_version) {
+        // A file that somebody has removed since is not missing.
+        if (is_superseded || order == nullptr || !names_file(*order, name)) return {};
+        return failure_of(need, (obstacle.empty() ? ended_text(need) : obstacle) +
+                                    ", and the command names that file");
+    }
     if (here && has_version && obstacle.empty() && takes_replacement(need, here->offer, last, host))
         return {};
     const std::string title = title_of({file.id, "", file.name});
-    if (obstacle.empty() && here && ms_of(here->offer.created) >= ms_of(file.created))
+    if (is_superseded)
         return failure_of(need, "the " + title +
                                     (is_removed ? " has been removed on this host"
                                                 : " has been replaced by another version"));

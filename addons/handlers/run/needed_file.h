@@ -49,6 +49,7 @@ struct NeededFile {
     bool is_stated = false;        // with --needs; else it is just an earlier share of the sender
     bool is_offered_here = true;   // only a stated one counts without that
     std::uint64_t ordered_ms = 0;  // when the order was made
+    const api::RunOrder* order = nullptr;  // of one that is not stated: its command may name it
 
     // Waits while any version is on its way, and then compares what is here. "arrived": the command
     // may start. "missing": it never may. `all` are the files of its order.

@@ -100,6 +100,38 @@ TEST_CASE("a file that was removed on the host stops only a command that states 
     CHECK_THAT(second_version(true).check(host, {}).why, Catch::Contains("removed on this host"));
 }
 
+TEST_CASE("a missing file stops a command that names it anywhere, unless it was removed") {
+    const auto [text, is_named] = GENERATE(table<std::string, bool>({{"step.sql", true},
+                                                                     {"a -f=$D/step.sql;", true},
+                                                                     {"step.sqlite step.sql", true},
+                                                                     {"step.sqlite", false},
+                                                                     {"onestep.sql", false},
+                                                                     {"one-step.sql", false},
+                                                                     {"${F:-step.sql}", true},
+                                                                     {"", false}}));
+    const bool is_offered = GENERATE(false, true);
+    const int removed = GENERATE(0, 1, 2, 4);  // the version; 0: none
+    const std::size_t place = GENERATE(range(0U, 5U));
+    CAPTURE(text, is_offered, removed, place);
+    api::RunOrder order{.words = {"sh", ""}};
+    const std::array places{&order.words[1], &order.script, &order.input, &order.directory,
+                            &order.environment["FILE"]};
+    *places.at(place) = text;
+    HostFiles host{{},
+                   {},
+                   [](const api::FileOffer&) {
+                       return FileStatus{Arrival::missing, "no room"};
+                   },
+                   [](const std::string&) { return false; }};
+    if (is_offered) host.offers.push_back(offer_of_version(2, "needed"));
+    if (removed != 0)
+        host.records.push_back({offer_of_version(removed, ""), FileRecord::State::removed});
+    NeededFile need = second_version(false);
+    need.order = &order;
+    CHECK(need.check(host, {need}).state ==
+          (is_named && removed < 2 ? Arrival::missing : Arrival::arrived));
+}
+
 TEST_CASE("somebody's own file under the name is another version") {
     const HostFiles host{{}, {}, nullptr, [](const std::string&) { return true; }};
     CHECK(second_version(false).check(host, {}).state == Arrival::missing);
