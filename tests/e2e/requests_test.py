@@ -161,6 +161,20 @@ class Requests(Case):
         self.assertEqual(outcome(to=["b"]), ("silent", None, b""))
         self.assertTrue(responder.is_silent(0.05))
 
+    def test_one_slow_reply_gets_no_later_request_refused(self):
+        a, = self.network_of("a")
+        asker, responder = self.connection(a), self.responder(a, a, limit=1)
+
+        def statuses(count, pause=0):
+            for _ in range(count):
+                asker.call("ask", b"", topic="price", one=True, timeout=20)
+            self.assertEqual([event for event, _ in asker.events if event["event"] == "answer"][:1], [])
+            time.sleep(pause)
+            for _ in range(count):
+                responder.call("reply", b"", question=responder.next_event("question")[0]["question"])
+            return {asker.next_event("answer")[0]["status"] for _ in range(count)}
+        self.assertEqual([statuses(10), statuses(1, pause=1), statuses(200)], [{"ok"}] * 3)
+
     def test_a_crash_of_the_responders_daemon_runs_nothing_twice(self):
         self.keeps_ports = True
         a, b, c = self.network_of("a", "b", "c")

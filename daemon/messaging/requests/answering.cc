@@ -10,14 +10,12 @@ namespace {
 
 using Outcome = gossip::Letter::Outcome;
 
-// So many replies make a program's service time known. It is also the span of the moving mean.
-constexpr std::size_t kServiceSamples = 8;
 // A question for one reply that still waits is turned down this long before its deadline, or a
 // tenth of its time, so that the asker can try elsewhere. To any other this host stays silent.
 constexpr Duration kRefusalLead = std::chrono::milliseconds(100);
-// A program hangs if all its places have been taken by late questions for so long.
-constexpr Duration kHungAfter = std::chrono::milliseconds(500);
 constexpr Duration kFillPause = std::chrono::milliseconds(10);
+
+Duration refusal_lead(Duration timeout) { return std::min(kRefusalLead, timeout / 10); }
 
 // Each attempt has an id of its own, so a copy is known by its content.
 std::size_t digest_of(const IncomingQuestion& question) {
@@ -145,13 +143,15 @@ void Answering::dispatch(Held& held, Instant now) {
     if ((has_room || question.is_for_one) && !queues_.contains(takers) &&
         hand_to_idlest(held, takers, now))
         return;
-    if (!has_room || !may_wait(held, takers, now)) return turn_down(held, OutgoingAnswer::kBusy);
+    const auto ahead = queues_.find(takers);
+    const bool is_full =
+        ahead != queues_.end() && ahead->second.bytes + held.bytes > kQueueBytesMax;
+    if (!has_room || is_full) return turn_down(held, OutgoingAnswer::kBusy);
     Queue& queue = queues_[takers];
     queue.questions.emplace(held.number, question.id);
     queue.bytes += held.bytes;
     held.takers = std::move(takers);
-    const Duration lead = std::min(kRefusalLead, (question.until - held.came) / 10);
-    set_due(held, question.until - (question.is_for_one ? lead : Duration{}));
+    set_due(held, end_of_wait(held));
 }
 
 bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
@@ -161,7 +161,10 @@ bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
             choices.push_back({number, one.open});
     while (!choices.empty()) {
         const std::size_t best = balancer_.pick(choices, 0, held.question.topic, now);
-        if (hand(held, choices[best].responder, now)) return true;
+        if (hand(held, choices[best].responder, now)) {
+            responders_.at(held.responder).overload.note_free_place(held.came);
+            return true;
+        }
         choices.erase(choices.begin() + static_cast<std::ptrdiff_t>(best));
     }
     return false;
@@ -174,6 +177,7 @@ bool Answering::hand(Held& held, Number responder, Instant now) {
     }
     release(held);
     ++responders_.at(responder).open;
+    responders_.at(responder).overload.note_start();
     held.responder = responder;
     held.handed_at = now;
     held.question.may_have_run = true;
@@ -182,31 +186,28 @@ bool Answering::hand(Held& held, Number responder, Instant now) {
     return true;
 }
 
-// Admission control: by Little's law a program finishes places / service time questions a second.
-bool Answering::may_wait(const Held& held, const Takers& takers, Instant now) const {
+// A program hangs if, when the question came, all its places had been overdue for longer than the
+// question's timeout. Half of that time is then left for another host.
+Instant Answering::end_of_wait(const Held& held) const {
+    if (!held.question.is_for_one) return held.question.until;
     const auto hangs = [&](Number number) {
         const Responder& one = responders_.at(number);
-        return one.late >= one.places() && now - one.late_at >= kHungAfter;
+        return one.late >= one.places() && held.came - one.late_at >= held.timeout();
     };
-    if (held.question.is_for_one && std::ranges::all_of(takers, hangs)) return false;
-    const auto queue = queues_.find(takers);
-    if (queue == queues_.end()) return true;
-    if (queue->second.bytes + held.bytes > kQueueBytesMax) return false;
-    using Seconds = std::chrono::duration<double>;
-    double rate = 0;
-    double places = 0;
-    for (const Number number : takers) {
-        const Responder& one = responders_.at(number);
-        if (one.samples < kServiceSamples) return true;
-        places += static_cast<double>(one.places());
-        rate += static_cast<double>(one.places()) / Seconds(one.service_time).count();
-    }
-    const Seconds needed((static_cast<double>(queue->second.questions.size()) + places) / rate);
-    return needed < (held.question.until - now) * 9 / 10;
+    return held.question.until - (std::ranges::all_of(held.takers, hangs)
+                                      ? held.timeout() / 2
+                                      : refusal_lead(held.timeout()));
 }
 
-// The oldest questions that it may take get its free places. One that would hardly be done in time
-// gives way to those behind it, or under overload every reply would come just too late.
+void Answering::end_wait_if_due(Held& held, Instant now) {
+    if (const Instant end = end_of_wait(held); end > now) return set_due(held, end);
+    for (const Number number : held.takers)
+        responders_.at(number).overload.note_miss(held.wait_until(now), now);
+    held.question.is_for_one ? turn_down(held, OutgoingAnswer::kBusy) : erase(held);
+}
+
+// The oldest questions that it may take get its free places. A stale one gives way only if a fresh
+// one waits behind it, so that no place stays empty.
 void Answering::fill(Number responder, Instant now) {
     const Responder& taker = responders_.at(responder);
     while (taker.open < taker.places()) {
@@ -218,11 +219,12 @@ void Answering::fill(Number responder, Instant now) {
         if (oldest == nullptr) return;
         Held& held = held_.at(oldest->questions.begin()->second);
         const Question& question = held.question;
-        const bool is_late = taker.samples >= kServiceSamples && oldest->questions.size() > 1 &&
-                             question.until - now < taker.service_time * 3 / 2;
+        const auto is_stale = [&](const Held& one) {
+            return taker.overload.is_stale(one.wait_until(now), now);
+        };
         if (question.until <= now) {
             erase(held);
-        } else if (is_late) {
+        } else if (is_stale(held) && !is_stale(held_.at(oldest->questions.rbegin()->second))) {
             turn_down(held, OutgoingAnswer::kBusy);
         } else if (!taker.program->may(ApiRight::answer, question.topic) ||
                    (question.is_sealed &&
@@ -254,14 +256,14 @@ std::optional<OutgoingAnswer> Answering::take(const gossip::MessageId& id, const
     const Number number = held.responder;
     Responder& responder = responders_.at(number);
     if (responder.program != &program) return std::nullopt;
+    // The program or the asker may notice the deadline just before this host does.
+    if ((held.is_over || has_failed) && !held.is_late &&
+        held.question.until - now < refusal_lead(held.timeout()))
+        responder.overload.note_miss(held.wait_until(held.handed_at), now);
     std::optional<OutgoingAnswer> answer;
     if (!held.is_over) {
         answer.emplace(held.question, has_failed ? Outcome::failed : Outcome::answered);
         answer->letter.is_sealed = held.question.is_sealed;
-        const Duration took = std::max(now - held.handed_at, Duration(1));
-        responder.samples = std::min(responder.samples + 1, kServiceSamples);
-        responder.service_time +=
-            (took - responder.service_time) / static_cast<int>(responder.samples);
         balancer_.note_reply(number, held.question.topic);
         has_failed ? balancer_.note_failure(number, "", now) : balancer_.note_success(number, "");
     }
@@ -354,12 +356,13 @@ void Answering::handle_timeout(Instant now) {
     while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
         Held& held = held_.at(deadlines_.extract(deadlines_.begin()).value().second);
         if (held.responder == 0) {
-            held.question.is_for_one ? turn_down(held, OutgoingAnswer::kBusy) : erase(held);
+            end_wait_if_due(held, now);
             continue;
         }
         if (!std::exchange(held.is_over, true))
             balancer_.note_silence(held.responder, held.question.topic, now);
         Responder& responder = responders_.at(held.responder);
+        responder.overload.note_miss(held.wait_until(held.handed_at), now);
         if (responder.limit) {
             drop_payload(held);
             held.is_late = true;

@@ -8,13 +8,14 @@
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/requests/answers.h"
 #include "daemon/messaging/requests/balancer.h"
+#include "daemon/messaging/requests/overload.h"
 
 namespace hearsay::host {
 
 // Questions that have come, and the programs of this host that answer them. Each question goes to
 // one program: to the least loaded that has a free place. If none has, it waits in the queue of
-// those programs, unless it could not be answered in time or the queue is full. Then the asker is
-// told at once that nothing has started, as it is where no program answers the topic.
+// those programs. It is turned down only if that is full, or after it has waited there itself. Then
+// the asker is told that nothing has started, as it is where no program answers the topic.
 //
 // No wildcard takes the questions of runs and shared files, and hearsay's own service gets them
 // before any other program.
@@ -78,8 +79,7 @@ private:
         std::size_t open = 0;
         std::size_t late = 0;     // of those, past their deadline
         Instant late_at{};        // when the last became so
-        Duration service_time{};  // the moving mean from question to reply
-        std::size_t samples = 0;
+        Overload overload = {};
 
         std::size_t places() const { return limit.value_or(kLimitDefault); }
     };
@@ -100,6 +100,9 @@ private:
         Instant handed_at{};
         bool is_over = false;  // cancelled or late: it only keeps its place
         bool is_late = false;
+
+        Duration timeout() const { return question.until - came; }
+        Overload::Wait wait_until(Instant end) const { return {end - came, timeout()}; }
     };
 
     Takers listeners_for(const Question& question) const;
@@ -107,7 +110,8 @@ private:
     void dispatch(Held& held, Instant now);
     bool hand_to_idlest(Held& held, const Takers& takers, Instant now);
     bool hand(Held& held, Number responder, Instant now);
-    bool may_wait(const Held& held, const Takers& takers, Instant now) const;
+    Instant end_of_wait(const Held& held) const;
+    void end_wait_if_due(Held& held, Instant now);
     void fill(Number responder, Instant now);
     void dispatch_waiting(Instant now);
     void turn_down(Held& held, std::string_view why);

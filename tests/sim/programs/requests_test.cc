@@ -538,15 +538,15 @@ TEST_CASE("a responder that fails at once gets less than its share", "[sim][prog
     CHECK(service.answered() >= 270);
 }
 
-TEST_CASE("an overloaded responder works at its capacity, and the rest is refused early",
+TEST_CASE("an overloaded responder works at its capacity, and the rest is refused in time",
           "[sim][programs][requests]") {
     Service service({{1, 30ms, 30ms}});
     service.ask(500, 20ms, {0, true, false, 1s});
     CHECK(service.answered() >= 333 * 9 / 10);
     const std::size_t refused = service.count([](const RequestHistory& one) {
-        return !one.unstarted.empty() && *one.ended - one.asked < 50ms;
+        return !one.unstarted.empty() && *one.ended - one.asked < 950ms;
     });
-    CHECK(service.answered() + refused >= 495);
+    CHECK(service.answered() + refused == 500);
     CHECK(service.network.counter_total(Counter::batches_published) == 0);
 }
 
