@@ -11,6 +11,7 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
+#include "os/process/hangup.h"
 
 namespace hearsay::client {
 namespace {
@@ -110,6 +111,10 @@ void show_answer(const hearsay_item& item, bool is_retryable, const Globals& glo
     if (status == "nobody") others.without.push_back(host);
 }
 
+void wait_for_answer(Client& client) try { wait_for_daemon(client, -1); } catch (const Stop&) {
+    if (!os::has_detached()) throw;  // else the output that has gone is no longer needed
+}
+
 // Until all are accounted for. Returns how many have answered well.
 std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& options,
                     const Reach& reach, Others& others) {
@@ -119,7 +124,7 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
             auto ready = client.next(0);
             if (ready) return ready;
             std::fflush(stdout);  // before waiting, not for each of many that come at once
-            wait_for_daemon(client, -1);
+            wait_for_answer(client);
             return client.next(0);
         });
         if (!item) continue;
@@ -164,7 +169,10 @@ void ask(const Globals& globals, const AskOptions& options) {
     set_headers(visit, options.headers);
     Client& client = visit.client();
     // A run or a transfer goes on when its asker is gone.
-    client.set_cancel_on_close(!api::is_service_topic(topic));
+    if (!api::is_service_topic(topic)) {
+        client.set_cancel_on_close();
+        os::detach_on_hangup();  // nobody has decided to stop the commands halfway
+    }
     try {
         if (options.is_for_one)
             client.ask_one(topic, question, options.to, timeout_ms,

@@ -7,7 +7,7 @@
 #include "os/process/child_options.h"
 #include "os/process/descendants.h"
 
-// The only place that starts processes. It runs code after fork(), so it is not for programs with
+// The only place that starts programs. It runs code after fork(), so it is not for programs with
 // threads.
 namespace hearsay::os {
 

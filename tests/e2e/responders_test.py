@@ -93,6 +93,45 @@ class LifeCycle:
             asker.send_signal(number)
             self.await_lines(self.b, "began", "terminated")
 
+    def test_a_command_that_overruns_its_timeout_gets_no_other_request_refused(self):
+        self.responder(self.b)
+        self.ask(b"trap '' TERM; " + HOLD, timeout=0.5)
+        self.assertNotEqual(self.answers(1)[0][0], "ok")
+        time.sleep(0.7)
+        self.ask(b"echo next", 10)
+        time.sleep(0.2)
+        self.release(self.b)
+        self.assertEqual(self.answers(10), [("ok", b"next\n")] * 10)
+
+    def test_the_command_finishes_when_the_askers_session_ends(self):
+        """By SIGHUP, by a terminal that closes first, or by sshd closing its pipes. The end of a pipeline cancels."""
+        self.responder(self.b)
+        for how, option in ("signal", "--one"), ("terminal", "--to=beta"), ("sshd", "--to=b*"), ("head", "--one"):
+            (self.b.folder / "ran").write_text("")
+            (self.b.folder / "ran.go").unlink(missing_ok=True)
+            far_end, near_end = os.openpty() if how == "terminal" else os.pipe()
+            output = self.enterContext(open(far_end, "rb"))
+            payload = b'trap "echo terminated >> $OUT; exit 1" TERM; ' + HOLD + b" >> $OUT"
+            words = self.a.command_line("ask", "work", payload, "--timeout=1min", option)
+            asker = self.enterContext(subprocess.Popen(["env", "--default-signal=HUP", "SSH_CONNECTION=1", *words],
+                                                       stdout=near_end, stderr=subprocess.PIPE))
+            self.addCleanup(asker.kill)
+            os.close(near_end)
+            self.await_lines(self.b, "began")
+            if how == "sshd":
+                asker.stderr.close()
+            asker.send_signal(signal.SIGHUP) if how == "signal" else output.close()
+            self.assertEqual(asker.wait(PATIENCE), -signal.SIGHUP if how == "signal" else -signal.SIGPIPE)
+            if how == "head":
+                self.await_lines(self.b, "began", "terminated")
+                continue
+            time.sleep(0.3)  # for a cancellation to arrive
+            self.assertEqual(self.lines(self.b), ["began"], how)
+            clients = self.api.call("status")["api"]["clients"]
+            self.release(self.b)
+            self.await_lines(self.b, "began", "done")
+            eventually(lambda: self.api.call("status")["api"]["clients"] < clients, "nothing of the asker to be left")
+
     def test_requests_that_are_cancelled_or_late_never_run_and_free_their_places(self):
         self.responder(self.b)
         self.ask(HOLD)
