@@ -3,7 +3,7 @@
 #include <deque>
 #include <functional>
 
-#include "daemon/gossip/messages/topic_summary.h"
+#include "daemon/gossip/store/topic_summary.h"
 #include "daemon/gossip/store/chunk_store.h"
 
 namespace hearsay::gossip {

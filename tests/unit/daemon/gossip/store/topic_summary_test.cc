@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/topic_summary.h"
+#include "daemon/gossip/store/topic_summary.h"
 
 #include <random>
 
