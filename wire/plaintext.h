@@ -58,6 +58,10 @@ enum class Extra : std::uint8_t {
     too_slow = 46,
     mixing_notice = 47,    // see gossip::Mixing
     request_numbers = 48,  // gossip::RequestNumbers
+    // The bit of the first stands for all three.
+    checkpoint_request = 49,  // gossip::CheckpointRequest
+    checkpoint = 50,
+    start_query = 51,  // gossip::StartQuery
     // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
     // also says that its sender passes a presence on as a chunk only while it lists it as living.
     past_record = 52,
@@ -79,7 +83,8 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
     bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints) |
-    bit_of(Extra::request_numbers) | bit_of(Extra::past_record) | bit_of(Extra::sync_levels);
+    bit_of(Extra::request_numbers) | bit_of(Extra::checkpoint_request) |
+    bit_of(Extra::past_record) | bit_of(Extra::sync_levels);
 // In Extra::hints: the ack may wait 50 ms instead of 5.
 inline constexpr std::uint8_t kHintAckMayWait = 1;
 // Likewise: the packet before was a size probe, whose absence is no loss.

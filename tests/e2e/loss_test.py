@@ -6,7 +6,7 @@ import unittest
 
 from support.bad_days import come_back, findings, link, switch_off
 from support.handlers import HandlersCase
-from support.harness import JOIN_TIME, alive
+from support.harness import alive
 from support.python_client import hearsay
 from support.subscriber import Subscriber
 from support.waiting import eventually
@@ -33,12 +33,12 @@ class Loss(HandlersCase):
         readers = [Subscriber(self, self.b, "t", "--json", *words)
                    for words in ([], ["--since", "1s"], ["--ordered"], ["--follow=jobs"])]
         in_words = Subscriber(self, self.b, "t")
+        quiet = Subscriber(self, self.b, "alarm", "--json")
         python = self.enterContext(hearsay.subscribe("t", path=f"{self.b.folder}/api"))
         handlers = self.handlers_at(self.b)
         handlers.write("job", "true")
         handlers.begin()
-        eventually(lambda: self.b.call("status")["api"]["subscribers"] > len(readers) + 2, "the handlers")
-        time.sleep(JOIN_TIME)
+        eventually(lambda: self.b.call("status")["api"]["subscribers"] > len(readers) + 3, "the handlers")
         self.b.process.send_signal(signal.SIGSTOP)
         eventually(lambda: "beta" not in alive(self.a) and not self.a.call("links")["links"], "beta to be cut off")
         self.publish_and_let_expire()
@@ -51,6 +51,8 @@ class Loss(HandlersCase):
             eventually(lambda r=reader: "after" in "".join(r.lines()), "the next message")
             self.assertEqual([json.loads(line) for line in reader.lines()[:-1]],
                              [{"schema": 1, "event": "gap", "missed": 3, "reason": "never_came"}])
+        self.a.call("publish", b"ring", topic="alarm")
+        self.assertIn("ring", eventually(quiet.lines, "the alarm, with no gap before it")[0])
         with self.assertLogs("hearsay"):
             self.assertEqual((next(python).payload, python.gaps), (b"after", 1))
         for text in (in_words.errors, lambda: handlers.log, lambda: self.b.log):

@@ -8,6 +8,7 @@ import time
 import unittest
 
 from support.api import Refused
+from support.bad_days import link, set_clock
 from support.harness import Case, alive, key_of
 from support.waiting import eventually
 
@@ -221,6 +222,23 @@ class Requests(Case):
             self.assertEqual(answer["status"], "nobody")
         a.stop()
         self.assertEqual(a.memory_files(), [])
+
+    def test_after_a_power_cut_only_new_requests_run_whatever_the_clock_says(self):
+        b, a = self.network_of("b", "a", config="[discovery]\nbeacon = false\nremember = false\n")
+        asker, responder = self.connection(a), self.responder(b, a)
+        asker.call("ask", b"", topic="price", timeout=120)
+        responder.next_event("question")
+        for seconds_ahead in (-60, 60):
+            b.stop(signal.SIGKILL)
+            b.remove_memory_files()
+            set_clock(b, seconds_ahead)
+            responder = self.connection(b.start())
+            responder.call("answer", topics=["price"])
+            link(b, a)
+            eventually(lambda: alive(a) == {"a", "b"}, "b to be back")
+            asked = asker.call("ask", b"", topic="price", timeout=120)["question"]
+            self.assertEqual(responder.next_event("question")[0]["question"], asked)
+            self.assertTrue(responder.is_silent(0.2))
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import time
 import unittest
 
 from support.api import Refused
-from support.harness import JOIN_TIME, alive, key_of
+from support.harness import alive, key_of
 from support.jobs import JobsCase, publish
 from support.routes import await_route, repeat_until_routed, routed_count
 from support.waiting import eventually
@@ -186,7 +186,6 @@ class Routes(JobsCase):
     def test_ordered_holds_across_a_routed_and_a_flooded_topic(self):
         # A short message would overtake the long one before it, which takes the other way.
         subscriber = self.start("t/a", "flooded", ordered=True)
-        time.sleep(JOIN_TIME)
         await_route(self.api, "t/a")
         sent = [(topic, os.urandom(size)) for _ in range(10)
                 for topic, size in (("t/a", 100_000), ("flooded", 8), ("flooded", 100_000), ("t/a", 8))]

@@ -1,15 +1,16 @@
 #include "base/insist.h"
 #include "daemon/gossip/messages/congestion.h"
 #include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/messages/start_queries.h"
 #include "daemon/gossip/overlay/sites.h"
 #include "daemon/gossip/statements/member_catalog.h"
 #include "daemon/gossip/statements/sync_state.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
-// A hub and a leaf that send any heads, inquiries, listings, filters, notices, failure reports and
-// routes, whole or damaged. Whatever they say, a genuine message is delivered exactly once, nobody
-// has failed, and what is sent back decodes.
+// A hub and a leaf that send any heads, inquiries, listings, checkpoints, start queries, filters,
+// notices, failure reports and routes, whole or damaged. Whatever they say, a genuine message is
+// delivered exactly once, nobody has failed, and what is sent back decodes.
 namespace hearsay::gossip::ground {
 namespace {
 
@@ -18,7 +19,7 @@ public:
     explicit Neighbours(ByteView bytes) : program_(bytes) {
         stage_.core.config.flood.leaf = program_.coin();
         stage_.add_member(4);
-        stage_.add_tracking_link(2);
+        stage_.add_tracking_link(2).set_extras_read(wire::kExtrasRead);
         stage_.add_tracking_link(3, true);
         sync_.begin(
             {}, true, [](const crypto::NodeId&) { return false; }, kStart);
@@ -37,6 +38,8 @@ public:
                 INSIST(extra != wire::Extra::inquiry || decode_inquiry(bytes));
                 INSIST(extra != wire::Extra::listing || decode_listing(bytes));
                 INSIST(extra != wire::Extra::catalog_page || CatalogPage::decode(bytes));
+                INSIST(extra != wire::Extra::checkpoint || decode_checkpoint(bytes));
+                INSIST(extra != wire::Extra::start_query || decode_start_query(bytes));
             }
     }
 
@@ -55,7 +58,7 @@ private:
     }
 
     void act(Link& from, Instant now) {
-        switch (program_.below(12)) {
+        switch (program_.below(15)) {
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
@@ -114,8 +117,42 @@ private:
                     stage_.inventory.handle_request_numbers({stream_, read->ranges});
                 return;
             }
+            case 10:
+                return exchange_checkpoints(from, now);
+            case 11:
+                return query_start(from, now);
             default: return pass_time();
         }
+    }
+
+    void exchange_checkpoints(Link& from, Instant now) {
+        Checkpoint checkpoint{stream_, any_id(), any_number()};
+        checkpoint.topics.described.add({any_id(), any_number()});
+        for (std::uint32_t left = 7 * any_id(); left > 0; --left) {
+            StreamTopics::Class& one = checkpoint.topics.classes.emplace_back();
+            for (std::uint32_t i = 1 + any_id(); i > 0; --i) one.pattern += "ab/*"[any_id()];
+            one.numbers.add(1 + any_number() % 32);
+        }
+        if (const auto read = decode_checkpoint(damaged(encode_checkpoint(checkpoint)))) {
+            stage_.gaps.handle_checkpoint(from, *read);
+            StreamTopics().merge(read->topics);  // the id seldom fits an inquiry
+        }
+        const CheckpointRequest request{{stream_, 1, {any_id(), any_number()}}, 1ms * any_amount()};
+        if (const auto read =
+                decode_checkpoint_request(damaged(encode_checkpoint_request(request))))
+            stage_.inventory.handle_checkpoint_request(from, *read, now);
+    }
+
+    void query_start(Link& from, Instant now) {
+        const StartQuery query{.stream = {node_of(1 + program_.byte() % 5U), kEpoch},
+                               .number = any_number(),
+                               .origin = {node_of(1 + any_id()), kEpoch},
+                               .age = 1ms * any_amount(),
+                               .is_reply = program_.coin(),
+                               .has_met_older = program_.coin(),
+                               .path = Bytes(program_.byte() % 66U, 0)};
+        if (const auto read = decode_start_query(damaged(encode_start_query(query))))
+            start_queries_.handle_query(from, *read, now);
     }
 
     void report_failures(Link& from, Instant now) {
@@ -171,6 +208,7 @@ private:
                     stage_.membership,
                     {&members_, &stage_.keeping, &members_, &stage_.kept}};
     Sites sites_{stage_.core, stage_.links, stage_.membership};
+    StartQueries start_queries_{stage_.core, stage_.parts(), stage_.deliverer, kStart};
     StreamKey stream_{node_of(5), kEpoch};
     std::set<std::uint64_t> received_;
     Duration elapsed_{};

@@ -15,9 +15,6 @@ from support.ports import reserve_port
 from support.waiting import PATIENCE, eventually
 
 HEARSAYD, HEARSAY = str(DAEMON), str(COMMAND)  # tests/compat puts the programs of a release here
-# Progress::kJoinTime. Until then a new host may take a message for one from before its join, and neither wait for it
-# nor report its loss.
-JOIN_TIME = 5
 
 
 class Daemon(Host):

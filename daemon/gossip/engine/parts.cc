@@ -62,6 +62,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
+      start_queries(core, message_parts(), deliverer, now.monotonic),
       beacons(core, now.monotonic),
       overlay(core, links, membership, handshakes, now.monotonic, &beacons),
       sweep(core, links, membership, handshakes),
@@ -78,6 +79,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
     deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);
+    deliverer.question_gate = &start_queries;
     gaps.route_search = std::bind_front(&RouteFetcher::search_of, &route_fetcher);
     gate.slow_member = std::bind_front(&RouteCarrier::slow_member, &route_carrier);
     gate.route_group_of = std::bind_front(&Router::group_of, &router);
@@ -187,6 +189,7 @@ void Engine::Parts::handle_timeout(Now now) {
     filters.handle_timeout(now.monotonic);
     inventory.handle_timeout(now.monotonic);
     gaps.handle_timeout(now.monotonic);
+    start_queries.handle_timeout(now.monotonic);
     uncopied.handle_timeout(now.monotonic);
     tree.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
@@ -328,6 +331,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, repair.next_deadline());
     next = earliest(next, filters.next_deadline());
     next = earliest(next, gaps.next_deadline());
+    next = earliest(next, start_queries.next_deadline());
     next = earliest(next, auto_leaf.next_deadline());
     next = earliest(next, fetch.next_deadline());
     next = earliest(next, offers.next_deadline());
@@ -451,6 +455,14 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
     if (extra == Extra::request_numbers)
         return pass(decode_request_numbers(bytes),
                     [&](auto& it) { inventory.handle_request_numbers(it); });
+    if (extra == Extra::checkpoint_request)
+        return pass(decode_checkpoint_request(bytes),
+                    [&](auto& it) { inventory.handle_checkpoint_request(link, it, now); });
+    if (extra == Extra::checkpoint)
+        return pass(decode_checkpoint(bytes), [&](auto& it) { gaps.handle_checkpoint(link, it); });
+    if (extra == Extra::start_query)
+        return pass(decode_start_query(bytes),
+                    [&](auto& it) { start_queries.handle_query(link, it, now); });
     if (extra == Extra::congestion)
         return pass(decode_notice(bytes),
                     [&](auto& it) { congestion.handle_notice(link, it, now); });
@@ -712,7 +724,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return forgetting.handle_extra(link, bytes, now.monotonic);
     if ((extra >= wire::Extra::heads && extra <= wire::Extra::congestion) ||
-        (extra >= wire::Extra::too_slow && extra <= wire::Extra::request_numbers)) {
+        (extra >= wire::Extra::too_slow && extra <= wire::Extra::start_query)) {
         if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
             core.count(Counter::refused_malformed_frames);
         return;

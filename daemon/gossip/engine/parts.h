@@ -14,6 +14,7 @@
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/queue_watch.h"
 #include "daemon/gossip/messages/repair.h"
+#include "daemon/gossip/messages/start_queries.h"
 #include "daemon/gossip/messages/uncopied.h"
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
@@ -121,6 +122,7 @@ struct Engine::Parts {
     Repair repair;
     Inventory inventory{core, message_parts(), repair};
     Gaps gaps{core, message_parts(), repair, deliverer.history()};
+    StartQueries start_queries;
     AutoLeaf auto_leaf{core, message_parts(), repair};
     Beacons beacons;
     Overlay overlay;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
+#include "daemon/gossip/messages/older_hosts.h"
 #include "daemon/gossip/messages/portable.h"
 #include "daemon/gossip/told/sealed.h"
 
@@ -44,11 +45,33 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     if (letter) first.letter = &core_.outbox.hold(*letter);
     if (letter && letter->kind == Letter::Kind::question && !judge_question(batch, first, now))
         return deliveries_.note_skipped();
+    if (letter && letter->kind == Letter::Kind::reminder && question_gate != nullptr &&
+        question_gate->hold_reminder(batch))
+        return deliveries_.note_skipped();
+    // Intake has checked only the topic in the header.
+    const bool has_delivered = put_out_sections(first, batch.is_mixed());
+    // Nobody reads later what was asked, or answers it.
+    if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
+        return deliveries_.note_skipped();
+    deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
+}
+
+void Deliverer::deliver_held(const StoredBatch& batch, bool may_repeat, Instant now) {
+    INSIST(content_.read(batch, core_.outbox.lend()));  // or it would not have been held
+    Delivery first = delivery_of(batch);
+    first.letter = &core_.outbox.hold(*content_.letter);
+    first.may_repeat = may_repeat;
+    if (first.letter->kind == Letter::Kind::question)
+        questions_.note({first.publisher, first.epoch}, first.seq, now);
+    put_out_sections(first, true);  // rights may have changed meanwhile
+}
+
+// Of the batch that was read last. Returns whether any message was delivered.
+bool Deliverer::put_out_sections(const Delivery& first, bool checks_rights) {
     bool has_delivered = false;
     for (const Section& section : content_.sections) {
-        // Intake has checked only the topic in the header.
         const auto refused =
-            batch.is_mixed() ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
+            checks_rights ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
         if (refused) {
             core_.count(*refused);
             continue;
@@ -56,10 +79,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
         for_each_message(content_, first, section,
                          [&](const Delivery& one) { has_delivered |= put_out(one); });
     }
-    // Nobody reads later what was asked, or answers it.
-    if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
-        return deliveries_.note_skipped();
-    deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
+    return has_delivered;
 }
 
 // A question that may repeat is refused, so the mark is as narrow as it can be.
@@ -72,34 +92,40 @@ bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Ins
         return copy != DirectLinks::Copy::repeat;
     }
     const StreamKey stream{question.publisher, question.epoch};
-    question.may_repeat = questions_.was_reached_before(stream, question.seq) ||
-                          may_be_unrecorded_repeat(batch, letter, now);
+    const std::optional<bool> may_repeat = questions_.was_reached_before(stream, question.seq)
+                                               ? true
+                                               : judge_unrecorded(batch, letter, now);
+    if (!may_repeat.has_value()) return false;
+    question.may_repeat = *may_repeat;
     questions_.note(stream, question.seq, now);
     return true;
 }
 
-// An estimate for the time that the record of questions does not cover, as before a power cut. An
-// asker that names this run of the host has asked after its start. Any other's clock may be wrong
-// either way, so it counts together with when the neighbours knew of the question, and how old it
-// was when it came.
-bool Deliverer::may_be_unrecorded_repeat(const StoredBatch& batch, const Letter& letter,
-                                         Instant now) const {
-    std::uint64_t until_ms = repeats_until_ms_;
-    if (questions_restored_at_) {
-        const Instant since = questions_.complete_since();
-        if (since == Instant::min()) return false;
-        const Duration covered = std::max(*questions_restored_at_ - since, Duration{});
-        until_ms -= std::min(until_ms, static_cast<std::uint64_t>(covered / 1ms));
-    }
+// Returns whether it may have run at a time that the record of questions does not cover, as before
+// a power cut, or nullopt if it is held until that is known.
+std::optional<bool> Deliverer::judge_unrecorded(const StoredBatch& batch, const Letter& letter,
+                                                Instant now) {
+    const Instant since = questions_.complete_since();
+    if (repeats_until_ms_ == 0 || since == Instant::min()) return false;
     const wire::BatchHeader& header = batch.header;
-    if (header.created_ms > until_ms) return false;
-    if (header.publisher == core_.self_id && wire::run_of(header.epoch) == core_.epoch)
-        return false;
-    if (letter.epoch != 0) return letter.epoch != core_.epoch;
-    const auto skew = static_cast<std::uint64_t>(core_.config.flood.clock_skew_max / 1ms);
-    const bool is_older = header.created_ms + skew <= repeats_until_ms_;
-    if (deliveries_.has_just_restarted(now)) return is_older || batch.predates_join;
-    return is_older && (!batch.is_age_known || batch.is_history);
+    const bool is_own =
+        header.publisher == core_.self_id && wire::run_of(header.epoch) == core_.epoch;
+    // An asker that names this run of the host has asked after its start.
+    if (is_own || letter.epoch == core_.epoch) return false;
+
+    const Duration covered = std::max(questions_restored_at_.value_or(since) - since, Duration{});
+    const auto covered_ms = std::min(repeats_until_ms_, static_cast<std::uint64_t>(covered / 1ms));
+    const bool estimate = older_hosts::may_have_run(
+        core_, batch, letter,
+        {repeats_until_ms_, repeats_until_ms_ - covered_ms, deliveries_.has_just_restarted(now)});
+    // Intake accepts no copy of a batch for longer than this.
+    const Duration accepted_for =
+        std::chrono::milliseconds(header.lifetime_ms) + 2 * core_.config.flood.clock_skew_max;
+    // Groups, queues and hearsay's services recognise repeats by themselves, and must not wait.
+    if (question_gate == nullptr || now - since > accepted_for ||
+        TopicSummary::covers(config::kInternalTopics, batch.topic))
+        return estimate;
+    return question_gate->judge(batch, estimate, now);
 }
 
 bool Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {

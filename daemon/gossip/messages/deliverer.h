@@ -10,6 +10,19 @@
 
 namespace hearsay::gossip {
 
+// Decides about the questions that the record of questions does not cover. What it holds, it later
+// gives to Deliverer::deliver_held().
+class QuestionGate {
+public:
+    // Returns whether the question may have run before, or nullopt if it is held.
+    virtual std::optional<bool> judge(const StoredBatch& question, bool estimate, Instant now) = 0;
+    // Returns whether it is held, so that a cancellation does not overtake its question.
+    virtual bool hold_reminder(const StoredBatch& reminder) = 0;
+
+protected:
+    ~QuestionGate() = default;
+};
+
 // From a whole batch to its messages, if they are meant for this host: once to the programs that
 // listen, and again, from the store, to those that read later. What may have been delivered before
 // a crash is marked. A sealed message stays sealed in the store and is opened each time.
@@ -17,6 +30,7 @@ class Deliverer {
 public:
     // Is given the letters that are about routes, which no program gets.
     std::function<void(const crypto::NodeId& sender, ByteView payload)> take_route_letter;
+    QuestionGate* question_gate = nullptr;
 
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
               Keeping& keeping, Kept& kept, DirectLinks& direct)
@@ -31,6 +45,7 @@ public:
 
     // Precondition: its number is settled in `stream`.
     void deliver(StoredBatch& batch, Stream& stream, Instant now);
+    void deliver_held(const StoredBatch& batch, bool may_repeat, Instant now);
     // Returns the question if another host has asked it: the answer has to go on.
     std::optional<MessageId> deliver_answer(const StoredBatch& batch);
     // Precondition: all that it views stays as long as the outputs.
@@ -73,10 +88,11 @@ private:
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us(const Letter& letter) const;
-    // False: it has come before, on a direct link.
+    // False: it has come before, on a direct link, or it is held.
     bool judge_question(const StoredBatch& batch, Delivery& question, Instant now);
-    bool may_be_unrecorded_repeat(const StoredBatch& batch, const Letter& letter,
-                                  Instant now) const;
+    std::optional<bool> judge_unrecorded(const StoredBatch& batch, const Letter& letter,
+                                         Instant now);
+    bool put_out_sections(const Delivery& first, bool checks_rights);
     Letter for_this_host(Letter letter) const;
     bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
     bool put_out(Delivery delivery);

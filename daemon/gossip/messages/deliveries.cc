@@ -42,7 +42,7 @@ TopicSummary topics_of(const PastDeliveries::Batch& batch) {
     TopicSummary topics;
     if (batch.topics)
         for (const PastDeliveries::Pattern& pattern : *batch.topics)
-            topics.add(pattern.text, DeliveryLog::kBatchPatternsMax, pattern.end);
+            topics.add(pattern.text, StreamTopics::kClassesMax, pattern.end);
     else if (batch.ends_ms > batch.delivered_ms)
         topics.add("*", 1, batch.message_count);
     return topics;
@@ -118,7 +118,7 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now,
             static_cast<std::uint32_t>((now - *asked_at + kSlack) / std::chrono::milliseconds(1));
     TopicSummary topics;
     for (const std::string& pattern : missed.topics)
-        topics.add(pattern, DeliveryLog::kBatchPatternsMax, 1);
+        topics.add(pattern, StreamTopics::kClassesMax, 1);
     entry.topics = PackedTopics(topics);
     arrived_.add(entry, now);
     ordered_.add(entry, now);

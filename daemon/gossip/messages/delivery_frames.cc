@@ -35,6 +35,32 @@ std::vector<std::string> read_patterns(ByteReader& reader) {
     return patterns;
 }
 
+void write_age(ByteWriter& writer, Duration age) {
+    writer.u64(static_cast<std::uint64_t>(age / std::chrono::microseconds(1)));
+}
+
+// The bound of 35 years keeps arithmetic on times from overflowing.
+Duration read_age(ByteReader& reader) {
+    return std::chrono::microseconds(std::min(reader.u64(), std::uint64_t{1} << 50));
+}
+
+void write_range_set(ByteWriter& writer, const RangeSet& numbers) {
+    writer.u8(static_cast<std::uint8_t>(numbers.range_count()));
+    for (const auto& [first, last] : numbers) {
+        writer.u64(first);
+        writer.u64(last);
+    }
+}
+
+bool read_range_set(ByteReader& reader, RangeSet& numbers) {
+    for (std::size_t left = reader.u8(); left > 0; --left) {
+        const wire::NumberRange range{reader.u64(), reader.u64()};
+        if (!is_tracked(range)) return false;
+        numbers.add(range);
+    }
+    return reader.ok();
+}
+
 }  // namespace
 
 Bytes encode_heads(std::span<const Head> heads) {
@@ -138,6 +164,80 @@ std::optional<RequestNumbers> decode_request_numbers(ByteView bytes) {
         numbers.ranges.push_back(range);
     } while (!reader.at_end());
     return numbers;
+}
+
+Bytes encode_checkpoint_request(const CheckpointRequest& request) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_age(writer, request.joined_ago);
+    writer.bytes(encode_inquiry(request.inquiry));
+    return bytes;
+}
+
+std::optional<CheckpointRequest> decode_checkpoint_request(ByteView bytes) {
+    ByteReader reader(bytes);
+    const Duration joined_ago = read_age(reader);
+    const auto inquiry = decode_inquiry(reader.rest());
+    if (!inquiry) return std::nullopt;
+    return CheckpointRequest{*inquiry, joined_ago};
+}
+
+Bytes encode_checkpoint(const Checkpoint& checkpoint) {
+    constexpr std::size_t kFixedSize = 53;
+    static_assert(kFixedSize + 2 * StreamTopics::kClassesMax + StreamTopics::kPatternBytesMax +
+                      16 * (StreamTopics::kPartDescribedMax + StreamTopics::kRangesMax) <=
+                  wire::kFrameSizeMax);
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_stream_key(writer, checkpoint.stream);
+    writer.u32(checkpoint.inquiry);
+    writer.u64(checkpoint.old_to);
+    write_range_set(writer, checkpoint.topics.described);
+    for (const StreamTopics::Class& one : checkpoint.topics.classes) {
+        write_patterns(bytes, {&one.pattern, 1});
+        write_range_set(writer, one.numbers);
+    }
+    return bytes;
+}
+
+std::optional<Checkpoint> decode_checkpoint(ByteView bytes) {
+    ByteReader reader(bytes);
+    Checkpoint checkpoint{read_stream_key(reader), reader.u32(), reader.u64()};
+    if (!read_range_set(reader, checkpoint.topics.described)) return std::nullopt;
+    while (!reader.at_end()) {
+        StreamTopics::Class one{std::string(text_of(reader.bytes(reader.u8())))};
+        if (!read_range_set(reader, one.numbers) || one.numbers.is_empty() || one.pattern.empty())
+            return std::nullopt;
+        checkpoint.topics.classes.push_back(std::move(one));
+    }
+    return checkpoint;
+}
+
+Bytes encode_start_query(const StartQuery& query) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_stream_key(writer, query.stream);
+    writer.u64(query.number);
+    write_stream_key(writer, query.origin);
+    writer.u64(query.id);
+    write_age(writer, query.age);
+    writer.u8(static_cast<std::uint8_t>((query.is_reply ? 1 : 0) | (query.has_met_older ? 2 : 0)));
+    writer.bytes(query.path);
+    return bytes;
+}
+
+std::optional<StartQuery> decode_start_query(ByteView bytes) {
+    ByteReader reader(bytes);
+    StartQuery query{read_stream_key(reader), reader.u64(), read_stream_key(reader), reader.u64(),
+                     read_age(reader)};
+    const std::uint8_t flags = reader.u8();
+    query.is_reply = (flags & 1) != 0;
+    query.has_met_older = (flags & 2) != 0;
+    query.path.assign(reader.rest().begin(), reader.rest().end());
+    if (!reader.ok() || query.path.size() >= StartQuery::kHopsMax ||
+        std::ranges::any_of(query.path, [](std::uint8_t slot) { return slot >= kLinksMax; }))
+        return std::nullopt;
+    return query;
 }
 
 Bytes encode_filter(const Filter& filter) {

@@ -63,6 +63,41 @@ struct RequestNumbers {
 Bytes encode_request_numbers(const RequestNumbers& numbers);
 std::optional<RequestNumbers> decode_request_numbers(ByteView bytes);
 
+// Asks which of these numbers concern its sender. It goes with the Inquiry of the same id.
+struct CheckpointRequest {
+    Inquiry inquiry;
+    Duration joined_ago{};
+};
+Bytes encode_checkpoint_request(const CheckpointRequest& request);
+std::optional<CheckpointRequest> decode_checkpoint_request(ByteView bytes);
+
+struct Checkpoint {
+    StreamKey stream;
+    std::uint32_t inquiry = 0;
+    std::uint64_t old_to = 0;  // the numbers up to here were published before the asker joined
+    StreamTopics::Part topics{};
+};
+Bytes encode_checkpoint(const Checkpoint& checkpoint);
+std::optional<Checkpoint> decode_checkpoint(ByteView bytes);
+
+// Asks a publisher for the first number that it signed within the last `age`: see StartQueries.
+struct StartQuery {
+    static constexpr std::size_t kHopsMax = 64;
+    static constexpr std::uint64_t kUnknown = 0;         // an older host is in the way
+    static constexpr std::uint64_t kNever = UINT64_MAX;  // the publisher's run has ended
+
+    StreamKey stream;
+    std::uint64_t number = 0;  // of the batch whose way it follows; in a reply, the start
+    StreamKey origin;          // the host that asks, and its run
+    std::uint64_t id = 0;
+    Duration age{};
+    bool is_reply = false;
+    bool has_met_older = false;
+    Bytes path{};  // at each relay, the slot of the link that the query came on
+};
+Bytes encode_start_query(const StartQuery& query);
+std::optional<StartQuery> decode_start_query(ByteView bytes);
+
 // What a leaf wants of a neighbour. Extras come in any order, so the highest version counts.
 struct Filter {
     std::uint32_t version = 0;

@@ -1,5 +1,7 @@
 #include "daemon/gossip/messages/gaps.h"
 
+#include "daemon/gossip/messages/older_hosts.h"
+
 namespace hearsay::gossip {
 
 void Gaps::Search::update(const Progress::Entry& entry, Instant now) {
@@ -7,8 +9,7 @@ void Gaps::Search::update(const Progress::Entry& entry, Instant now) {
         heads.emplace_back(now, entry.head);
     while (heads.size() > 1 && now - heads[1].first >= kReportAfter + kAnswerWait)
         heads.erase(heads.begin());
-    const std::uint64_t first =
-        entry.first_hole(entry.excused_to + 1).value_or(*entry.first_hole()).first;
+    const std::uint64_t first = entry.first_owed_hole().value_or(*entry.first_hole()).first;
     if (std::exchange(lowest, first) != first) lowest_since = now;
 }
 
@@ -28,6 +29,7 @@ void Gaps::handle_timeout(Instant now) {
     if (tick_at_ > now) return;
     if (progress_.with_holes().empty() || parts_.links.size() == 0) return searches_.clear();
     tick_at_ = now + kTick;
+    if (older_hosts::excuse_by_joining_time(parts_.links, progress_)) deliveries_.note_skipped();
     limit_ranges(now);
     for (const StreamKey& key : progress_.with_holes())
         searches_[key].update(*progress_.find(key), now);
@@ -40,7 +42,7 @@ void Gaps::handle_timeout(Instant now) {
     std::multimap<Instant, StreamKey> due;  // those that have waited longest go first
     for (auto& [key, search] : searches_) {
         const auto& round = search.round;
-        if (round && (round->awaited == 0 || now - round->asked_at >= kAnswerWait))
+        if (round && (round->unanswered() == 0 || now - round->asked_at >= kAnswerWait))
             conclude(key, search, now);
         if (round)
             ++running;
@@ -85,8 +87,10 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     if (core_.is_leaf())
         old = now - hurried_at_ < kInquireAfter ? entry.head
                                                 : std::max(entry.excused_to, entry.offline_to);
+    // Ordered readers wait for these numbers until they are dated.
+    if (entry.is_owed(entry.probably_old_to)) old = std::max(old, entry.probably_old_to);
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
-    auto page = next_page(entry, search.owed, {entry.excused_to + 1, last}, now);
+    auto page = next_page(entry, search.owed, {entry.first_owed(), last}, now);
     const bool is_excused = !page;
     if (!page) page = next_page(entry, search.excused, {1, std::min(entry.excused_to, last)}, now);
     if (!page) return false;
@@ -94,15 +98,39 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     last_id_ = last_id_ % UINT32_MAX + 1;
     Round& round = search.round.emplace(Round{last_id_, *page, now, is_excused});
     parts_.links.for_each([&](Link& link) {
-        if (!link.tracks_streams() || link.service() != Link::Service::all ||
-            !repair_.is_source(link, key))
-            return;
-        if (link.queue_extra(wire::Extra::inquiry, encode_inquiry({key, round.id, round.page})))
-            round.awaited |= link.mask();
-        else
-            round.is_incomplete = true;
+        if (link.tracks_streams() && link.service() == Link::Service::all &&
+            repair_.is_source(link, key))
+            ask(link, key, round, now);
     });
     return true;
+}
+
+void Gaps::ask(Link& link, const StreamKey& key, Round& round, Instant now) {
+    const auto send = [&](wire::Extra extra, Bytes bytes, LinkMask& awaited) {
+        if (link.queue_extra(extra, std::move(bytes)))
+            awaited |= link.mask();
+        else
+            round.is_incomplete = true;
+    };
+    const Inquiry inquiry{key, round.id, round.page};
+    if (!round.is_excused && link.reads(wire::Extra::checkpoint_request))
+        send(wire::Extra::checkpoint_request,
+             encode_checkpoint_request({inquiry, now - progress_.joined_at().value_or(now)}),
+             round.awaited_checkpoints);
+    send(wire::Extra::inquiry, encode_inquiry(inquiry), round.awaited);
+}
+
+void Gaps::handle_checkpoint(const Link& from, const Checkpoint& checkpoint) {
+    const auto search = searches_.find(checkpoint.stream);
+    if (search == searches_.end() || !search->second.round) return;
+    Round& round = *search->second.round;
+    if (round.id != checkpoint.inquiry || (round.awaited_checkpoints & from.mask()) == 0) return;
+    round.awaited_checkpoints &= ~from.mask();
+    if (StreamTopics* const topics = progress_.topics_of(checkpoint.stream))
+        topics->merge(checkpoint.topics);
+    if (checkpoint.old_to < round.page.first) return;
+    progress_.note_before_join(checkpoint.stream, checkpoint.old_to);
+    deliveries_.note_skipped();
 }
 
 void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now) {
@@ -166,8 +194,9 @@ void Gaps::hurry(Instant now) {
 
 void Gaps::handle_link_down(std::size_t slot) {
     for (auto& [key, search] : searches_) {
-        if (!search.round || (search.round->awaited & mask_of(slot)) == 0) continue;
+        if (!search.round || (search.round->unanswered() & mask_of(slot)) == 0) continue;
         search.round->awaited &= ~mask_of(slot);
+        search.round->awaited_checkpoints &= ~mask_of(slot);
         search.round->is_incomplete = true;
     }
 }
@@ -177,7 +206,7 @@ void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
     (round.is_excused ? search.excused : search.owed).next = round.page.last + 1;
     const bool is_stuck =
         round.page.first == search.lowest && now - search.lowest_since >= kGiveUpAfter;
-    if (!is_stuck && (round.is_incomplete || round.awaited != 0)) return;
+    if (!is_stuck && (round.is_incomplete || round.unanswered() != 0)) return;
 
     const Progress::Entry& entry = *progress_.find(key);
     const std::uint64_t last =
@@ -229,30 +258,21 @@ void Gaps::limit_ranges(Instant now) {
     }
 }
 
-// A publisher of a released version tells no heads. If it is older than this process and has been
-// in reach all along, what lies below its first number here is taken to be older too.
-std::uint64_t Gaps::excused_to(const StreamKey& key) const {
-    const Progress::Entry& entry = *progress_.find(key);
-    if (parts_.keeping.is_out(key.publisher)) return entry.head;
-    const Member* const member = parts_.membership.find(key.publisher);
-    const bool is_untold = member != nullptr && member->spoken != nullptr &&
-                           !member->has_flag(wire::kFlagTracksStreams) && entry.excused_to == 0 &&
-                           wire::run_of(key.epoch) < core_.started_wall.ms &&
-                           progress_.was_joining(member->since);
-    return is_untold ? entry.first_head.value_or(0) : entry.excused_to;
-}
-
 // `may_live`: they may not simply have expired.
 void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now) {
     if (holes.is_empty()) return;
     for (const auto& [first, last] : holes) progress_.account(key, {first, last});
     deliveries_.note_skipped();
-    holes.remove({1, excused_to(key)});
+    if (parts_.keeping.is_out(key.publisher)) return;
+    const Member* const publisher = parts_.membership.find(key.publisher);
+    holes.remove({1, older_hosts::first_owed(core_, progress_, key, publisher) - 1});
     // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
     deliveries_.remove_awaited(key, holes);
     pass_over_requests(key, holes);
     if (holes.is_empty()) return;
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
+    if (auto topics = progress_.find(key)->topics.patterns_of(holes); !topics.empty())
+        missed.topics = std::move(topics);
     missed.batches = holes.remove(missed.within);
     if (const RouteSearch route = route_search(key); route.first <= missed.within.first)
         missed.topics.assign(route.topics.begin(), route.topics.end());

@@ -14,6 +14,9 @@ namespace hearsay::gossip {
 // report until the lowest hole has not moved for kGiveUpAfter. Without neighbours nothing is known,
 // and nothing reported.
 //
+// With a page of owed numbers they are also asked for a checkpoint. It excuses what is older than
+// this host, and names the topics of the rest, so that only their readers get the gap.
+//
 // A report settles nothing: a copy that comes later is delivered. What is Forbidden is no loss,
 // nor is what a neighbour knows to have been a request.
 //
@@ -51,6 +54,7 @@ public:
           deliveries_(deliveries) {}
 
     void handle_listing(const Link& from, const Listing& listing, Instant now);
+    void handle_checkpoint(const Link& from, const Checkpoint& checkpoint);
     void handle_link_up(Instant now);
     // A leaf asks about its holes at once, before short-lived batches expire and look lost.
     void hurry(Instant now);
@@ -71,6 +75,9 @@ private:
         bool is_incomplete = false;  // somebody could not be asked, or has gone
         bool has_evicted = false;
         RangeSet obtainable{};
+        LinkMask awaited_checkpoints = 0;
+
+        LinkMask unanswered() const { return awaited | awaited_checkpoints; }
     };
     struct Pass {
         std::uint64_t next = 1;
@@ -98,12 +105,12 @@ private:
                                                       wire::NumberRange within, Instant now);
     void pass_over_forbidden(Instant now);
     bool inquire(const StreamKey& key, Search& search, Instant now);
+    void ask(Link& link, const StreamKey& key, Round& round, Instant now);
     void conclude(const StreamKey& key, Search& search, Instant now);
     RangeSet still_coming(const StreamKey& key, const Round& round);
     void limit_ranges(Instant now);
     void give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now);
     void pass_over_requests(const StreamKey& key, RangeSet& holes);
-    std::uint64_t excused_to(const StreamKey& key) const;
 
     Core& core_;
     MessageParts parts_;

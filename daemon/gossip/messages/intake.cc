@@ -499,6 +499,18 @@ void Intake::note_topics(StoredBatch& batch, std::span<const Section> sections) 
     parts_.store.note_topics(batch);
 }
 
+// For neighbours that miss it. Precondition: sections_of() was last called for this batch.
+void Intake::note_content(const StoredBatch& batch) {
+    Progress& progress = parts_.streams.progress();
+    const wire::NumberRange number{batch.header.seq, batch.header.seq};
+    StreamTopics* const topics = progress.topics_of(stream_of(batch.header));
+    if (is_request(batch))
+        progress.note_requests(stream_of(batch.header), number);
+    else if (topics != nullptr)
+        for (const Section& section : content_.sections) topics->add(section.topic, number);
+    if (topics != nullptr) topics->mark_described(number);
+}
+
 // Whole: never again, and now to the subscribers. One that is forbidden altogether stays in the
 // store unsettled, and is announced to nobody.
 void Intake::settle(StoredBatch& batch, Now now) {
@@ -522,8 +534,7 @@ void Intake::settle(StoredBatch& batch, Now now) {
     const bool was_filtered = progress != nullptr && header.seq <= progress->filtered_to &&
                               progress->accounted.contains(header.seq);
     parts_.streams.progress().account(stream.key, {header.seq, header.seq});
-    if (is_request(batch))
-        parts_.streams.progress().note_requests(stream.key, {header.seq, header.seq});
+    note_content(batch);
     if (!batch.is_routed) {
         parts_.streams.note_whole(stream, header.seq);
         spread_.note_whole(batch, now.monotonic);

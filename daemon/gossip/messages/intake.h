@@ -147,6 +147,7 @@ private:
     void note_stored(Stream& stream, StoredBatch& batch, Instant now);
     std::span<const Section> sections_of(const StoredBatch& batch);
     bool is_request(const StoredBatch& batch);
+    void note_content(const StoredBatch& batch);
     void note_topics(StoredBatch& batch, std::span<const Section> sections);
     void settle(StoredBatch& batch, Now now);
     void make_room(const StoredBatch& batch);

@@ -10,6 +10,19 @@ Head head_of(const StreamKey& key, std::uint64_t number, Duration age) {
 
 }  // namespace
 
+std::uint64_t last_stored_by(ChunkStore& store, const Stream& stream, Instant time) {
+    std::uint64_t found = 0;
+    for (std::uint64_t high = stream.top; found < high;) {
+        const std::uint64_t middle = high - (high - found) / 2;
+        const auto slot = stream.slots.lower_bound(middle);
+        if (slot != stream.slots.end() && store.at(slot->second).stored_at <= time)
+            found = slot->first;
+        else
+            high = middle - 1;
+    }
+    return found;
+}
+
 void Inventory::handle_link_up(const Link& link, Instant now) {
     if (!link.tracks_streams()) parts_.streams.progress().note_joined(now);
     peers_[link.slot()] = {};
@@ -33,6 +46,10 @@ void Inventory::handle_timeout(Instant now) {
         if (peer.tell_at > now || !is_served(link)) return;
         if (std::exchange(peer.extras_lost, link.extras_lost()) != link.extras_lost())
             peer.told.reset();
+        if (!peer.greeted_at) {
+            peer.greeted_at = now;
+            parts_.streams.progress().note_greeting(now);
+        }
         parts_.filters.list_filtered(link);
         bool has_more = true;
         for (int frame = 0; frame < kFramesAtOnce && has_more; ++frame)
@@ -111,6 +128,29 @@ void Inventory::tell_requests(Link& link, const Inquiry& inquiry) {
 void Inventory::handle_request_numbers(const RequestNumbers& numbers) {
     for (const wire::NumberRange& range : numbers.ranges)
         parts_.streams.progress().note_requests(numbers.stream, range);
+}
+
+// ---- checkpoints --------------------------------------------------------------------------------
+
+void Inventory::handle_checkpoint_request(Link& from, const CheckpointRequest& request,
+                                          Instant now) {
+    const auto& [key, id, range] = request.inquiry;
+    const Progress& progress = parts_.streams.progress();
+    const Progress::Entry* const entry = progress.find(key);
+    const std::optional<Instant> greeted_at = peers_[from.slot()].greeted_at;
+    Checkpoint checkpoint{key, id};
+    if (entry != nullptr && greeted_at && budget_.take(from, now)) {
+        // A request that was slow makes the join seem later. It was no later than the moment at
+        // which the two hosts had told each other of streams.
+        const Instant joined_at = std::min(
+            now - request.joined_ago, std::max(*greeted_at, progress.joined_at().value_or(now)));
+        checkpoint.old_to = entry->last_before(joined_at + Duration(1)).number;
+        if (const Stream* const stream = parts_.streams.find(key))
+            checkpoint.old_to =
+                std::max(checkpoint.old_to, last_stored_by(parts_.store, *stream, joined_at));
+        checkpoint.topics = entry->topics.part(range);
+    }
+    from.queue_extra(wire::Extra::checkpoint, encode_checkpoint(checkpoint));
 }
 
 // ---- listings -----------------------------------------------------------------------------------

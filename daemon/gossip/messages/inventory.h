@@ -4,11 +4,16 @@
 
 namespace hearsay::gossip {
 
+// Returns a number whose batch was stored by that time, or 0. It is the highest such number if the
+// batches were stored in order.
+std::uint64_t last_stored_by(ChunkStore& store, const Stream& stream, Instant time);
+
 // What this host tells its neighbours so that they can find their holes (Gaps): the head of each
 // stream, and on request a listing of what it holds. Unlike a Have both are acknowledged, and
 // neither needs a message to be still stored. So the last messages of a stream cannot vanish
 // unnoticed, and old ones are found however many ranges lie above them. With a listing of numbers
 // that are gone it tells when they were published (Progress::Milestone), and which were requests.
+// A checkpoint says which numbers are older than the neighbour, and what topics the others had.
 //
 // A new neighbour gets all heads, kFramesAtOnce frames each kPause; after that those that have
 // grown, each kInterval. A listing takes the time of at most kLookedMax batches, which are charged
@@ -28,6 +33,7 @@ public:
     void handle_link_up(const Link& link, Instant now);
     void handle_heads(const Link& from, std::span<const Head> heads, Instant now);
     void handle_inquiry(Link& from, const Inquiry& inquiry, Instant now);
+    void handle_checkpoint_request(Link& from, const CheckpointRequest& request, Instant now);
     void handle_request_numbers(const RequestNumbers& numbers);
     // Tells what has grown without waiting for the interval.
     void hurry();
@@ -40,6 +46,7 @@ private:
         std::optional<std::uint64_t> told;  // up to that change of Progress
         std::uint64_t extras_lost = 0;
         Instant tell_at{};
+        std::optional<Instant> greeted_at;  // with its first heads
         bool has_had_all = false;
     };
 

@@ -113,6 +113,9 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
     if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
         std::ranges::any_of(route.says.topics, passes_filter))
         demand = wants_.demand_for(route.says.topics);
+    // A reader that has been there from the start is owed what this host is. The members date that.
+    if (demand.resumed_since == Instant::max())
+        demand.owed_since = std::max(demand.owed_since, progress_.covered_since(now));
     // No further back, or a reader that resumes by id would get what is older than itself.
     if (const auto awaited = awaited_.find(key); awaited != awaited_.end())
         demand.add(

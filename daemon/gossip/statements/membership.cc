@@ -124,6 +124,7 @@ bool Membership::accept_presence(const Record& record, Now now) {
 }
 
 void Membership::take_presence(Member& member, const Record& record, Presence presence) {
+    member.presence_at = {};  // it dates the presence before, and note_presence() may not follow
     Record kept = record;
     kept.presence = std::move(presence);
     member.spoken = is_last_presence(record.header, member)

@@ -8,8 +8,8 @@ namespace {
 // Two hosts' ideas of when a head grew differ by the time that it took to travel. A guess.
 constexpr Duration kHeadTimeError = std::chrono::seconds(5);
 
-// The first milestone after this host's start also covers the last numbers before it. To excuse
-// those below it stays within Progress::kJoinTime.
+// The first milestone after the join also covers the last numbers before it. If it is this close,
+// the numbers below it are probably old.
 constexpr Duration kMilestoneError = std::chrono::seconds(2);
 
 // Hubs list what they have filtered out once a second (LeafFilters).
@@ -41,7 +41,10 @@ void thin_out(std::vector<Progress::Milestone>& milestones) {
 Progress::Milestone Progress::Entry::last_before(Instant time) const {
     if (grown_at < time) return {head, grown_at};
     const auto later = std::ranges::lower_bound(milestones, time, {}, &Milestone::at);
-    return later == milestones.begin() ? Milestone{0, time} : *std::prev(later);
+    Milestone last = later == milestones.begin() ? Milestone{0, time} : *std::prev(later);
+    for (const Milestone& greeted : greeted_heads)
+        if (greeted.at < time && greeted.number > last.number) last = greeted;
+    return last;
 }
 
 const Progress::Entry* Progress::find(const StreamKey& key) const {
@@ -90,7 +93,10 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
         entry.requests.remove({seq, kNumberMax});
         entry.excused_to = std::min(entry.excused_to, seq - 1);
         entry.offline_to = std::min(entry.offline_to, seq - 1);
-        std::erase_if(entry.milestones, [&](const Milestone& old) { return old.number >= seq; });
+        entry.probably_old_to = std::min(entry.probably_old_to, seq - 1);
+        entry.topics = {};
+        for (auto* const dated : {&entry.milestones, &entry.greeted_heads})
+            std::erase_if(*dated, [&](const Milestone& old) { return old.number >= seq; });
     }
     if (refutes_head || seq > entry.head) set_head(key, entry, seq, now);
     update_holes(key, entry, now);
@@ -110,8 +116,9 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     const auto is_since_joining = [&](const Milestone& known) {
         return known.number < head && known.at >= *joined_at_;
     };
-    if (head < entry.head && std::ranges::none_of(entry.milestones, is_since_joining))
-        note_earlier(entry, head - 1, grown_at - kMilestoneError, now);
+    if (head < entry.head && grown_at - kMilestoneError < *joined_at_ &&
+        std::ranges::none_of(entry.milestones, is_since_joining))
+        mark_old(entry, head - 1, false);
     if (head > entry.head) set_head(key, entry, head, grown_at);
     update_holes(key, entry, now);
 }
@@ -123,12 +130,42 @@ void Progress::note_earlier(Entry& entry, std::uint64_t last, Instant published,
     if (is_first) entry.first_head = last;
     if (is_first && !has_all_heads_) entry.head_at_join = last;
     // After a restart the first word may be of a neighbour that was stopped too.
-    if (published >= *joined_at_ && !((is_first || has_history_) && was_joining(now))) return;
-    std::uint64_t& mark = has_history_ ? entry.offline_to : entry.excused_to;
+    const bool is_early = (is_first || has_history_) && was_joining(now);
+    if (published < *joined_at_ || is_early) mark_old(entry, last, published < *joined_at_);
+}
+
+// After a clean stop every number stays owed, and the mark only spares the operator a warning.
+void Progress::mark_old(Entry& entry, std::uint64_t last, bool is_certain) const {
+    std::uint64_t& old_to = is_certain ? entry.excused_to : entry.probably_old_to;
+    std::uint64_t& mark = has_history_ ? entry.offline_to : old_to;
     mark = std::max(mark, last);
 }
 
+void Progress::note_before_join(const StreamKey& key, std::uint64_t last) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end() || !joined_at_ || last == 0) return;
+    last = std::min(last, found->second.head);
+    mark_old(found->second, last, true);
+    note_milestone(key, {last, *joined_at_});  // for hosts that join through this one
+}
+
+bool Progress::excuse_probably_old() {
+    bool has_excused = false;
+    for (const StreamKey& key : with_holes_) {
+        Entry& entry = entries_.at(key);
+        has_excused |= entry.is_owed(entry.probably_old_to);
+        mark_old(entry, std::exchange(entry.probably_old_to, 0), true);
+    }
+    return has_excused;
+}
+
 void Progress::set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at) {
+    if (entry.head > 0 && head > entry.head && entry.grown_at <= greeted_at_ &&
+        grown_at > greeted_at_) {
+        std::vector<Milestone>& greeted = entry.greeted_heads;
+        if (greeted.size() == kGreetedHeadsMax) greeted.erase(greeted.begin());
+        greeted.push_back({entry.head, entry.grown_at});
+    }
     entry.head = head;
     entry.grown_at = grown_at;
     by_change_.erase(entry.changed);
@@ -167,6 +204,11 @@ void Progress::note_requests(const StreamKey& key, wire::NumberRange range) {
     requests.add({range.first, std::min(range.last, found->second.head)});
     if (requests.range_count() > kRequestRangesMax)
         requests.remove({requests.lowest(), requests.begin()->second});
+}
+
+StreamTopics* Progress::topics_of(const StreamKey& key) {
+    const auto found = wire::route_of(key.epoch) == 0 ? entries_.find(key) : entries_.end();
+    return found == entries_.end() ? nullptr : &found->second.topics;
 }
 
 void Progress::account(const StreamKey& key, wire::NumberRange range) {

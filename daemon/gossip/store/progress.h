@@ -5,6 +5,7 @@
 
 #include "daemon/gossip/core/core.h"
 #include "daemon/gossip/store/range_set.h"
+#include "daemon/gossip/store/stream_topics.h"
 
 namespace hearsay::gossip {
 
@@ -19,6 +20,9 @@ struct StreamKey {
 // is not for this leaf, when it is forbidden, or when it has been reported as missed. All others
 // are holes, which Gaps looks into.
 //
+// A host joins when a neighbour first tells it of streams. It is owed every number, unless a
+// neighbour has dated that before the join (docs/decisions/0093).
+//
 // Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
 // is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.
 //
@@ -29,7 +33,7 @@ class Progress {
 public:
     // Higher numbers are not tracked, so that one more than a number never overflows.
     static constexpr std::uint64_t kNumberMax = UINT64_MAX - 1;
-    // So long after the first word of a neighbour, a stream's first head is taken to be old.
+    // So long after the first word of a neighbour, a stream's first head is probably old.
     static constexpr Duration kJoinTime = std::chrono::seconds(5);
 
     // The numbers up to this one had been published by then.
@@ -39,6 +43,8 @@ public:
     };
     static constexpr std::size_t kMilestonesMax = 12;  // of a stream
     static constexpr std::size_t kRequestRangesMax = 64;  // of a stream; they fit one frame
+    // Of a stream. Hosts that join later in quick succession are served by the milestones.
+    static constexpr std::size_t kGreetedHeadsMax = 4;
 
     struct Entry {
         std::uint64_t head = 0;
@@ -66,7 +72,19 @@ public:
         // Numbers that are known to hold a request, a reply or a reminder; the highest ranges.
         // Their senders learn of a loss in their own way, and for subscribers it is none.
         RangeSet requests{};
+        StreamTopics topics{};  // of a flooded stream
+        // The head as it was at each of the last calls of note_greeting(), ascending.
+        std::vector<Milestone> greeted_heads{};
+        // The numbers up to here were heard of within kJoinTime. That is a reason to ask for their
+        // date at once. It excuses them only beside older hosts: see older_hosts.h.
+        std::uint64_t probably_old_to = 0;
 
+        // The loss of a number that is owed is a gap.
+        std::uint64_t first_owed() const { return excused_to + 1; }
+        bool is_owed(std::uint64_t number) const { return number >= first_owed(); }
+        std::optional<wire::NumberRange> first_owed_hole() const {
+            return first_hole(first_owed());
+        }
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
             return accounted.first_absent({from, head});
         }
@@ -74,7 +92,7 @@ public:
         Milestone last_before(Instant time) const;
         // Up to here there is nothing left to report.
         std::uint64_t reported_to() const {
-            const auto hole = first_hole(excused_to + 1);
+            const auto hole = first_owed_hole();
             return hole ? hole->first - 1 : head;
         }
     };
@@ -87,6 +105,17 @@ public:
 
     // A neighbour has begun to tell this host of messages.
     void note_joined(Instant now) { joined_at_ = joined_at_.value_or(now); }
+    std::optional<Instant> joined_at() const { return joined_at_; }
+    // What was published earlier is not owed.
+    Instant covered_since(Instant now) const {
+        return has_history_ ? Instant::min() : joined_at_.value_or(now);
+    }
+    // This host begins to tell a new neighbour of streams, which may thereby join.
+    void note_greeting(Instant now) { greeted_at_ = now; }
+    // A neighbour says that the numbers up to `last` were published before this host joined.
+    void note_before_join(const StreamKey& key, std::uint64_t last);
+    // Returns whether fewer numbers are owed than before.
+    bool excuse_probably_old();
     // A neighbour has told all heads that it knows, so a stream that it left out is younger.
     void note_all_heads() { has_all_heads_ = true; }
     bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
@@ -95,6 +124,8 @@ public:
     // That number has left the store, or a neighbour has dated it.
     void note_milestone(const StreamKey& key, Milestone milestone);
     void note_requests(const StreamKey& key, wire::NumberRange range);
+    // Null: the stream is unknown or routed.
+    StreamTopics* topics_of(const StreamKey& key);
     void account(const StreamKey& key, wire::NumberRange range);
     void account_filtered(const StreamKey& key, wire::NumberRange range);
     // These two set the fields of an entry, if there is one.
@@ -128,6 +159,7 @@ private:
     Entries::iterator next_to_leave();
     Entry& get(const StreamKey& key);
     void note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now);
+    void mark_old(Entry& entry, std::uint64_t last, bool is_certain) const;
     void set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at);
     void update_holes(const StreamKey& key, Entry& entry, Instant now);
 
@@ -138,6 +170,7 @@ private:
     std::map<std::uint64_t, StreamKey> by_change_;
     std::uint64_t change_count_ = 0;
     std::optional<Instant> joined_at_;
+    Instant greeted_at_ = Instant::min();
     bool has_all_heads_ = false;
     bool has_history_ = false;
     Instant forgotten_to_ = Instant::min();  // streams last grown before may have been evicted

@@ -11,11 +11,6 @@ std::size_t common_size(std::string_view one, std::string_view other) {
     return static_cast<std::size_t>(std::ranges::mismatch(one, other).in1 - one.begin());
 }
 
-bool covers(std::string_view pattern, std::string_view topic) {
-    return pattern.ends_with('*') ? topic.starts_with(pattern.substr(0, pattern.size() - 1))
-                                  : topic == pattern;
-}
-
 // Topics of one family differ behind a separator, or else in a number. Cutting there covers the
 // whole family at once, and never splits a character.
 std::string widened(std::string_view beginning) {
@@ -31,6 +26,11 @@ void absorb(TopicSummary::Item& item, std::uint64_t number, Instant deadline) {
 }
 
 }  // namespace
+
+bool TopicSummary::covers(std::string_view pattern, std::string_view topic) {
+    return pattern.ends_with('*') ? topic.starts_with(pattern.substr(0, pattern.size() - 1))
+                                  : topic == pattern;
+}
 
 void TopicSummary::add(std::string_view topic, std::size_t count_max, std::uint64_t number) {
     for (Item& item : items_)

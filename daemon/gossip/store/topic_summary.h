@@ -24,6 +24,8 @@ public:
         Instant deadline = Instant::min();
     };
 
+    static bool covers(std::string_view pattern, std::string_view topic);
+
     // `topic` may itself be a pattern of another summary.
     void add(std::string_view topic, std::size_t count_max, std::uint64_t number = 0);
     // For a summary that lasts: a lone star takes in nothing new, or it would stand for the newest

@@ -1,6 +1,5 @@
 // Requests under load and faults, and single situations with their right values.
 #include "daemon/gossip/messages/delivery_frames.h"
-#include "daemon/gossip/store/progress.h"
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
 #include "tests/sim/load/workload.h"
@@ -239,8 +238,7 @@ TEST_CASE("after a crash new requests are answered, whatever the asker's clock s
     service.network.run_for(1s);
     service.ask(1, 0s, {0, true});
     service.ask(1, 0s, {1, false});
-    // After a power cut, that of a slow clock looks older than the start.
-    if (offset_ms >= 0 || stop != Stop::power_cut) service.ask(1, 0s, {0, false});
+    service.ask(1, 0s, {0, false});
     for (std::size_t i = 0; i < service.requests.size(); ++i) {
         CAPTURE(i);
         CHECK(service.requests.at(i).answers == 1);
@@ -253,7 +251,6 @@ struct CrashingService : Service {
     CrashingService(Options options, std::int64_t asker_ahead_ms, std::size_t old_requests)
         : Service({{}}, std::move(options)) {
         network.set_clock_offset(0, asker_ahead_ms);
-        network.run_for(gossip::Progress::kJoinTime);
         ask_all(old_requests, 100ms);
     }
     void ask_all(std::size_t count, Duration pause) {
@@ -439,8 +436,7 @@ TEST_CASE("back from a crash of all hosts, a host runs each asker's first reques
     CAPTURE(seed, stop);
     CrashingService service(ethernet(8, seed), 0, 0);
     service.crash({0, 1, 2, 3, 4, 5, 6, 7}, stop);
-    // The estimate needs links that are no longer new, while their hosts still are.
-    service.network.run_for(stop == Stop::power_cut ? 2500ms : 200ms);
+    service.network.run_for(200ms);
     // After a short cut, a large request is announced before it comes.
     service.network.fabric().set_group(1, 1);
     for (std::size_t host = 2; host < 8; ++host)

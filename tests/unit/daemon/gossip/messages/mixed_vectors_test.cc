@@ -78,6 +78,28 @@ TEST_CASE("golden: the numbers of requests") {
     CHECK(!decode_request_numbers(encode_request_numbers({{{}, 1000}, numbers.ranges})));
 }
 
+TEST_CASE("golden: checkpoints and start queries") {
+    const StreamKey stream{crypto::NodeId::from(counting_from(0)), 1000};
+    const std::chrono::seconds age(2);
+    Bytes bytes = mixed_vector("request", "checkpoints.txt");
+    CHECK(encode_checkpoint_request({{stream, 5, {7, 300}}, age}) == bytes);
+    CHECK(encode_checkpoint_request(decode_checkpoint_request(bytes).value()) == bytes);
+
+    Checkpoint checkpoint{stream, 5, 9, {{}, {{"logs/*"}}}};
+    checkpoint.topics.described.add({7, 300});
+    checkpoint.topics.classes.front().numbers.add({8, 299});
+    bytes = mixed_vector("checkpoint", "checkpoints.txt");
+    CHECK(encode_checkpoint(checkpoint) == bytes);
+    CHECK(encode_checkpoint(decode_checkpoint(bytes).value()) == bytes);
+
+    const StreamKey origin{crypto::NodeId::from(counting_from(32)), 2000};
+    bytes = mixed_vector("start_reply", "checkpoints.txt");
+    CHECK(encode_start_query({stream, 7, origin, 5, age, true, false, {3, 63}}) == bytes);
+    CHECK(encode_start_query(decode_start_query(bytes).value()) == bytes);
+    ++bytes.back();  // no link has that slot
+    CHECK(!decode_start_query(bytes));
+}
+
 TEST_CASE("golden: headers in a body and in a letter", "[headers]") {
     const Bytes headers = *encode_headers({{"Content-Type", "text/plain"}, {"n", ""}});
     CHECK(headers == mixed_vector("headers", "headers.txt"));

@@ -1,0 +1,33 @@
+#pragma once
+
+#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/member.h"
+#include "daemon/gossip/store/chunk_store.h"
+#include "daemon/gossip/store/progress.h"
+
+// Hosts before 0.5.0 answer neither a CheckpointRequest nor a StartQuery. Beside them, clocks and
+// timers estimate what is older than this host, exactly as in 0.4.0. Add no cases here.
+namespace hearsay::gossip::older_hosts {
+
+// Returns false while the neighbour has yet to say what it reads.
+bool is_older(const Link& link);
+
+// Beside an older neighbour, the numbers that this host heard of while it was joining are old.
+// Returns whether fewer numbers are owed than before.
+bool excuse_by_joining_time(const Links& links, Progress& progress);
+
+// The first number whose loss is reported. `publisher` may be null.
+std::uint64_t first_owed(const Core& core, const Progress& progress, const StreamKey& key,
+                         const Member* publisher);
+
+// What a host knows of a crash that its record of questions does not cover. The times are Unix
+// times, plus the clock skew that is accepted.
+struct Crash {
+    std::uint64_t restarted_ms = 0;
+    std::uint64_t recorded_since_ms = 0;
+    bool is_recent = false;  // neighbours are still bringing what they have stored
+};
+bool may_have_run(const Core& core, const StoredBatch& question, const Letter& letter,
+                  const Crash& crash);
+
+}  // namespace hearsay::gossip::older_hosts
