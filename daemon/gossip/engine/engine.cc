@@ -291,7 +291,12 @@ void Engine::set_readers(std::set<std::string> patterns, Now now) {
 
 bool Engine::look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now) {
     parts_->is_due_now |= parts_->route_table.is_in_use(now.monotonic);
-    return parts_->route_fetcher.look_back(patterns, start, now.monotonic);
+    const bool has_gap = parts_->route_fetcher.look_back(patterns, start, now.monotonic);
+    if (start.in_order) {
+        parts_->auto_leaf.add_readers(patterns, now.monotonic);
+        parts_->deliverer.history().look_back(now.monotonic);
+    }
+    return has_gap;
 }
 
 bool Engine::is_looking_back() const { return parts_->route_fetcher.is_looking_back(); }

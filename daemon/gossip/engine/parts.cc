@@ -61,7 +61,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       deliverer(core, store, streams, membership, keeping, kept, direct_links),
       spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, message_parts(), spread, deliverer),
-      repair(core, message_parts(), intake, spread),
+      repair(core, message_parts(), intake, spread, deliverer.history().refetch()),
       start_queries(core, message_parts(), deliverer, now.monotonic),
       beacons(core, now.monotonic),
       overlay(core, links, membership, handshakes, now.monotonic, &beacons),

@@ -26,6 +26,13 @@ std::size_t hubs_for(std::size_t places) {
 
 void AutoLeaf::set_readers(std::set<std::string> patterns) { readers_ = std::move(patterns); }
 
+void AutoLeaf::add_readers(std::span<const std::string> patterns, Instant now) {
+    if (!core_.is_auto_leaf) return;
+    if (!readers_) readers_.emplace(parts_.filters.topics().begin(), parts_.filters.topics().end());
+    readers_->insert(patterns.begin(), patterns.end());
+    follow_readers(now);
+}
+
 void AutoLeaf::follow_readers(Instant now) {
     if (!readers_) return;
     const std::vector<std::string> before = parts_.filters.topics();

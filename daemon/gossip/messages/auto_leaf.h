@@ -38,6 +38,8 @@ public:
         : core_(core), parts_(parts), repair_(repair), detours_(core, parts.links, parts.filters) {}
 
     void set_readers(std::set<std::string> patterns);
+    // Widens the filter at once, so that a new reader finds the holes before it reads past them.
+    void add_readers(std::span<const std::string> patterns, Instant now);
     void handle_too_slow(Instant now);
     void handle_backlog(const Link& from, Instant now);
     void handle_have(const Link& from, const wire::Have& have, Instant now);

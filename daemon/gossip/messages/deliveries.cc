@@ -75,8 +75,11 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     for (const Section& section : content.sections)
         topics.add(section.topic, DeliveryLog::kBatchPatternsMax, section.end);
     entry.topics = PackedTopics(topics);
-    arrived_.add(entry, now);
     const wire::BatchHeader& header = batch.header;
+    const Progress::Entry* const progress = progress_.find(stream.key);
+    entry.predates_join = progress != nullptr && header.seq <= progress->head_at_join;
+    arrived_.add(entry, now);
+    if (look_back_) ++changes_;
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
                 decode_follows(content.follows, wire::run_of(header.epoch)), batch.is_routed},
@@ -124,6 +127,12 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now,
     ordered_.add(entry, now);
 }
 
+void Deliveries::note_search(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
+                             bool have_all_answered, Instant now) {
+    order_.availability().note(key, page, offered, have_all_answered, now);
+    order_.note_skipped();
+}
+
 // ---- cursors ------------------------------------------------------------------------------------
 
 Position Deliveries::position_at(std::uint64_t number, std::uint32_t index) const {
@@ -144,11 +153,7 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
         if (entry != nullptr && (entry->is_kept || !entry->is_displaced)) {
-            // Whatever index was given, that message is read no second time.
-            const std::uint32_t index = start.after->index;
-            cursor.position_ = index < entry->message_count - 1
-                                   ? position_at(entry->number, index + 1)
-                                   : position_at(entry->number + 1);
+            resume_after(cursor, *entry, start.after->index);
             cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
             // The reader may have had this one as a repeat, and later ones before it.
             if (entry->is_displaced && !start.takes_late) cursor.doubts_to_ = log.end();
@@ -170,6 +175,22 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
     return cursor;
 }
 
+// Whatever index was given, that message is read no second time.
+void Deliveries::resume_after(Cursor& cursor, const DeliveryLog::Entry& entry,
+                              std::uint32_t index) const {
+    const bool has_more = index < entry.message_count - 1;
+    cursor.position_ =
+        has_more ? position_at(entry.number, index + 1) : position_at(entry.number + 1);
+    if (!cursor.in_order_) return;
+    cursor.ahead_ = order_.late().resume(entry);
+    const LateBatches::Late* const late = order_.late().find(entry.number);
+    if (late == nullptr || late->read_at.first >= entry.number) return;
+    cursor.position_ = position_at(late->read_at.first);
+    cursor.ahead_.next_index[entry.number] = has_more ? index + 1 : UINT32_MAX;
+    // Readers got it at different places, and this one may be any of them.
+    if (late->read_at.last != late->read_at.first) cursor.doubts_to_ = ordered_.end();
+}
+
 ReplayState Deliveries::state_of(const Cursor& cursor) const {
     if (cursor.position_.log_ != id_ || cursor.gap_ ||
         (!cursor.passed_.empty() && cursor.late_batches_ != late_batches_))
@@ -179,13 +200,7 @@ ReplayState Deliveries::state_of(const Cursor& cursor) const {
     const std::uint64_t number =
         passed == cursor.passed_.end() ? cursor.position_.number_ : *passed;
     if (number >= std::min(log.end(), cursor.end_)) return ReplayState::end;
-    if (!patient_until_) return ReplayState::readable;
-    const DeliveryLog::Entry* const entry = log.at_or_after(number);
-    const bool is_read = passed == cursor.passed_.end() && entry != nullptr &&
-                         cursor.position_.index_ >= entry->message_count;
-    return entry != nullptr && entry->number == number && !is_read && is_waited_for(*entry)
-               ? ReplayState::waiting
-               : ReplayState::readable;
+    return cursor.waits_at_ == changes_ ? ReplayState::waiting : ReplayState::readable;
 }
 
 void Deliveries::follow_changes(Cursor& cursor) const {
@@ -196,6 +211,8 @@ void Deliveries::follow_changes(Cursor& cursor) const {
         cursor.read_to_ = cursor.doubts_to_ = cursor.told_to_ = 0;
         cursor.unfinished_.clear();
         cursor.passed_.clear();
+        cursor.ahead_ = {};
+        cursor.waits_at_ = 0;
     }
     // Not in the middle of a batch, whose first messages would come twice.
     if (cursor.revisit_.index_ == 0 &&
@@ -211,7 +228,12 @@ const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFil
     const std::uint64_t number = cursor.has_revisited_ ? *passed : cursor.position_.number_;
     const DeliveryLog::Entry* const entry = log.at_or_after(number);
     const std::uint64_t next = entry == nullptr ? log.end() : entry->number;
-    if (next == number) return entry;
+    if (next == number) {
+        const LateBatches::Late* const ahead = cursor.in_order_ && !cursor.has_revisited_
+                                                   ? order_.late().next_ahead(cursor.ahead_, number)
+                                                   : nullptr;
+        return ahead == nullptr ? entry : log.at(ahead->number);
+    }
     if (cursor.has_revisited_) {
         cursor.passed_.erase(passed);
         cursor.revisit_ = position_at(number + 1);
@@ -241,13 +263,24 @@ const DeliveryLog::Entry* Deliveries::entry_at(const Position& position) const {
                : nullptr;
 }
 
+std::uint32_t Deliveries::first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry) {
+    const Position& from = cursor.has_revisited_ ? cursor.revisit_ : cursor.position_;
+    return std::max(from.number_ == entry.number ? from.index_ : 0,
+                    cursor.ahead_.index_in(entry.number));
+}
+
+// Readers get a fetched batch at different places, so it is no place to keep on disk.
+bool Deliveries::follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
+    const LateBatches::Late* const late =
+        cursor.in_order_ ? order_.late().find(entry.number) : nullptr;
+    return cursor.gap_ || !cursor.passed_.empty() || (late != nullptr && late->place.is_fetched);
+}
+
 bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
                         const Load& load) const {
-    const Position& from = cursor.has_revisited_ ? cursor.revisit_ : cursor.position_;
-    const std::uint32_t index = from.number_ == entry.number ? from.index_ : 0;
-    const bool follows_open = cursor.gap_ || !cursor.passed_.empty();
-    if (!entry.is_kept)
-        return load(entry, {batch_of(entry)->header, entry.uid, follows_open}, index);
+    const std::uint32_t index = first_unread(cursor, entry);
+    const bool is_open = follows_open(cursor, entry);
+    if (!entry.is_kept) return load(entry, {batch_of(entry)->header, entry.uid, is_open}, index);
     const KeptMessage& message = *kept_.find_delivered(entry.uid);
     const Shelf::Mark& mark = *kept_.shelf().mark_of(entry.uid);
     wire::BatchHeader header;
@@ -256,13 +289,29 @@ bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
     header.created_ms = message.created_ms;
     header.lifetime_ms = message.lifetime_ms;
     header.topic = message.topic;
-    return load(entry, {header, entry.uid, follows_open}, index);
+    return load(entry, {header, entry.uid, is_open}, index);
+}
+
+// Of a batch that is not in the store.
+bool Deliveries::has_finished(const DeliveryLog::Entry& entry, const ReplayFilter& filter) const {
+    if (filter.has_finished_ahead && filter.has_finished_ahead(entry.uid)) return true;
+    const Refetch::Batch* const awaited = refetch_.find(entry.uid);
+    if (awaited == nullptr) return false;
+    wire::BatchHeader header;
+    header.publisher = awaited->stream.publisher;
+    header.epoch = awaited->stream.epoch;
+    header.seq = awaited->seq;
+    if (filter.has_finished) return filter.has_finished({header, entry.uid});
+    for (std::uint32_t index = 0; index < entry.message_count; ++index)
+        if (!filter.has_finished_message || !filter.has_finished_message({entry.uid, index}))
+            return false;
+    return true;
 }
 
 // The one place that decides whether a batch that is not there is a gap.
 void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                               const ReplayFilter& filter) const {
-    const std::uint32_t from = cursor.position_.index_;
+    const std::uint32_t from = first_unread(cursor, entry);
     const bool is_news =
         (entry.number >= cursor.read_to_ || cursor.unfinished_.contains(entry.number)) &&
         (entry.is_loss() || entry.deadline > cursor.began_);
@@ -277,9 +326,7 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
             cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
         return;
     }
-    if (!may_be_wanted(entry, from, filter) ||
-        (filter.has_finished_ahead && filter.has_finished_ahead(entry.uid)))
-        return;
+    if (!may_be_wanted(entry, from, filter) || has_finished(entry, filter)) return;
     if (may_come) {
         cursor.passed_.insert(entry.number);
         cursor.revisit_ = position_at(entry.number + 1);
@@ -292,8 +339,75 @@ void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
 
 void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
     cursor.unfinished_.erase(entry.number);
+    auto& ahead = cursor.ahead_.next_index;
+    if (entry.number > cursor.position_.number_) {
+        ahead[entry.number] = UINT32_MAX;
+        return;
+    }
+    ahead.erase(ahead.begin(), ahead.upper_bound(entry.number));
     (cursor.has_revisited_ ? cursor.revisit_ : cursor.position_) = position_at(entry.number + 1);
     if (cursor.has_revisited_ && !may_come_back(entry)) cursor.passed_.erase(entry.number);
+}
+
+// At the first batch that a reader lacks, all that it lacks is moved to the front of the queue.
+bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& entry,
+                                   const ReplayFilter& filter) const {
+    const auto find_needed = [&](const DeliveryLog::Entry& one) {
+        const bool is_needed = may_come_back(one) &&
+                               may_be_wanted(one, first_unread(cursor, one), filter) &&
+                               !has_finished(one, filter);
+        return is_needed ? refetch_.find(one.uid) : nullptr;
+    };
+    Refetch::Batch* const batch = find_needed(entry);
+    if (batch == nullptr) return false;
+    if (!std::exchange(cursor.has_told_wants_, true) || !batch->is_wanted) {
+        std::uint64_t rank = 0;
+        for (const DeliveryLog::Entry& later : log_of(cursor.in_order_).entries())
+            if (auto* const needed = later.number < entry.number ? nullptr : find_needed(later))
+                refetch_.want(*needed, rank++, now_);
+    }
+    if (refetch_.is_waited_for(*batch, now_)) return true;
+    batch->is_passed = true;
+    return false;
+}
+
+// Order is given up before messages are, so not if one that the reader wants is about to expire.
+bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
+                                   const ReplayFilter& filter) const {
+    if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
+    const StoredBatch* const batch = batch_of(entry);
+    if (batch == nullptr || !order_.may_follow_fetched(
+                                {batch->header.publisher, batch->header.epoch}, batch->header.seq))
+        return false;
+    const auto& all = ordered_.entries();
+    const auto unread =
+        std::ranges::lower_bound(all, cursor.position_.number_, {}, &DeliveryLog::Entry::number);
+    return std::none_of(unread, all.end(), [&](const DeliveryLog::Entry& later) {
+        return later.deadline <= now_ + PublisherOrder::kReadTime && batch_of(later) != nullptr &&
+               may_be_wanted(later, first_unread(cursor, later), filter);
+    });
+}
+
+ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
+    ReplayStep step;
+    step.batch = position_at(entry.number);
+    step.follows_open = follows_open(cursor, entry);
+    step.predates_join = entry.predates_join;
+    // What was fetched from a route comes late, but is as old.
+    step.may_repeat =
+        entry.number < cursor.doubts_to_ ||
+        (cursor.doubts_to_ != 0 && !entry.is_kept && batch_of(entry)->spared_at < cursor.began_);
+    if (!cursor.in_order_) return step;
+    if (entry.first_read_at == 0) entry.first_read_at = ordered_.end();
+    if (cursor.has_revisited_) step.overtaken_at = position_at(entry.number + 1);
+    if (const LateBatches::Late* const late = order_.late().find(entry.number)) {
+        const std::uint64_t at = std::min(cursor.position_.number_, entry.number);
+        late->read_at = {std::min(late->read_at.first, at), std::max(late->read_at.last, at)};
+        step.overtaken_at = position_at(late->overtaken_at);
+        step.is_ahead = at < entry.number;
+        step.may_repeat |= late->place.is_fetched && entry.number <= cursor.ahead_.doubted_to;
+    }
+    return step;
 }
 
 ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks,
@@ -312,19 +426,19 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
         if (looks == 0) return step;
         const DeliveryLog::Entry* const entry = next_entry(cursor, filter);
         if (entry == nullptr) continue;
-        const bool has_unread =
-            (cursor.has_revisited_ || cursor.position_.index_ < entry->message_count) &&
-            (!entry->is_kept || entry->at >= cursor.kept_from_);
+        const bool has_unread = first_unread(cursor, *entry) < entry->message_count &&
+                                (!entry->is_kept || entry->at >= cursor.kept_from_);
+        if (has_unread && (waits_for_refetch(cursor, *entry, filter) ||
+                           waits_for_earlier(cursor, *entry, filter))) {
+            cursor.waits_at_ = changes_;
+            tick_at_ = tick_at_.value_or(now_ + kTick);
+            break;
+        }
         if (has_unread && !is_there(*entry)) {
             note_missing(cursor, *entry, filter);
         } else if (has_unread && yields(cursor, *entry, load)) {
             if (cursor.gap_) break;
-            step.batch = position_at(entry->number);
-            step.follows_open = !cursor.passed_.empty();
-            // What was fetched from a route comes late, but is as old.
-            step.may_repeat =
-                entry->number < cursor.doubts_to_ || (cursor.doubts_to_ != 0 && !entry->is_kept &&
-                                                      batch_of(*entry)->spared_at < cursor.began_);
+            step = hand_over(cursor, *entry);
             pass(cursor, *entry);
             --looks;
             return step;
@@ -337,15 +451,29 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
 
 // ---- time ---------------------------------------------------------------------------------------
 
-void Deliveries::handle_timeout(Instant now) {
-    order_.handle_timeout(now);
-    if (patient_until_ && *patient_until_ <= now) {
-        patient_until_.reset();
-        waited_until_ = now;
-        ++late_batches_;
+void Deliveries::look_back(Instant now) {
+    if (order_.fetching_advanced_at()) look_back_ = {look_back_ ? look_back_->from : now_, now};
+}
+
+void Deliveries::end_look_back_if_due(Instant now) {
+    if (const auto advanced_at = order_.fetching_advanced_at()) {
+        if (now < std::max(*advanced_at, look_back_->asked_at) + PublisherOrder::kPatience) return;
+        core_.count(Counter::order_given_up);
     }
-    if (awaited_.empty() || awaited_until_ > now) return;
-    awaited_.clear();
+    look_back_.reset();
+    ++changes_;
+}
+
+void Deliveries::handle_timeout(Instant now) {
+    now_ = now;
+    order_.handle_timeout(now);
+    if (look_back_) end_look_back_if_due(now);
+    if (tick_at_ && *tick_at_ <= now) {
+        tick_at_.reset();
+        ++changes_;
+    }
+    if (!awaits_any() || awaited_until_ > now) return;
+    refetch_.clear();
     ++late_batches_;
     arrived_.give_up_awaited();
     ordered_.give_up_awaited();
@@ -364,7 +492,7 @@ PastDeliveries Deliveries::save(Now now) const {
     PastDeliveries past;
     if (restarted_at_) past.restarted_ms = unix_ms(*restarted_at_, now);
     std::unordered_map<crypto::Uid, std::uint32_t, KeyedHash> places(arrived_.size(),
-                                                                     awaited_.hash_function());
+                                                                     KeyedHash{core_.hash_key});
     for (const DeliveryLog::Entry& entry : arrived_.entries_with_forgotten()) {
         PastDeliveries::Batch batch{entry.uid,
                                     entry.message_count,
@@ -376,13 +504,12 @@ PastDeliveries Deliveries::save(Now now) const {
         batch.topics.emplace();
         for (const TopicSummary::Item& item : entry.topics.items())
             batch.topics->push_back({item.pattern, static_cast<std::uint32_t>(item.number)});
-        const auto awaited = awaited_.find(entry.uid);
         if (const StoredBatch* const stored = arrived_.batch_of(entry)) {
             batch.stream = {stored->header.publisher, stored->header.epoch};
             batch.seq = stored->header.seq;
-        } else if (awaited != awaited_.end()) {
-            batch.stream = awaited->second.stream;
-            batch.seq = awaited->second.seq;
+        } else if (const Refetch::Batch* const awaited = refetch_.find(entry.uid)) {
+            batch.stream = awaited->stream;
+            batch.seq = awaited->seq;
         }
         places[entry.uid] = static_cast<std::uint32_t>(past.arrived.size());
         past.arrived.push_back(std::move(batch));
@@ -390,14 +517,15 @@ PastDeliveries Deliveries::save(Now now) const {
     const auto add_in_order = [&](const crypto::Uid& uid) {
         if (const auto place = places.extract(uid)) past.ordered.push_back(place.mapped());
     };
-    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten())
-        add_in_order(entry.uid);
+    std::vector<DeliveryLog::Entry> ordered = ordered_.entries_with_forgotten();
+    order_.late().sort_as_read(ordered);
+    for (const DeliveryLog::Entry& entry : ordered) add_in_order(entry.uid);
     for (const crypto::Uid& uid : order_.held()) add_in_order(uid);
     return past;
 }
 
 void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
-    started_ = now.monotonic;
+    started_ = now_ = now.monotonic;
     std::map<std::pair<std::uint64_t, std::uint64_t>, const Shelf::Mark*> in_order;
     for (const auto& [uid, mark] : kept_.shelf().marks())
         if (kept_.shelf().find(uid) != nullptr) in_order[{mark.epoch, mark.number}] = &mark;
@@ -440,33 +568,51 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
             entry.topics = PackedTopics(kept->topic);
         }
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
-        const std::uint64_t number = arrived_.restore(entry);
-        if (!entry.is_awaited) continue;
-        awaited_[batch.uid] = {batch.stream, batch.seq, number, 0};
-        awaited_until_ = std::max(awaited_until_, entry.deadline);
+        entry.first_read_at = 1;  // as far as is known
+        entry.number = arrived_.restore(entry);
     }
+    await(past, entries);
     last = last_added_to(ordered_);
     for (const std::uint32_t place : past.ordered) {
         DeliveryLog::Entry entry = entries[place];
         last = std::max(last, entry.at);
         entry.at = last;
         const std::uint64_t number = ordered_.restore(entry);
-        if (entry.is_awaited) awaited_[entry.uid].ordered = number;
+        if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = number;
+        if (const PastDeliveries::Batch& batch = past.arrived[place]; batch.seq != 0)
+            order_.late().restore(batch.stream, batch.seq, number);
     }
-    if (!awaited_.empty()) patient_until_ = now.monotonic + kPatience;
+    refetch_.expect_offers(now.monotonic);
+}
+
+// Topics take turns, each from its newest batch. So if the store fills up, what stays away is what
+// it would have evicted first.
+void Deliveries::await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries) {
+    std::map<std::pair<crypto::NodeId, std::string>, std::uint64_t> counts;
+    for (std::size_t i = entries.size(); i-- > 0;) {
+        const DeliveryLog::Entry& entry = entries[i];
+        if (!entry.is_awaited) continue;
+        const PastDeliveries::Batch& batch = past.arrived[i];
+        std::uint64_t rank = UINT64_MAX;
+        for (const TopicSummary::Item& topic : entry.topics.items())
+            rank = std::min(rank, counts[{batch.stream.publisher, topic.pattern}]++);
+        refetch_.add({entry.uid, batch.stream, batch.seq, entry.deadline, entry.number, 0, rank});
+        awaited_until_ = std::max(awaited_until_, entry.deadline);
+    }
 }
 
 std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
     std::map<StreamKey, std::vector<std::uint64_t>> numbers;
-    for (const auto& [uid, awaited] : awaited_) numbers[awaited.stream].push_back(awaited.seq);
+    for (const auto& [uid, awaited] : refetch_.batches())
+        numbers[awaited.stream].push_back(awaited.seq);
     for (auto& [stream, of_stream] : numbers) std::sort(of_stream.begin(), of_stream.end());
     return numbers;
 }
 
 std::map<StreamKey, Instant> Deliveries::first_ends_of_awaited() const {
     std::map<StreamKey, Instant> ends;
-    for (const auto& [uid, awaited] : awaited_) {
-        const Instant end = arrived_.at_or_after(awaited.arrived)->deadline;
+    for (const auto& [uid, awaited] : refetch_.batches()) {
+        const Instant end = awaited.deadline;
         Instant& first = ends.try_emplace(awaited.stream, end).first->second;
         first = std::min(first, end);
     }
@@ -475,41 +621,36 @@ std::map<StreamKey, Instant> Deliveries::first_ends_of_awaited() const {
 
 void Deliveries::remove_awaited(const StreamKey& stream, RangeSet& numbers) const {
     if (numbers.is_empty()) return;
-    for (const auto& [uid, awaited] : awaited_)
+    for (const auto& [uid, awaited] : refetch_.batches())
         if (awaited.stream == stream) numbers.remove(awaited.seq);
 }
 
 // They stay known, so that a wider filter does not deliver them again.
 void Deliveries::stop_awaiting(const StreamKey& stream, const RangeSet& numbers) {
     if (numbers.is_empty()) return;
-    for (const auto& [uid, awaited] : awaited_) {
+    for (const auto& [uid, awaited] : refetch_.batches()) {
         if (!numbers.contains(awaited.seq) || awaited.stream != stream) continue;
         arrived_.write_off(awaited.arrived);
         ordered_.write_off(awaited.ordered);
     }
 }
 
-bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
-    if (awaited_.empty()) return false;
-    const auto awaited = awaited_.find(batch.uid);
-    if (awaited == awaited_.end()) return false;
-    arrived_.find_again(awaited->second.arrived, batch);
-    ordered_.find_again(awaited->second.ordered, batch);
-    awaited_.erase(awaited);
-    wait_again(now);
+bool Deliveries::find_again(StoredBatch& batch, Instant now) {
+    const auto awaited = refetch_.take(batch, now);
+    if (!awaited) return false;
+    arrived_.find_again(awaited->arrived, batch);
+    ordered_.find_again(awaited->ordered, batch);
+    if (awaited->is_passed) ++late_batches_;
+    ++changes_;
     return true;
 }
 
 // Otherwise a batch that is new here could be read before older ones that are about to come back,
 // such as a job before the news that it is done.
 void Deliveries::note_neighbour(Instant now) {
-    if (!std::exchange(has_had_neighbour_, true) && !awaited_.empty()) wait_again(now);
-}
-
-void Deliveries::wait_again(Instant now) {
-    if (!patient_until_) ++late_batches_;
-    patient_until_ = now + kPatience;
-    if (awaited_.empty()) patient_until_.reset();
+    if (std::exchange(has_had_neighbour_, true) || !awaits_any()) return;
+    refetch_.expect_offers(now);
+    ++late_batches_;
 }
 
 }  // namespace hearsay::gossip

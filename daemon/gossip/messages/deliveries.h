@@ -8,39 +8,42 @@
 #include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/past_deliveries.h"
 #include "daemon/gossip/messages/publisher_order.h"
+#include "daemon/gossip/messages/refetch.h"
 #include "daemon/gossip/statements/kept.h"
 #include "daemon/gossip/told/replay.h"
 
 namespace hearsay::gossip {
 
 // What this node has delivered, to be read again: in the order of delivery and, for those who ask,
-// in each publisher's own. Readers keep their places; there is no state for them here.
+// in each publisher's own. Readers keep their own places.
 //
 // After a clean stop the names are restored, and what has not expired is awaited: the neighbours
-// bring it as they bring whatever is missing here. It takes its old places and is handed to no
-// subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
-// none has come; then it is told what is missing. If one comes later, or the first neighbour does,
-// readers wait again, and those that take late batches go back for it.
+// bring it back (Refetch). It takes its old places and is handed to no subscriber anew. A reader
+// waits for an awaited batch that it needs while that may come; then it is told what is missing. If
+// the batch comes after all, the readers that take late batches go back for it.
 //
 // Kept messages stand among the others for as long as they live, also after a crash.
 class Deliveries {
 public:
-    static constexpr Duration kPatience = std::chrono::seconds(5);
+    // Readers that wait look again so often.
+    static constexpr Duration kTick = std::chrono::milliseconds(100);
 
     Deliveries(Core& core, ChunkStore& store, Streams& streams, const Kept& kept)
-        : id_(core.epoch),
+        : core_(core),
+          progress_(streams.progress()),
+          id_(core.epoch),
           kept_(kept),
           arrived_(store,
                    [&kept](const crypto::Uid& uid) { return kept.shelf().find(uid) != nullptr; }),
           ordered_(arrived_),
           order_(core, streams, ordered_),
-          awaited_(16, KeyedHash{core.hash_key}) {}
+          refetch_(core, store, order_.availability()) {}
 
     // Something may have been delivered before, by an earlier process.
     void note_restart(Instant now) { restarted_at_ = now; }
     // The neighbours may still be bringing it.
     bool has_just_restarted(Instant now) const {
-        return restarted_at_ && now < *restarted_at_ + 2 * kPatience;
+        return restarted_at_ && now < *restarted_at_ + 2 * Refetch::kGiveUpAfter;
     }
     // A batch was delivered. Precondition: its number is settled in `stream`.
     void add(const StoredBatch& batch, const BatchContent& content, Stream& stream,
@@ -53,6 +56,12 @@ public:
     void add_loss(const MissedBatches& missed, Instant now, std::optional<Instant> asked_at = {});
     void note_skipped() { order_.note_skipped(); }
     PublisherOrder& order() { return order_; }
+    Refetch& refetch() { return refetch_; }
+    // See Availability::note().
+    void note_search(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
+                     bool have_all_answered, Instant now);
+    // An ordered reader has just begun in the past, and what this host was spared is being fetched.
+    void look_back(Instant now);
     // When the flood has brought that message here, or would have. nullopt: it is not remembered.
     std::optional<Instant> arrival_of(const crypto::Uid& batch) const;
 
@@ -65,16 +74,16 @@ public:
     std::map<StreamKey, std::vector<std::uint64_t>> awaited() const;
     // For each stream, when the first of those expires.
     std::map<StreamKey, Instant> first_ends_of_awaited() const;
-    bool awaits_any() const { return !awaited_.empty(); }
+    bool awaits_any() const { return !refetch_.batches().empty(); }
     bool is_awaited(const crypto::Uid& uid) const {
-        return !awaited_.empty() && awaited_.contains(uid);
+        return awaits_any() && refetch_.batches().contains(uid);
     }
     // These will not come again, because they are outside this leaf's filter now.
     void stop_awaiting(const StreamKey& stream, const RangeSet& numbers);
     // Takes those out of `numbers` that were delivered before the restart and have not come again.
     void remove_awaited(const StreamKey& stream, RangeSet& numbers) const;
     // False: it was not delivered before.
-    bool find_again(const StoredBatch& batch, Instant now);
+    bool find_again(StoredBatch& batch, Instant now);
     void note_neighbour(Instant now);
 
     // Is given each batch that is there, with the index of its first unread message. It returns
@@ -95,20 +104,29 @@ public:
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const {
-        return earliest(patient_until_, order_.next_deadline());
+        return earliest(tick_at_, order_.next_deadline());
     }
     void check_invariants() const;
 
 private:
-    struct Awaited {
-        StreamKey stream;
-        std::uint64_t seq = 0;
-        std::uint64_t arrived = 0;  // its numbers in the logs
-        std::uint64_t ordered = 0;
+    // The readers that have looked back since `from` wait for what is fetched.
+    struct LookBack {
+        Instant from;
+        Instant asked_at;
     };
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
-    void wait_again(Instant now);
+    void resume_after(Cursor& cursor, const DeliveryLog::Entry& entry, std::uint32_t index) const;
+    static std::uint32_t first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry);
+    bool has_finished(const DeliveryLog::Entry& entry, const ReplayFilter& filter) const;
+    bool waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& entry,
+                           const ReplayFilter& filter) const;
+    bool waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
+                           const ReplayFilter& filter) const;
+    bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
+    ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
+    void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);
+    void end_look_back_if_due(Instant now);
     bool is_there(const DeliveryLog::Entry& entry) const;
     Position position_at(std::uint64_t number, std::uint32_t index = 0) const;
     void follow_changes(Cursor& cursor) const;
@@ -118,13 +136,11 @@ private:
                       const ReplayFilter& filter) const;
     bool yields(const Cursor& cursor, const DeliveryLog::Entry& entry, const Load& load) const;
     bool may_come_back(const DeliveryLog::Entry& entry) const {
-        return entry.is_awaited && !awaited_.empty() && entry.deadline > waited_until_;
-    }
-    // Not if it had already expired when the wait was last renewed.
-    bool is_waited_for(const DeliveryLog::Entry& entry) const {
-        return entry.is_awaited && patient_until_ && entry.deadline > *patient_until_ - kPatience;
+        return entry.is_awaited && awaits_any() && entry.deadline > now_;
     }
 
+    Core& core_;
+    const Progress& progress_;
     std::uint64_t id_;
     const Kept& kept_;
     Instant started_{};
@@ -132,11 +148,14 @@ private:
     DeliveryLog ordered_;
     PublisherOrder order_;
     std::optional<Instant> restarted_at_;
-    std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
+    mutable Refetch refetch_;  // readers tell it what they lack
     Instant awaited_until_{};  // by then all of it has expired
-    std::optional<Instant> patient_until_;
+    std::optional<LookBack> look_back_;
+    Instant now_{};  // of the last timeout
+    // Rises when a reader's wait may have ended: with a delivery, and at the tick that it has set.
+    std::uint64_t changes_ = 1;
+    mutable std::optional<Instant> tick_at_;
     bool has_had_neighbour_ = false;
-    Instant waited_until_ = Instant::min();  // what had expired by then does not come back
     // Rises when a batch comes back after readers have stopped waiting, and when fewer can.
     std::uint64_t late_batches_ = 0;
 };

@@ -44,6 +44,9 @@ public:
             0;  // of a loss: see Deliveries::add_loss(); 0: it is for all
         // Empty: nobody misses it. A pattern's number is the index behind its last message.
         PackedTopics topics{};
+        bool predates_join = false;  // see ReplayStep
+        // The log's end() when a reader first got a message of it, for LateBatches. 0: none has.
+        mutable std::uint64_t first_read_at = 0;
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
         // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.
@@ -68,6 +71,11 @@ public:
     std::uint64_t end() const { return end_; }
     // The first with this number or a higher one; nullptr when there is none.
     const Entry* at_or_after(std::uint64_t number) const;
+    // nullptr when it is forgotten.
+    const Entry* at(std::uint64_t number) const {
+        const Entry* const entry = at_or_after(number);
+        return entry != nullptr && entry->number == number ? entry : nullptr;
+    }
     // The newest of this name.
     const Entry* find(const crypto::Uid& uid) const;
     // Behind all that were added before `since`.

@@ -206,7 +206,10 @@ void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
     (round.is_excused ? search.excused : search.owed).next = round.page.last + 1;
     const bool is_stuck =
         round.page.first == search.lowest && now - search.lowest_since >= kGiveUpAfter;
-    if (!is_stuck && (round.is_incomplete || round.unanswered() != 0)) return;
+    const bool have_all_answered = !round.is_incomplete && round.unanswered() == 0;
+    const RangeSet coming = still_coming(key, round);
+    deliveries_.note_search(key, round.page, coming, have_all_answered, now);
+    if (!is_stuck && !have_all_answered) return;
 
     const Progress::Entry& entry = *progress_.find(key);
     const std::uint64_t last =
@@ -216,7 +219,7 @@ void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
          hole = entry.first_hole(hole->last + 1))
         holes.add({hole->first, std::min(hole->last, last)});
     if (!is_stuck)
-        for (const auto& [from, to] : still_coming(key, round)) holes.remove({from, to});
+        for (const auto& [from, to] : coming) holes.remove({from, to});
     give_up(key, std::move(holes), round.has_evicted || is_stuck, now);
 }
 

@@ -3,18 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/byte_io.h"
 #include "base/insist.h"
 
 namespace hearsay::gossip {
 namespace {
-
-// The flags have room for a number modulo kCycle, and 0 for none. A publisher names none that lies
-// more than kBehindMax below its highest. A reader allows for kOvertakenMax batches of one stream
-// to overtake one of the other.
-constexpr std::uint64_t kCycle = (0x10000 >> wire::kFollowsShift) - 1;
-constexpr std::uint64_t kBehindMax = 256;
-constexpr std::uint64_t kOvertakenMax = 1024;
 
 StreamKey run_of(const StreamKey& key) { return {key.publisher, wire::run_of(key.epoch)}; }
 StreamKey other_of(const StreamKey& key) { return {key.publisher, key.epoch ^ wire::kLetterEpoch}; }
@@ -28,56 +20,7 @@ bool has_unsettled(const Stream* stream, wire::NumberRange numbers) {
     return missing && missing->first <= numbers.last;
 }
 
-constexpr std::uint8_t kFollowedLetters = 0x80;
-
-// A batch, and the epoch of its stream.
-using Placed = std::pair<std::uint64_t, const PublisherOrder::Place*>;
-
-bool says_it_follows(const Placed& later, const Placed& earlier) {
-    const std::uint64_t seq = earlier.second->seq;
-    if ((later.first ^ earlier.first) == wire::kLetterEpoch && wire::route_of(later.first) == 0)
-        return number_followed(later.second->flags, seq) >= seq;
-    return std::ranges::any_of(later.second->follows, [&](const Followed& one) {
-        return one.epoch == earlier.first && one.seq >= seq;
-    });
-}
-
 }  // namespace
-
-void append_followed(const Followed& followed, Bytes& part) {
-    const bool is_letter = (followed.epoch & wire::kLetterEpoch) != 0;
-    ByteWriter writer(part);
-    writer.u8(static_cast<std::uint8_t>(wire::route_of(followed.epoch) |
-                                        (is_letter ? kFollowedLetters : 0)));
-    writer.u64(followed.seq);
-}
-
-std::vector<Followed> decode_follows(ByteView part, std::uint64_t run) {
-    std::vector<Followed> all;
-    for (ByteReader reader(part); !reader.rest().empty() && all.size() <= wire::kRoutesMax + 1;) {
-        const std::uint8_t stream = reader.u8();
-        const std::uint64_t seq = std::min(reader.u64(), Progress::kNumberMax);
-        if (!reader.ok()) break;
-        all.push_back({run | (stream & wire::kRoutesMax) << wire::kRouteShift |
-                           ((stream & kFollowedLetters) != 0 ? wire::kLetterEpoch : 0),
-                       seq});
-    }
-    return all;
-}
-
-std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top) {
-    if (last == 0) return 0;
-    const std::uint64_t number = std::max(last, top - std::min(top, kBehindMax));
-    return static_cast<std::uint16_t>((1 + number % kCycle) << wire::kFollowsShift);
-}
-
-std::uint64_t number_followed(std::uint16_t flags, std::uint64_t next) {
-    const std::uint64_t mark = flags >> wire::kFollowsShift;
-    if (mark == 0) return 0;
-    const std::uint64_t lowest =
-        std::clamp(next, kOvertakenMax + 1, Progress::kNumberMax - kCycle) - kOvertakenMax;
-    return lowest + (mark - 1 + kCycle - lowest % kCycle) % kCycle;
-}
 
 // ---- what a batch waits for ---------------------------------------------------------------------
 
@@ -87,18 +30,20 @@ std::uint64_t PublisherOrder::find_followed(const StreamKey& key, const Place& p
     if (place.flags >> wire::kFollowsShift == 0) return 0;
     const Progress::Entry* const other = streams_.progress().find(other_of(key));
     if (other == nullptr) return number_followed(place.flags, 1);
-    const auto hole = other->first_hole(passed_of(streams_.find(other_of(key))) + 1);
-    const std::uint64_t number = number_followed(place.flags, hole ? hole->first : other->head + 1);
+    const auto hole = availability_.first_pending(
+        other_of(key), {passed_of(streams_.find(other_of(key))) + 1, other->head});
+    const std::uint64_t number = number_followed(place.flags, hole.value_or(other->head + 1));
     const std::uint64_t ahead = number - std::min(number, other->head);
-    return ahead <= (place.is_history ? 0 : kOvertakenMax) ? number
-                                                           : number - std::min(number, kCycle);
+    return ahead <= (place.is_history ? 0 : kOvertakenMax)
+               ? number
+               : number - std::min(number, kFollowsCycle);
 }
 
 // An epoch is the time at which its run began.
 Duration PublisherOrder::youth_of(const Stream& stream, const Place& place) const {
     const std::uint64_t began_ms = wire::run_of(stream.key.epoch);
     const std::uint64_t age_ms = place.created_ms - std::min(place.created_ms, began_ms);
-    if (age_ms >= kRestartPatience / std::chrono::milliseconds(1) ||
+    if (std::cmp_greater_equal(age_ms, kRestartPatience / std::chrono::milliseconds(1)) ||
         stream.key.publisher == core_.self_id || has_begun(run_of(stream.key)))
         return Duration::zero();
     return kRestartPatience - std::chrono::milliseconds(age_ms);
@@ -109,16 +54,43 @@ bool PublisherOrder::has_begun(const StreamKey& run) const {
            std::ranges::any_of(streams_.of_run(run.publisher, run.epoch), &Stream::passed);
 }
 
+// Holes up to this number were filtered out for an automatic leaf, as no reader wanted them then.
+std::uint64_t PublisherOrder::spared_to(const StreamKey& key) const {
+    const Progress::Entry* const progress =
+        core_.was_auto_leaf && key == run_of(key) ? streams_.progress().find(key) : nullptr;
+    return progress == nullptr ? 0 : std::min(progress->excused_to, progress->filtered_to);
+}
+
+bool PublisherOrder::may_follow_fetched(const StreamKey& key, std::uint64_t seq) const {
+    const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
+    for (auto other = with_holes.lower_bound({key.publisher, 0});
+         other != with_holes.end() && *other <= run_of(key); ++other)
+        if (const auto pending = availability_.first_pending(*other, {1, spared_to(*other)});
+            pending && (*other != key || *pending < seq))
+            return true;
+    return paused_.contains(key.publisher);
+}
+
+std::optional<Instant> PublisherOrder::fetching_advanced_at() const {
+    bool is_fetching = !paused_.empty();
+    Instant last = fetched_at_;
+    for (const StreamKey& key : streams_.progress().with_holes()) {
+        is_fetching |= availability_.first_pending(key, {1, spared_to(key)}).has_value();
+        last = std::max(last, availability_.offered_at(key, {1, spared_to(key)}));
+    }
+    return is_fetching ? std::optional(last) : std::nullopt;
+}
+
 // Whether one of these numbers may still come.
 bool PublisherOrder::lacks(const StreamKey& key, wire::NumberRange numbers,
-                           bool counts_excused) const {
+                           bool is_settling) const {
     if (numbers.first > numbers.last) return false;
-    if (const Progress::Entry* const progress = streams_.progress().find(key)) {
-        if (!counts_excused) numbers.first = std::max(numbers.first, progress->excused_to + 1);
-        if (numbers.first > numbers.last || !progress->accounted.first_absent(numbers))
-            return false;
-    }
-    return has_unsettled(streams_.find(key), numbers);
+    const Progress::Entry* const progress = streams_.progress().find(key);
+    const bool skips_excused =
+        progress != nullptr && wire::route_of(key.epoch) != 0 && !is_settling;
+    numbers.first =
+        std::max(numbers.first, (skips_excused ? progress->excused_to : spared_to(key)) + 1);
+    return availability_.first_pending(key, numbers).has_value();
 }
 
 bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
@@ -133,27 +105,27 @@ bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
 }
 
 // Of a batch before which nothing is held.
-bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts_excused) const {
+bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool is_settling) const {
     const Stream* const stream = streams_.find(key);
     if (stream == nullptr) return false;
     const wire::NumberRange before{stream->passed + 1, place.seq - 1};
-    if (lacks(key, before, counts_excused)) return true;
+    if (lacks(key, before, is_settling)) return true;
     // Of a route that nobody here reads no number is owed, but spare copies overtake each other.
     // Of a batch that has come by the flood, the lower numbers mostly never come.
     const Progress::Entry* const progress = streams_.progress().find(key);
-    if (counts_excused && place.is_routed && progress != nullptr &&
+    if (is_settling && place.is_routed && progress != nullptr &&
         progress->unwanted_from < place.seq && has_unsettled(stream, before))
         return true;
     if (const std::uint64_t follows = find_followed(key, place); follows > stream->followed) {
         const std::uint64_t passed =
             std::max(stream->followed, passed_of(streams_.find(other_of(key))));
-        if (passed < follows && lacks(other_of(key), {passed + 1, follows}, counts_excused))
+        if (passed < follows && lacks(other_of(key), {passed + 1, follows}, is_settling))
             return true;
     }
     for (const Followed& one : place.follows) {
         const StreamKey other{key.publisher, one.epoch};
         if (other != key &&
-            lacks(other, {passed_of(streams_.find(other)) + 1, one.seq}, counts_excused))
+            lacks(other, {passed_of(streams_.find(other)) + 1, one.seq}, is_settling))
             return true;
     }
     return stream->passed == 0 && !has_begun(run_of(key)) && lacks_earlier_run(run_of(key));
@@ -161,35 +133,68 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts
 
 // ---- holding and releasing ----------------------------------------------------------------------
 
-void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry batch,
-                         Instant now) {
+void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, Instant now) {
     const StreamKey& key = stream.key;
     // This host may be no member of that route, which it finds out once it knows the head.
     for (const Followed& one : place.follows)
         if (wire::route_of(one.epoch) != 0)
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
-    const bool is_late = place.seq <= stream.passed;
-    if (is_late) return ordered_.add(std::move(batch), now);
-    const Instant until = std::clamp(batch.deadline - kReadTime, now, now + kPatience);
-    Held held{std::move(batch), place, now, until};
-    const Duration youth = youth_of(stream, place);
+    const std::uint64_t seq = place.seq;
+    place.is_fetched =
+        wire::route_of(key.epoch) != 0 ? paused_.contains(key.publisher) : seq <= spared_to(key);
+    if (place.is_fetched) fetched_at_ = now;
+    Held held{std::move(batch), std::move(place), now, now};
+    if (seq <= stream.passed) return append(key, held, now);
+    const Duration youth = youth_of(stream, held.place);
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
-        !paused_.contains(key.publisher) && !waits(key, place, true))
-        return pass_on(&stream, std::move(held), now);
+        !paused_.contains(key.publisher) && !waits(key, held.place, true))
+        return pass_on(key, std::move(held), now);
 
     const auto [run, is_new] = held_.try_emplace(run_of(key));
     if (is_new) {
-        run->second.settles_at = now + std::max(youth, kFirstPatience);
+        run->second.settles_at = now + std::max(youth, kSpareCopyPatience);
         run->second.is_young = youth > Duration::zero();
         settling_.emplace(run->second.settles_at, run->first);
     }
     Queue& queue = run->second.queues[key.epoch];
-    by_time_.emplace(held.until, key, place.seq);
-    if (until < now + kPatience) expiring_.emplace(key, place.seq);
-    queue.emplace(place.seq, std::move(held));
+    if (held.place.is_history || (!queue.empty() && seq < queue.begin()->first))
+        run->second.advanced_at = now;
+    const auto [added, is_added] = queue.emplace(seq, std::move(held));
+    if (!is_added) return;  // its stream was forgotten in between, so it has come twice
+    if (StoredBatch* const stored = ordered_.batch_of(added->second.batch)) {
+        StoreShares::hold_back(*stored, true);
+        added->second.bytes = stored->byte_count;
+        held_bytes_ += stored->byte_count;
+    }
+    wait_until(key, added->second, now + kPatience, now);
     if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
         give_up_before(key, queue.begin()->first, now);
     release_ready(key.publisher, now);
+}
+
+void PublisherOrder::wait_until(const StreamKey& key, Held& held, Instant until, Instant now) {
+    by_time_.erase({held.until, key, held.place.seq});
+    held.until = until;
+    if (!held.is_passed && held.batch.deadline - kReadTime < until) {
+        held.until = std::max(held.batch.deadline - kReadTime, now);
+        expiring_.emplace(key, held.place.seq);
+    }
+    by_time_.emplace(held.until, key, held.place.seq);
+}
+
+// Offers count as well as arrivals, because a slow link may be busy with another publisher. Gaps
+// ends the wait for a neighbour that offers and never sends.
+Instant PublisherOrder::patient_until(const StreamKey& key) const {
+    if (held_bytes_ > core_.config.limits.store / 4) return Instant::min();
+    Instant last = held_.at(run_of(key)).advanced_at;
+    const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
+    for (auto other = with_holes.lower_bound({key.publisher, 0});
+         other != with_holes.end() && other->publisher == key.publisher; ++other) {
+        const std::uint64_t first =
+            std::max(passed_of(streams_.find(*other)), spared_to(*other)) + 1;
+        last = std::max(last, availability_.offered_at(*other, {first, Progress::kNumberMax}));
+    }
+    return last + kPatience;
 }
 
 void PublisherOrder::resume(const crypto::NodeId& publisher) {
@@ -245,8 +250,18 @@ std::vector<crypto::Uid> PublisherOrder::held() const {
     return uids;
 }
 
-void PublisherOrder::pass_on(Stream* stream, Held held, Instant now) {
-    if (!held.is_passed) ordered_.add(std::move(held.batch), now);
+void PublisherOrder::append(const StreamKey& key, Held& held, Instant now) {
+    if (std::exchange(held.is_passed, true)) return;
+    held_bytes_ -= held.bytes;
+    if (StoredBatch* const stored = ordered_.batch_of(held.batch))
+        StoreShares::hold_back(*stored, false);
+    late_.note(key, held.place, ordered_.end());
+    ordered_.add(std::move(held.batch), now);
+}
+
+void PublisherOrder::pass_on(const StreamKey& key, Held held, Instant now) {
+    append(key, held, now);
+    Stream* const stream = streams_.find(key);
     if (stream == nullptr) return;
     stream->passed = std::max(stream->passed, held.place.seq);
     stream->followed = find_followed(stream->key, held.place);
@@ -259,7 +274,7 @@ void PublisherOrder::release_next(Runs::iterator run, Instant now) {
     if (queue.empty()) run->second.queues.erase(key.epoch);
     by_time_.erase({next.mapped().until, key, next.key()});
     expiring_.erase({key, next.key()});
-    pass_on(streams_.find(key), std::move(next.mapped()), now);
+    pass_on(key, std::move(next.mapped()), now);
     if (!run->second.queues.empty()) return;
     settling_.erase({run->second.settles_at, run->first});
     held_.erase(run);
@@ -284,11 +299,8 @@ void PublisherOrder::pass_expiring(const StreamKey& key, std::uint64_t seq, Inst
     const auto end = expiring_.upper_bound({key, seq});
     for (auto next = expiring_.lower_bound({key, 0}); next != end; next = expiring_.erase(next)) {
         Held& held = queue.at(next->second);
-        ordered_.add(held.batch, now);
-        held.is_passed = true;
-        by_time_.erase({held.until, key, next->second});
-        held.until = held.arrived + kPatience;
-        by_time_.emplace(held.until, key, next->second);
+        append(key, held, now);
+        wait_until(key, held, held.arrived + kPatience, now);
     }
 }
 
@@ -310,6 +322,8 @@ void PublisherOrder::handle_timeout(Instant now) {
         const auto [until, key, seq] = *by_time_.begin();
         if (expiring_.contains({key, seq}))
             pass_expiring(key, seq, now);
+        else if (const Instant longer = patient_until(key); longer > now)
+            wait_until(key, held_.at(run_of(key)).queues.at(key.epoch).at(seq), longer, now);
         else
             give_up_before(key, seq, now);
         release_ready(key.publisher, now);

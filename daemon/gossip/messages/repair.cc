@@ -6,11 +6,13 @@
 
 namespace hearsay::gossip {
 
-Repair::Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread)
+Repair::Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread,
+               Refetch& refetch)
     : core_(core),
       parts_(parts),
       intake_(intake),
       spread_(spread),
+      refetch_(refetch),
       answers_(core),
       records_(core, parts.links, parts.store, parts.records, parts.membership, answers_) {}
 
@@ -39,6 +41,7 @@ void Repair::handle_link_down(std::size_t slot) {
         if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
     }
     peers_[slot] = {};
+    refetch_.forget_offers(slot);
     answers_.handle_link_down(slot);
     records_.handle_link_down(slot);
 }
@@ -111,6 +114,7 @@ bool Repair::is_source(const Link& link, const StreamKey& key) const {
 
 void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRange range,
                         bool is_overdue, Instant now) {
+    refetch_.note_offer(from.slot(), key, range);
     const auto add = [&](wire::NumberRange part, bool is_history) {
         add_offer(from, {key, part, now, now, 0, 0, is_overdue, is_history}, now);
     };
@@ -156,11 +160,15 @@ void Repair::add_offer(const Link& from, Announced offer, Instant now) {
 }
 
 void Repair::forget_offers() {
-    parts_.links.for_each([&](const Link& link) { peers_[link.slot()].announced.clear(); });
+    parts_.links.for_each([&](const Link& link) {
+        peers_[link.slot()].announced.clear();
+        refetch_.forget_offers(link.slot());
+    });
 }
 
 // Offers are asked for from their low end, so only that end needs cutting.
 void Repair::withdraw_offer(const Link& from, const StreamKey& key, wire::NumberRange range) {
+    refetch_.withdraw_offer(from.slot(), key, range);
     auto& offers = peers_[from.slot()].announced;
     const auto begins_within = [&](const Announced& offer) {
         return range.first <= offer.range.first && offer.range.first <= range.last &&
@@ -174,6 +182,7 @@ void Repair::withdraw_offer(const Link& from, const StreamKey& key, wire::Number
 
 RangeSet Repair::offers(const StreamKey& key, LinkMask from) {
     RangeSet result;
+    refetch_.add_expected(key, from, result);
     parts_.links.for_each([&](const Link& link) {
         if ((from & link.mask()) == 0) return;
         for (const Announced& offer : peers_[link.slot()].announced)
@@ -201,11 +210,16 @@ bool Repair::is_coming_otherwise(const Link& link, const StreamKey& key, Instant
     return queued != 0 && static_cast<std::size_t>(std::countr_zero(queued)) != link.slot();
 }
 
-// The first seq at or after `from` that is neither settled nor forbidden; nullopt: there is none.
+// The first seq at or after `from` that is not settled, forbidden or left to Refetch, if any.
 std::optional<std::uint64_t> Repair::next_missing(const StreamKey& key, std::uint64_t from) const {
     const Stream* const stream = parts_.streams.find(key);
     while (const auto seq = parts_.forbidden.first_allowed(key, from)) {
-        if (stream == nullptr || !stream->settled.is_settled(*seq)) return seq;
+        if (stream == nullptr || !stream->settled.is_settled(*seq)) {
+            const auto other = refetch_.first_other(key, *seq);
+            if (!other || other == seq) return other;
+            from = *other;
+            continue;
+        }
         const auto gap = stream->settled.next_missing(*seq);
         const std::uint64_t top = std::max(*seq, stream->settled.top());
         if (!gap && top == UINT64_MAX) break;
@@ -369,6 +383,48 @@ Instant Repair::free_at(const Seq& seq, std::size_t slot) const {
 
 bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Instant offered_at, Asking& asking,
                      Instant now) {
+    if (!add_want(link, seq, asking)) return false;
+    repairing_until_ = now + patience_with(link, now);
+    asked_[seq] = {link.slot(), repairing_until_};
+    peer.outstanding.push_back({seq, offered_at, repairing_until_});
+    return true;
+}
+
+// The round trip is as the neighbour wants us to see it.
+Duration Repair::patience_with(const Link& link, Instant now) {
+    return std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
+                                link.backlog_until > now ? kWantRetryMax : kWantRetry,
+                                kWantRetryMax);
+}
+
+void Repair::refetch(Instant now) {
+    Refetch::Sources sources;
+    parts_.links.for_each([&](const Link& link) {
+        if (!may_be_outside(link)) sources.near |= link.mask();
+        if (now - link.opened_at >= kWantOutsideDelay) sources.far |= link.mask();
+        if (link.backlog_until > now) sources.backlogged |= link.mask();
+    });
+    const Refetch::Window window = refetch_.next_window(sources, now < repairing_until_, now);
+    refetch_at_ = now + (window.empty() ? kWantRetry : kWantPause);
+    for (const auto& [slot, batches] : window) {
+        Link& link = *parts_.links.at(slot);
+        Asking asking;
+        for (Refetch::Batch* const batch : batches) {
+            if (batch->ask_at > now || asking.is_full()) continue;
+            if (parts_.forbidden.first_allowed(batch->stream, batch->seq) != batch->seq)
+                refetch_.withdraw_offer(slot, batch->stream, {batch->seq, batch->seq});
+            const bool is_held_up =
+                parts_.fetch.is_full(intake_.charged_for(batch->stream.publisher)) &&
+                parts_.store.find(batch->uid) == nullptr;
+            if (!is_held_up && add_want(link, {batch->stream, batch->seq}, asking))
+                batch->ask_at = now + patience_with(link, now);
+        }
+        if (!asking.ranges.empty() || !asking.chunks.empty()) send_want(link, asking);
+    }
+}
+
+// False: there is nothing to ask for, or Fetch does that.
+bool Repair::add_want(const Link& link, const Seq& seq, Asking& asking) {
     if (!intake_.is_missing(seq.first, seq.second)) return false;
     const Stream* stream = parts_.streams.find(seq.first);
     const StoredBatch* part = nullptr;
@@ -378,12 +434,6 @@ bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Instant offered_at,
         parts_.fetch.add_source(*part, link, true);
         return false;
     }
-    // The round trip is as the neighbour wants us to see it.
-    const Duration patience =
-        std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
-                             link.backlog_until > now ? kWantRetryMax : kWantRetry, kWantRetryMax);
-    asked_[seq] = {link.slot(), now + patience};
-    peer.outstanding.push_back({seq, offered_at, now + patience});
     core_.count(Counter::chunks_wanted);
 
     if (part != nullptr) {
@@ -509,6 +559,7 @@ void Repair::handle_timeout(Instant now) {
         parts_.links.for_each([&](Link& link) {
             if ((due & link.mask()) != 0) tell_frames(link, 0, now);
         });
+    if (refetch_.has_work() && refetch_at_ <= now) refetch(now);
     if (peers_due_ <= now) tend_peers(now);
     if (tell_at_ <= now) {
         // Not all at once, though all hear of a message at once.
@@ -533,7 +584,8 @@ std::optional<Instant> Repair::next_deadline() const {
     if (spread_.has_untold()) return Instant{};
     bool is_one_behind = false;
     parts_.links.for_each([&](const Link& link) { is_one_behind |= is_behind(link); });
-    const Instant next = std::min(records_.next_deadline(), peers_due_);
+    const Instant next = std::min(
+        {records_.next_deadline(), peers_due_, refetch_.has_work() ? refetch_at_ : Instant::max()});
     return is_one_behind ? std::min(next, tell_at_) : next;
 }
 

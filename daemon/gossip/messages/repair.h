@@ -31,6 +31,7 @@ namespace hearsay::gossip {
 // send it through the bottleneck again. So while a neighbour with a backlog brings a publisher's
 // messages only that one is asked. A host of another site is asked kWantOutsideDelay later, and not
 // for what comes from within the site or is offered there.
+// Of what this host had before a restart, Refetch chooses what is asked for, and of whom.
 // Whatever slips through here, Gaps finds and offers again.
 //
 // Bounds, each against a neighbour that lies: kAnnouncedMax announcements remembered per link
@@ -64,7 +65,7 @@ public:
     static constexpr std::uint64_t kRangeSizeMax = 65'536;
     static constexpr std::size_t kDelaysMax = 32;  // streams of a link whose time is not the least
 
-    Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread);
+    Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread, Refetch& refetch);
 
     void handle_link_up(Link& link, Instant now);
     void handle_link_down(std::size_t slot);
@@ -148,15 +149,18 @@ private:
     bool may_be_outside(const Link& link) const;
     bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
     bool has_asked_enough(const Peer& peer, bool is_history = false) const {
-        const std::size_t most =
-            asked_.size() < kOutstandingMax && !is_history ? kOutstandingMax : kOutstandingMin;
-        return peer.outstanding.size() >= most;
+        const bool is_sparing =
+            asked_.size() >= kOutstandingMax || is_history || refetch_.is_reader_waiting();
+        return peer.outstanding.size() >= (is_sparing ? kOutstandingMin : kOutstandingMax);
     }
     void ask(Link& link, Peer& peer, Instant now);
     // What to do with the announcement afterwards.
     bool ask_range(Link& link, Peer& peer, Announced& announced, Asking& asking, Instant now);
     bool ask_one(Link& link, Peer& peer, const Seq& seq, Instant offered_at, Asking& asking,
                  Instant now);
+    static Duration patience_with(const Link& link, Instant now);
+    bool add_want(const Link& link, const Seq& seq, Asking& asking);
+    void refetch(Instant now);
     void send_want(Link& link, Asking& asking);
     Instant free_at(const Seq& seq, std::size_t slot) const;
     void settle_outstanding(Peer& peer, std::size_t slot, Instant now);
@@ -168,6 +172,7 @@ private:
     MessageParts parts_;
     const Intake& intake_;
     Spread& spread_;
+    Refetch& refetch_;
     AnswerBudget answers_;
     RecordRepair records_;
     PerLink<Peer> peers_;
@@ -175,6 +180,8 @@ private:
     std::map<Seq, Asked> asked_;
     std::size_t looked_ = 0;
     Instant tell_at_{};
+    Instant refetch_at_{};
+    Instant repairing_until_{};  // the last want for something new may be unanswered until then
     Instant congested_until_{};  // a throttled publisher's bursts are seconds apart
 };
 

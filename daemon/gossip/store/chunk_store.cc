@@ -87,7 +87,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.forbidden.clear();
     batch.hops = 0;
     batch.first_from = 0;
-    batch.is_routed = false;
+    batch.is_routed = batch.is_held_back = false;
     batch.is_urgent = batch.is_history = batch.is_age_known = false;
     batch.spared_at = Instant::max();
     batch.own_messages = 0;
@@ -178,7 +178,7 @@ void ChunkStore::evict(const StoredBatch& keep, std::vector<RemovedBatch>& remov
     while (bytes_ > bytes_max_) {
         StoredBatch* out = shares_.next_out(keep);
         if (out == nullptr) return;
-        if (StoreShares::spare(*out)) continue;
+        if (StoreShares::spare(*out) || StoreShares::spare_held_back(*out, keep)) continue;
         removed.push_back(removal_of(*out, false));
         remove(*out);
     }
@@ -249,6 +249,7 @@ void StoreShares::link(StoredBatch& batch, Share& share, GroupKey key) {
     (group.newest != nullptr ? group.newest->place.newer : group.oldest) = &batch;
     group.newest = &batch;
     group.bytes += batch.byte_count;
+    if (batch.is_held_back) group.held_back_bytes += batch.byte_count;
     share.bytes += batch.byte_count;
 }
 
@@ -283,6 +284,33 @@ bool StoreShares::spare(StoredBatch& batch) {
     return true;
 }
 
+void StoreShares::hold_back(StoredBatch& batch, bool is_held_back) {
+    if (!is_held_back && !batch.is_held_back) return;
+    Share& share = *batch.place.share;
+    const GroupKey key = batch.place.group->key;
+    unlink(batch);
+    batch.is_held_back = is_held_back;
+    link(batch, share, key);
+}
+
+bool StoreShares::spare_held_back(StoredBatch& batch, const StoredBatch& keep) {
+    const Group& group = *batch.place.group;
+    if (!batch.is_held_back || 2 * group.held_back_bytes + keep.byte_count >= group.bytes)
+        return false;
+    hold_back(batch, true);  // as the newest
+    return true;
+}
+
+void StoreShares::make_oldest(StoredBatch& batch) {
+    Place& place = batch.place;
+    if (place.older == nullptr) return;
+    place.older->place.newer = place.newer;
+    (place.newer != nullptr ? place.newer->place.older : place.group->newest) = place.older;
+    place.older = nullptr;
+    place.newer = std::exchange(place.group->oldest, &batch);
+    place.newer->place.older = &batch;
+}
+
 void StoreShares::unlink(StoredBatch& batch) {
     const Place place = std::exchange(batch.place, {});
     Share& share = *place.share;
@@ -290,6 +318,7 @@ void StoreShares::unlink(StoredBatch& batch) {
     (place.older != nullptr ? place.older->place.newer : group.oldest) = place.newer;
     (place.newer != nullptr ? place.newer->place.older : group.newest) = place.older;
     group.bytes -= batch.byte_count;
+    if (batch.is_held_back) group.held_back_bytes -= batch.byte_count;
     if (group.oldest == nullptr) share.groups.erase(GroupKey(group.key));
     share.bytes -= batch.byte_count;
 }

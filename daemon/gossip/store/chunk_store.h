@@ -58,6 +58,7 @@ public:
     struct Group {
         GroupKey key;
         std::uint64_t bytes = 0;
+        std::uint64_t held_back_bytes = 0;
         StoredBatch* oldest = nullptr;
         StoredBatch* newest = nullptr;
     };
@@ -91,6 +92,13 @@ public:
     StoredBatch* next_out(const StoredBatch& keep) const;
     // Of that batch: true if it has moved to a higher tier, and another has to be chosen.
     static bool spare(StoredBatch& batch);
+    // No ordered reader can have read a batch that is held back, so the history that it waits for
+    // leaves first, as long as that takes more room. Precondition: it is whole.
+    static void hold_back(StoredBatch& batch, bool is_held_back);
+    // Like spare(), for such a batch.
+    static bool spare_held_back(StoredBatch& batch, const StoredBatch& keep);
+    // It is the next of its group to leave.
+    static void make_oldest(StoredBatch& batch);
 
     // The bytes of all; aborts when a list or the order contradicts itself.
     std::uint64_t check_invariants() const;
@@ -141,6 +149,7 @@ struct StoredBatch {
     bool is_history = false;         // it was old when it came: see Intake::note_age()
     bool is_routed = false;          // it has not been on the flood: see Intake::flood()
     bool predates_join = false;      // a new link has brought it, and it existed before the join
+    bool is_held_back = false;       // see StoreShares::hold_back()
     bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
     Instant published_at;            // by this node's clock, as near as is known

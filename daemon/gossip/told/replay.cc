@@ -17,6 +17,8 @@ void Cursor::put_back(const Position& first_unread) {
     if (has_revisited_) {
         passed_.insert(first_unread.number_);
         revisit_ = first_unread;
+    } else if (first_unread.number_ >= position_.number_) {
+        ahead_.next_index[first_unread.number_] = first_unread.index_;
     } else {
         position_ = first_unread;
     }
@@ -26,6 +28,7 @@ void Cursor::put_back(const Position& first_unread) {
 void Cursor::go_back(const Position& unfinished) {
     if (unfinished.log_ != position_.log_) return;  // the gap `restarted` has covered it
     unfinished_.insert(unfinished.number_);
+    ahead_.next_index.erase(unfinished.number_);
     move_back(unfinished);
 }
 
@@ -40,6 +43,8 @@ void Cursor::move_back(const Position& to) {
     position_ = std::min(position_, to);
     passed_.erase(passed_.lower_bound(position_.number_), passed_.end());
     revisit_ = {};
+    ahead_.known_to = waits_at_ = 0;
+    has_told_wants_ = false;
 }
 
 }  // namespace hearsay::gossip

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -70,6 +71,21 @@ private:
     std::uint32_t index_ = 0;   // of a message in it
 };
 
+// An ordered reader's place among the batches that were fetched late: see LateBatches.
+struct ReadAhead {
+    // By publisher and epoch, the lowest number of each stream that it may have yet to read.
+    std::map<std::pair<crypto::NodeId, std::uint64_t>, std::uint64_t> next_seq;
+    std::uint64_t known_to = 0;  // later entries of the log are not in `next_seq` yet
+    // For the entries that it has begun ahead of its position, the first unread message.
+    std::map<std::uint64_t, std::uint32_t> next_index;
+    std::uint64_t doubted_to = 0;  // it may have had those up to this entry before it resumed
+
+    std::uint32_t index_in(std::uint64_t number) const {
+        const auto found = next_index.find(number);
+        return found == next_index.end() ? 0 : found->second;
+    }
+};
+
 // How far one reader has come, and which losses it has yet to be told of. The engine moves it, and
 // it stays good for as long as its reader likes, also over a change of network.
 //
@@ -117,11 +133,14 @@ private:
     Position revisit_;
     std::uint64_t late_batches_ = 0;
     bool has_revisited_ = false;  // in its last step
+    ReadAhead ahead_;
+    bool has_told_wants_ = false;  // of the batches that are awaited from the neighbours
+    std::uint64_t waits_at_ = 0;   // Deliveries' count of changes when its last step had to wait
 };
 
 enum class ReplayState : std::uint8_t {
     readable,  // a step would move the cursor
-    waiting,   // for a batch that the neighbours are bringing back after a restart
+    waiting,   // its last step has found that a batch which comes first is being fetched
     end,
 };
 
@@ -133,6 +152,11 @@ struct ReplayStep {
     Position batch{};
     bool follows_open = false;  // see ReplayBatch
     bool may_repeat = false;  // for this reader; the messages say so too
+    bool predates_join = false;  // its number may have existed when this host found its network
+    // For an ordered reader: the first batch that this host has passed on though it follows this
+    // one, if any, and whether the reader gets this one ahead of its position.
+    Position overtaken_at{};
+    bool is_ahead = false;
 
     Position position_of(const Delivery& message) const {
         Position position = batch;
@@ -163,6 +187,8 @@ struct ReplayFilter {
     std::function<void(const ReplayBatch& batch)> note_skipped{};
     // Of a batch that has left the store, which is then no gap.
     std::function<bool(const crypto::Uid& batch)> has_finished_ahead{};
+    // Of a message that is awaited after a restart, which is then not waited for.
+    std::function<bool(const MessageId& message)> has_finished_message{};
 };
 
 }  // namespace hearsay::gossip

@@ -37,6 +37,8 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
     cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
     filter_ = make_filter();
+    if (start.in_order)
+        order_.emplace(start.after || is_resumed_ ? cursor_->position() : gossip::Position());
     if (shares_tail_ && named_ == nullptr)
         tail_ = &feed_.tail(start.in_order);
     else
@@ -154,6 +156,7 @@ void Follower::stop() {
     if (named_ != nullptr) named_->leave(std::move(*cursor_), feed_.now().wall);
     named_ = nullptr;
     cursor_.reset();
+    order_.reset();
     end_when_fetched_.reset();
     if (tail_ != nullptr)
         std::exchange(tail_, nullptr)->readers().erase(number_);
@@ -234,7 +237,13 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
     if (!has_room_to_follow()) return false;
     if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
-        program_.add_message(delivery);
+        if (order_ && order_->note_sent(delivery, step)) {
+            gossip::Delivery flagged = delivery;
+            flagged.is_out_of_order = true;
+            program_.add_message(flagged);
+        } else {
+            program_.add_message(delivery);
+        }
     }
     if (tail_ != nullptr) program_.wake();
     return true;

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "daemon/messaging/durable/feed.h"
+#include "daemon/messaging/durable/order_watch.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
 
@@ -93,6 +94,7 @@ private:
     Tail* tail_ = nullptr;  // while it is on, and shares that
     std::optional<gossip::Cursor> cursor_;
     gossip::ReplayFilter filter_;
+    std::optional<OrderWatch> order_;  // of an ordered reader
     gossip::Position replay_end_;
     std::optional<gossip::ReplayStart> end_when_fetched_;  // while replay_end_ is not known yet
     NamedReader* named_ = nullptr;  // of one that reads under a name

@@ -72,7 +72,8 @@ void JobReader::choose_queues_ahead() {
 }
 
 gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
-    const gossip::ReplayFilter filter = filter_of_jobs(patterns);
+    gossip::ReplayFilter filter = filter_of_jobs(patterns);
+    filter.has_finished_message = [&](const JobId& id) { return jobs_.is_finished(id); };
     const Accepts is_awaited = [&](const JobMessage& message) {
         return std::ranges::any_of(
             ahead_for_, [&](const auto& key) { return jobs_.queues().at(key).accepts(message); });
@@ -90,9 +91,9 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
 }
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {
+    const bool may_be_old = step.predates_join || step.batch < caught_up_from_;
     for (const gossip::Delivery& one : step.messages) {
-        const bool is_early =
-            one.spared_at < began_at_ || (step.batch < caught_up_from_ && one.created < began_);
+        const bool is_early = one.spared_at < began_at_ || (may_be_old && one.created < began_);
         if (is_early && jobs_.find(one.id) == nullptr) continue;
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
                            one.letter != nullptr && !one.letter->to.empty(),

@@ -136,7 +136,7 @@ TEST_CASE("a restarted host that finds its network late waits for what it had", 
     network.stop_and_wait(1);
     network.fabric().set_group(1, 1);
     network.restart(1);
-    network.run_for(2 * gossip::Deliveries::kPatience);
+    network.run_for(2 * gossip::Refetch::kGiveUpAfter);
     gossip::Engine& engine = network.engine(1);
     gossip::Cursor cursor =
         engine.begin_replay({.since = 1h, .takes_late = true}, network.now_of(network.node(1)));

@@ -17,7 +17,7 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       deliverer(core, store, streams, membership, keeping, kept, direct_links),
       spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, parts(), spread, deliverer),
-      repair(core, parts(), intake, spread) {}
+      repair(core, parts(), intake, spread, deliverer.history().refetch()) {}
 
 Link& Stage::add_link(unsigned number, Now now, bool reads_extras) {
     SessionEnds ends = make_session(ground, number, false);

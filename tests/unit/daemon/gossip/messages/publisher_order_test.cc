@@ -142,17 +142,25 @@ TEST_CASE("on a route that nobody reads only spare copies wait for lower numbers
     CHECK(scene.passed(5) == (is_routed ? Seqs{1, 2} : Seqs{2, 1}));
 }
 
-TEST_CASE("of a stream first heard of in its middle only those just overtaken are waited for",
+TEST_CASE("of a stream first heard of in its middle all that may still be fetched is waited for",
           "[in_order]") {
     Scene scene;
     scene.streams.progress().note_verified(scene.key(2), 1000, kStart, kStart);
+    scene.streams.progress().set_excused_to(scene.key(2), 999);
     scene.deliver(2, 1001);
     scene.deliver(2, 1000, 10ms);
     CHECK(scene.passed(2).empty());
-    scene.order.handle_timeout(kStart + PublisherOrder::kFirstPatience);
-    CHECK(scene.passed(2) == Seqs{1000, 1001});
+    RangeSet offered;
+    offered.add(999);
+    for (Duration at = 1s; at <= 20s; at += 1s) {
+        scene.order.availability().note(scene.key(2), {1, 1000}, offered, true, kStart + at);
+        scene.order.handle_timeout(kStart + at);
+    }
+    CHECK(scene.passed(2).empty());
+    scene.deliver(2, 999, 20s);
+    CHECK(scene.passed(2) == Seqs{999, 1000, 1001});
     CHECK(scene.given_up() == 0);
-    scene.deliver(2, 1002, 300ms);
+    scene.deliver(2, 1002, 21s);
     CHECK(scene.passed(2).back() == 1002);
 }
 

@@ -1,0 +1,66 @@
+#pragma once
+
+#include "daemon/gossip/messages/batch_place.h"
+#include "daemon/gossip/messages/delivery_log.h"
+#include "daemon/gossip/store/streams.h"
+#include "daemon/gossip/told/replay.h"
+
+namespace hearsay::gossip {
+
+// The batches that stand in the ordered log behind a later one of their publisher, since the log
+// only grows at its end (docs/decisions/0094).
+//
+// One that was fetched for a reader who looks back is read ahead: before the batch that has
+// overtaken it, by every reader that has not passed that yet. One for which the host has stopped
+// waiting stays where it is, because readers have already seen that sequence and resume in it.
+//
+// Bound: about twice as many records as the log has entries and there are streams.
+class LateBatches {
+public:
+    struct Late {
+        std::uint64_t number = 0;        // in the log
+        std::uint64_t overtaken_at = 0;  // the first entry that should have followed it
+        StreamKey stream;
+        BatchPlace place;
+        // The lowest and the highest entry at which readers stood when they got it. Reading is
+        // otherwise without effect, but their next `since` may name this batch.
+        mutable wire::NumberRange read_at{UINT64_MAX, 0};
+    };
+
+    LateBatches(Streams& streams, const DeliveryLog& log) : streams_(streams), log_(log) {}
+
+    // To be called with every batch of a stream that enters the log, in that order.
+    void note(const StreamKey& key, const BatchPlace& place, std::uint64_t number);
+    // The same for the entries of the last run, of which less is known.
+    void restore(const StreamKey& key, std::uint64_t seq, std::uint64_t number);
+    // Null: that entry is not late.
+    const Late* find(std::uint64_t number) const;
+
+    // What a reader that stands at entry `at` is to read first. Null: nothing.
+    const Late* next_ahead(ReadAhead& reader, std::uint64_t at) const;
+    // What a reader has read ahead whose last message was in that entry.
+    ReadAhead resume(const DeliveryLog::Entry& last) const;
+    // Moves the entries that were read ahead to where they were read, for saving.
+    void sort_as_read(std::vector<DeliveryLog::Entry>& entries) const;
+
+private:
+    // A batch that was in order.
+    struct Mark {
+        std::uint64_t seq = 0;
+        std::uint64_t created_ms = 0;
+        std::uint64_t number = 0;
+    };
+
+    static bool is_read_before(const Late& one, const Late& other);
+    std::uint64_t find_overtaker(const StreamKey& key, const BatchPlace& place) const;
+    void prune();
+
+    Streams& streams_;
+    const DeliveryLog& log_;
+    std::map<StreamKey, std::vector<Mark>> marks_;  // ascending, and none is empty
+    std::map<std::uint64_t, Late> late_;            // by number
+    std::map<StreamKey, std::map<std::uint64_t, const Late*>> fetched_;  // by seq
+    std::size_t added_ = 0;                                              // since prune()
+};
+
+}  // namespace hearsay::gossip
