@@ -366,7 +366,10 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
             if (auto* const needed = later.number < entry.number ? nullptr : find_needed(later))
                 refetch_.want(*needed, rank++, now_);
     }
-    if (refetch_.is_waited_for(*batch, now_)) return true;
+    // A neighbour that has it may yet turn up, but that hope is not worth a message.
+    if (refetch_.is_waited_for(*batch, now_) &&
+        !(refetch_.is_absent(*batch) && is_unread_expiring(cursor, filter)))
+        return true;
     batch->is_passed = true;
     return false;
 }
@@ -376,13 +379,18 @@ bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entr
                                    const ReplayFilter& filter) const {
     if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
     const StoredBatch* const batch = batch_of(entry);
-    if (batch == nullptr || !order_.may_follow_fetched(
-                                {batch->header.publisher, batch->header.epoch}, batch->header.seq))
-        return false;
-    const auto& all = ordered_.entries();
+    return batch != nullptr &&
+           order_.may_follow_fetched({batch->header.publisher, batch->header.epoch},
+                                     batch->header.seq) &&
+           !is_unread_expiring(cursor, filter);
+}
+
+// From the end, where the new messages are.
+bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter) const {
+    const auto& all = log_of(cursor.in_order_).entries();
     const auto unread =
         std::ranges::lower_bound(all, cursor.position_.number_, {}, &DeliveryLog::Entry::number);
-    return std::none_of(unread, all.end(), [&](const DeliveryLog::Entry& later) {
+    return std::any_of(all.rbegin(), std::make_reverse_iterator(unread), [&](const auto& later) {
         return later.deadline <= now_ + PublisherOrder::kReadTime && batch_of(later) != nullptr &&
                may_be_wanted(later, first_unread(cursor, later), filter);
     });
@@ -580,7 +588,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         const std::uint64_t number = ordered_.restore(entry);
         if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = number;
         if (const PastDeliveries::Batch& batch = past.arrived[place]; batch.seq != 0)
-            order_.late().restore(batch.stream, batch.seq, number);
+            order_.late().restore(batch.stream, batch.seq, batch.delivered_ms, number);
     }
     refetch_.expect_offers(now.monotonic);
 }

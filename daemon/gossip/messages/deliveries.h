@@ -123,6 +123,7 @@ private:
                            const ReplayFilter& filter) const;
     bool waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                            const ReplayFilter& filter) const;
+    bool is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter) const;
     bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);

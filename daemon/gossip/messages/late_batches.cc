@@ -13,11 +13,12 @@ void LateBatches::note(const StreamKey& key, const BatchPlace& place, std::uint6
     if (place.is_fetched) fetched_[key][place.seq] = &late;
 }
 
-// The time of signing is not saved. These are compared with no other stream of their run, and count
-// as older than every new batch of one.
-void LateBatches::restore(const StreamKey& key, std::uint64_t seq, std::uint64_t number) {
-    note(key, {.seq = seq, .created_ms = 1}, number);
-    if (find(number) == nullptr) marks_.at(key).back().created_ms = 0;
+// The time of signing is not saved. That of the delivery serves against batches that come later,
+// but not among these, whose flags are unknown too.
+void LateBatches::restore(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
+                          std::uint64_t number) {
+    note(key, {.seq = seq, .created_ms = UINT64_MAX}, number);
+    if (find(number) == nullptr) marks_.at(key).back().created_ms = delivered_ms;
 }
 
 // UINT64_MAX: the batch is in order.

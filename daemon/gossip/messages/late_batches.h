@@ -32,7 +32,8 @@ public:
     // To be called with every batch of a stream that enters the log, in that order.
     void note(const StreamKey& key, const BatchPlace& place, std::uint64_t number);
     // The same for the entries of the last run, of which less is known.
-    void restore(const StreamKey& key, std::uint64_t seq, std::uint64_t number);
+    void restore(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
+                 std::uint64_t number);
     // Null: that entry is not late.
     const Late* find(std::uint64_t number) const;
 

@@ -54,8 +54,12 @@ bool Refetch::is_waited_for(const Batch& batch, Instant now) const {
     const wire::NumberRange number{batch.seq, batch.seq};
     if (now < offers_until_ || now < availability_.offered_at(batch.stream, number) + kGiveUpAfter)
         return true;
-    return now < advanced_at_ + kGiveUpAfter &&
-           (holders_of(batch) != 0 || availability_.first_pending(batch.stream, number));
+    return now < advanced_at_ + kGiveUpAfter && !is_absent(batch);
+}
+
+bool Refetch::is_absent(const Batch& batch) const {
+    return holders_of(batch) == 0 &&
+           !availability_.first_pending(batch.stream, {batch.seq, batch.seq});
 }
 
 // ---- who holds what -----------------------------------------------------------------------------

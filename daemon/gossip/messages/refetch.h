@@ -67,6 +67,8 @@ public:
     // A reader needs `rank` other batches before this one.
     void want(Batch& batch, std::uint64_t rank, Instant now);
     bool is_waited_for(const Batch& batch, Instant now) const;
+    // All neighbours have said that they lack it.
+    bool is_absent(const Batch& batch) const;
 
     // ---- for Repair
 

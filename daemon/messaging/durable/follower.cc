@@ -17,6 +17,15 @@ Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
 }
 
+// After a crash only the reader's own record says what it has had.
+bool has_finished_later(const NamedReader* reader, const gossip::Delivery& message) {
+    if (reader == nullptr || !message.may_repeat || message.kept_number != 0) return false;
+    const auto stream = reader->saved().streams.find({message.publisher, message.epoch});
+    if (stream == reader->saved().streams.end()) return false;
+    const auto& finished = stream->second.finished.all();
+    return !finished.empty() && finished.back().last > message.seq;
+}
+
 }  // namespace
 
 std::optional<ApiError> Follower::begin(const FollowOptions& options) {
@@ -237,7 +246,8 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
     if (!has_room_to_follow()) return false;
     if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
-        if (order_ && order_->note_sent(delivery, step)) {
+        if (order_ && (order_->note_sent(delivery, step) ||
+                       (is_resumed_ && has_finished_later(named_, delivery)))) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
             program_.add_message(flagged);

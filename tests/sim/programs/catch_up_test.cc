@@ -1,4 +1,5 @@
 // Readers on a host that has history to fetch: after a restart, as a newcomer, or as a leaf.
+#include "daemon/messaging/durable/order_watch.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"
@@ -130,6 +131,53 @@ TEST_CASE("a new host does not wait for history that nobody has", "[sim][program
         hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, kBehind, {"t"}, true}).reader();
     publish_evenly(hosts, {0, "t", 1min}, 20, 100ms);
     CHECK(reader.seen.size() == 20);
+}
+
+TEST_CASE("no message expires in the wait for what all hosts have lost",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
+    network.run_for(1s);
+    set_stopped(hosts, program, true);
+    network.run_for(1s);
+    publish_evenly(hosts, {0, "t", 1h}, 5, 100ms);
+    for (std::size_t host = 0; host < 3; ++host) network.stop_and_wait(host);
+    for (std::size_t host = 0; host < 3; ++host) network.restart(host);
+    set_stopped(hosts, program, false);
+    publish_evenly(hosts, {0, "t", 3s}, 70, 100ms);
+    CHECK(program.reader().seen.size() == 70);
+    CHECK(program.reader().gaps.size() == 1);
+}
+
+// Method: a short-lived message overtakes a large one, which takes longer than that lives.
+TEST_CASE("a late message is flagged for the readers of what overtook it",
+          "[sim][programs][catch_up]") {
+    const bool reads_both = GENERATE(false, true);
+    const bool is_addressed = GENERATE(false, true);
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.bottlenecks().set_access(kBehind, {kMbit});
+    gossip::Engine& engine = network.engine(kBehind);
+    gossip::Cursor cursor =
+        engine.begin_replay({.in_order = true}, network.now_of(network.node(kBehind)));
+    publish_evenly(hosts, {0, "t", 1h, 1, {}, 500'000}, 1, 100ms);
+    Hosts::Post brief{0, "brief", 2s};
+    if (is_addressed) brief.to = kBehind;
+    hosts.publish(brief);
+    hosts.publish({0, "t", 1h});
+    const gossip::ReplayFilter filter{
+        [&](std::string_view topic) { return reads_both || topic == "t"; }};
+    host::OrderWatch watch{gossip::Position()};
+    std::string got;
+    for (std::size_t turn = 0, looks = SIZE_MAX; turn < 400; ++turn) {
+        network.run_for(50ms);
+        const gossip::ReplayStep step = engine.replay(cursor, filter, looks);
+        for (const gossip::Delivery& one : step.messages)
+            got +=
+                std::to_string(number_in(one.payload)) + (watch.note_sent(one, step) ? "! " : " ");
+    }
+    CHECK(got == (reads_both ? "1 0! 2 " : "0 2 "));
 }
 
 TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][programs][catch_up]") {
