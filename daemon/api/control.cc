@@ -61,17 +61,17 @@ struct Connection {
     }
     // Watches what there is to wait for.
     void settle() {
-        if (is_broken) return watch(false, false);
         watch(takes_input && conversation.wants_input(), !conversation.output().backlog().empty());
     }
     void watch(bool readable, bool writable);
+    bool is_over();
 
     os::FileDescriptor fd;
     Conversation conversation;
     std::function<void(Connection&)> mark_dirty;
     bool takes_input = true;
     bool is_dirty = false;
-    bool is_broken = false;
+    bool is_broken = false;  // nobody reads any more, so all output is discarded
     bool watches_readable = false;
     bool watches_writable = false;
     Poll poll;
@@ -95,11 +95,14 @@ void Connection::read_some() {
     const ssize_t size = recv(fd.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size > 0) {
         conversation.receive(ByteView(buffer).first(static_cast<std::size_t>(size)));
-    } else if (size == 0) {
-        conversation.receive_end();
-    } else if (!would_block(errno)) {
-        is_broken = true;
+        return;
     }
+    const int error = size == 0 ? 0 : errno;
+    if (would_block(error)) return;
+    is_broken |= error != 0;
+    // A reset is reported once, and says only that replies were unread. The end is reported again,
+    // and waits for earlier requests because it ends the jobs and questions that they may settle.
+    if (error != ECONNRESET && !conversation.has_requests_to_serve()) conversation.receive_end();
 }
 
 void Connection::write_some() {
@@ -111,10 +114,17 @@ void Connection::write_some() {
             send(fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (size < 0) {
             is_broken = !would_block(errno);
-            return;
+            break;
         }
         backlog.consume(static_cast<std::size_t>(size));
     }
+    if (is_broken) conversation.discard_output();
+}
+
+// A client may send its requests and go. Those that are still in the socket are carried out too.
+bool Connection::is_over() {
+    if (is_broken && (!takes_input || conversation.has_served_all())) return true;
+    return conversation.is_finished() && conversation.output().backlog().empty();
 }
 
 }  // namespace
@@ -322,9 +332,7 @@ void Control::Parts::end_turn() {
         connection->is_dirty = false;
         connection->write_some();
         const Conversation& conversation = connection->conversation;
-        // A client may send its requests and go.
-        if ((connection->is_broken && !conversation.has_requests_to_serve()) ||
-            (conversation.is_finished() && connection->conversation.output().backlog().empty())) {
+        if (connection->is_over()) {
             places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
             std::erase(dirty, connection);  // writing and ending can wake it again

@@ -106,6 +106,21 @@ void Conversation::flush() {
     channels_.flush();
 }
 
+// Publishes can wait long for room. Failover must not wait with them, so the jobs, questions and
+// held values of a program that has gone are given up first.
+void Conversation::discard_output() {
+    ApiBacklog& backlog = output_.backlog();
+    while (!backlog.empty()) backlog.consume(backlog.pending().size());
+    if (!is_waiting_for_room() || std::exchange(has_let_go_, true)) return;
+    const auto let_go = [this](ApiChannel& channel) {
+        channel.stop_listening();
+        hub_.workers().remove(channel.program());
+        hub_.values().remove(channel.output());
+    };
+    let_go(own_);
+    channels_.for_each(let_go);
+}
+
 void Conversation::end_named() {
     follower().end_named();
     channels_.for_each([](ApiChannel& channel) { channel.subscriber().follower().end_named(); });
@@ -132,10 +147,6 @@ bool Conversation::is_full() const {
 bool Conversation::is_blocked() const {
     return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ || is_full() ||
            (parked_ && saving_count_ > 0);
-}
-
-bool Conversation::has_requests_to_serve() const {
-    return has_stopped_ && !is_closing() && !is_full() && !is_waiting_for_room();
 }
 
 bool Conversation::is_finished() const {

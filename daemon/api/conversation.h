@@ -30,6 +30,8 @@ public:
     void resume();
     // Reads from the store, and puts all that has gathered into the backlog. Before each write.
     void flush();
+    // In place of a write, once the other end reads no more.
+    void discard_output();
     // The daemon stops: see Follower::end_named().
     void end_named();
 
@@ -44,8 +46,10 @@ public:
     }
     // To be closed once the backlog is empty.
     bool is_finished() const;
-    // They have been read, and wait for nothing that needs the client.
-    bool has_requests_to_serve() const;
+    // They have been read, and wait for their turn, the disk or room.
+    bool has_requests_to_serve() const { return has_stopped_ && !is_closing(); }
+    // The input has ended, and only replies can be outstanding.
+    bool has_served_all() const { return is_ended_ && !has_stopped_; }
 
     bool is_waiting_for_room() const;
 
@@ -99,6 +103,7 @@ private:
     int turns_left_ = kRequestsPerTurn;
     bool is_ended_ = false;
     bool is_closing_ = false;
+    bool has_let_go_ = false;  // see discard_output()
     bool is_out_of_turn_ = false;
     bool has_stopped_ = false;  // there may be more to do once nothing blocks it
 };
