@@ -191,6 +191,10 @@ hearsay_code hearsay_publish_sealed(hearsay_client* handle, const char* const* t
 }
 
 int hearsay_is_sealed(const hearsay_client* handle) { return handle->item.is_sealed ? 1 : 0; }
+
+int hearsay_is_out_of_order(const hearsay_client* handle) {
+    return handle->item.is_out_of_order ? 1 : 0;
+}
 const char* hearsay_user(const hearsay_client* handle) { return handle->item.user.c_str(); }
 
 std::size_t hearsay_reached(const hearsay_client* handle, const char** too_old) {

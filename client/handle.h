@@ -37,6 +37,7 @@ struct Item {
     std::string headers_json;  // empty: there are none
     std::vector<std::pair<std::string, std::string>> headers;
     bool is_sealed = false;
+    bool is_out_of_order = false;
     hearsay_item view{};
 
     // False: not a line of docs/API.md. Fills `view`, which is good while this stays in place.

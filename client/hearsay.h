@@ -299,6 +299,10 @@ int hearsay_is_sealed(const hearsay_client* handle);
  * claim: good for logs, not for permissions. */
 const char* hearsay_user(const hearsay_client* handle);
 
+/* Of the message that hearsay_next() gave last: 1 if an ordered subscription has already had a
+ * later one of its publisher, else 0. */
+int hearsay_is_out_of_order(const hearsay_client* handle);
+
 /* ---- a command on many hosts ------------------------------------------------------------ */
 
 typedef struct hearsay_run_options {

@@ -207,6 +207,7 @@ public:
     }
     // Of the message or question that next() gave last: see hearsay_is_sealed(), hearsay_user().
     bool is_sealed() const { return hearsay_is_sealed(handle_.get()) != 0; }
+    bool is_out_of_order() const { return hearsay_is_out_of_order(handle_.get()) != 0; }
     std::string user() const { return hearsay_user(handle_.get()); }
 
     // A command on all hosts, or on those of `to`; returns the id of the run. See hearsay_run().

@@ -139,6 +139,7 @@ bool Item::read_members(std::string_view object) {
         if (key == "hops") is_good = read_number(value, view.hops);
         if (key == "lifetime") is_good = read_number(value, view.lifetime);
         if (key == "repeat") view.repeat = value == "true" ? 1 : 0;
+        if (key == "out_of_order") is_out_of_order = value == "true";
         if (key == "sealed") is_sealed = value == "true";
         if (key == "user") user = json_text(value).value_or("");
         if (key == "headers") {

@@ -48,6 +48,8 @@ os::Job job_for_message(const hearsay_item& item) {
                        {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
     // Always set, so that no value is inherited from the caller's environment.
     job.environment.emplace_back("HEARSAY_SEALED", flag_at(item.line, "sealed") ? "1" : "0");
+    job.environment.emplace_back("HEARSAY_OUT_OF_ORDER",
+                                 flag_at(item.line, "out_of_order") ? "1" : "0");
     job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
     job.environment.emplace_back("HEARSAY_GROUP", text_at(item.line, "group"));
     job.environment.emplace_back("HEARSAY_QUEUE", text_at(item.line, "queue"));

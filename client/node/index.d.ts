@@ -145,6 +145,8 @@ export interface Message extends Host {
   created: Date;
   /** This host may have delivered it before a crash. */
   repeat: boolean;
+  /** An ordered subscription has already had a later one of its publisher. */
+  outOfOrder?: boolean;
   sealed: boolean;
   /** On a durable subscription: it is processed and must not come again. flush() waits until that is saved. */
   confirm(): void;

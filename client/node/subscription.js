@@ -133,8 +133,11 @@ async function subscribe(context, topics, options, confirm, onClosed) {
 }
 
 /** @param {Line} line @param {Buffer} payload */
-function messageOf({ id, topic, headers = {}, publisher, name, label, created, repeat, sealed = false }, payload) {
-  return { id, topic, payload, headers, publisher, name, label, created: new Date(created), repeat, sealed };
+function messageOf(line, payload) {
+  const { id, topic, headers = {}, publisher, name, label, repeat, sealed = false } = line;
+  const created = new Date(line.created);
+  const outOfOrder = line.out_of_order ?? false;
+  return { id, topic, payload, headers, publisher, name, label, created, repeat, outOfOrder, sealed };
 }
 
 module.exports = { messageOf, subscribe };

@@ -17,6 +17,8 @@ type Message struct {
 	Created time.Time
 	Repeat  bool // this host may have delivered it before a crash
 	Sealed  bool // it came encrypted end to end
+	// OutOfOrder means that an ordered subscription has already had a later one of its publisher.
+	OutOfOrder bool `json:"out_of_order"`
 
 	receipts *receipts
 }

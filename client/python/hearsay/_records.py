@@ -27,6 +27,8 @@ class Message:
     sealed: bool = False      # it came encrypted end to end
     user: str = ""            # who sent it, if its host says so: for logs, not for permissions
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    # An ordered subscription has already had a later one. As an argument or a field it would move those of Job.
+    out_of_order = False
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -120,6 +122,13 @@ def _message_of(line: dict[str, Any], payload: bytes) -> Message:
                    line["label"], _time_of(line["created"]), line["lifetime"], line["epoch"],
                    line["seq"], line["hops"], line["repeat"], tuple(line.get("to", ())),
                    line.get("sealed", False), line.get("user", ""), line.get("headers", {}))
+
+
+def _subscribed_message_of(line: dict[str, Any], payload: bytes) -> Message:
+    message = _message_of(line, payload)
+    if line.get("out_of_order"):
+        object.__setattr__(message, "out_of_order", True)
+    return message
 
 
 def _event_of(line: dict[str, Any]) -> Event:

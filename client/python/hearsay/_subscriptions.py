@@ -7,7 +7,7 @@ from typing import Any
 
 from ._feed import _as_coroutine_function, _AsyncListener, _Listener, _Missing
 from ._protocol import ANSWER_TIMEOUT, _topic
-from ._records import Event, Message, _event_of, _message_of
+from ._records import Event, Message, _event_of, _subscribed_message_of
 from ._times import _patience
 
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
@@ -176,9 +176,9 @@ def _subscribe_request(topics: Iterable[str], since: str | float | None,
 def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     kind = line.get("event")
     if kind == "message":
-        return [_message_of(line, payloads[0])]
+        return [_subscribed_message_of(line, payloads[0])]
     if kind == "messages":
-        return list(map(_message_of, line["messages"], payloads))
+        return list(map(_subscribed_message_of, line["messages"], payloads))
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":

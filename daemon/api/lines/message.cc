@@ -35,9 +35,9 @@ void append_field(std::string& out, std::string_view name, std::uint64_t value) 
 }
 
 void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
-    const ApiMessage::Shared shared{delivery.publisher, delivery.created, delivery.lifetime_ms,
-                                    delivery.epoch,     delivery.seq,     delivery.hops,
-                                    delivery.may_repeat};
+    const ApiMessage::Shared shared{
+        delivery.publisher, delivery.created, delivery.lifetime_ms, delivery.epoch,
+        delivery.seq,       delivery.hops,    delivery.may_repeat,  delivery.is_out_of_order};
     const auto before = std::exchange(out.shared, shared);
     if (before == shared) return;
     if (!before || before->publisher != shared.publisher)
@@ -51,6 +51,7 @@ void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
     append_field(keys, R"(,"seq":)", delivery.seq);
     append_field(keys, R"(,"hops":)", delivery.hops);
     keys += delivery.may_repeat ? R"(,"repeat":true)" : R"(,"repeat":false)";
+    if (delivery.is_out_of_order) keys += R"(,"out_of_order":true)";
 }
 
 }  // namespace
@@ -144,7 +145,8 @@ std::string_view ApiMessage::entry() const {
 bool ApiBatch::continues(const gossip::Delivery& delivery) const {
     return run_size_ > 0 && !delivery.changes_topic && delivery.id.uid == last_.id.uid &&
            delivery.id.index == last_.id.index + 1 && delivery.hops == last_.hops &&
-           delivery.may_repeat == last_.may_repeat;
+           delivery.may_repeat == last_.may_repeat &&
+           delivery.is_out_of_order == last_.is_out_of_order;
 }
 
 void ApiBatch::add_to_run(gossip::DeliveryRun run) {
@@ -153,7 +155,7 @@ void ApiBatch::add_to_run(gossip::DeliveryRun run) {
         payloads_ += text_of(one.payload);
     }
     run_size_ += run.size();
-    last_ = {run.back().id, run.back().hops, run.back().may_repeat};
+    last_ = {run.back().id, run.back().hops, run.back().may_repeat, run.back().is_out_of_order};
 }
 
 std::pair<std::size_t, std::size_t> ApiBatch::part_until_full(gossip::DeliveryRun run) const {

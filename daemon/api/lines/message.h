@@ -44,11 +44,12 @@ struct ApiMessage {
         std::uint64_t seq = 0;
         std::uint8_t hops = 0;
         bool may_repeat = false;
+        bool is_out_of_order = false;
         bool operator==(const Shared&) const = default;
     };
     std::optional<Shared> shared;
     std::string publisher_text;
-    std::string last_keys;  // from "created" to "repeat"
+    std::string last_keys;  // from "created" to "out_of_order"
 };
 
 // Replaces `out`, reusing its memory. `name` and `label` (labels.h) are the publisher's.
@@ -90,6 +91,7 @@ private:
         gossip::MessageId id;
         std::uint8_t hops = 0;
         bool may_repeat = false;
+        bool is_out_of_order = false;
     };
     void begin_entry(const ApiMessage& message);
     void end_entry();

@@ -160,4 +160,20 @@ TEST_CASE("messages of one signed batch, one after the other, share an entry") {
     CHECK_FALSE(batch.continues(one));
 }
 
+TEST_CASE("only a message that is out of order has the flag, and it shares no run with others") {
+    gossip::Delivery one;
+    one.changes_topic = false;
+    ApiMessage message;
+    ApiBatch batch;
+    for (const bool is_late : {false, true, false}) {
+        one.is_out_of_order = is_late;
+        CHECK_FALSE(batch.continues(one));
+        write_message(one, "", "", message);
+        CHECK(Json::parse(message.line).contains("out_of_order") == is_late);
+        batch.add(one, message);
+        ++one.id.index;
+        CHECK(batch.continues(one));
+    }
+}
+
 }  // namespace hearsay::host
