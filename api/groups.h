@@ -62,10 +62,12 @@ struct Groups {
     static constexpr const char* kOperation = "groups";
 
     std::vector<Group> groups;  // by name
+    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
         field.required("groups", self.groups);
+        field.sparse("complete", self.is_complete);
         field.source(self.json);
     }
 };

@@ -64,8 +64,12 @@ struct Members {
     static constexpr const char* kOperation = "members";
 
     std::vector<Member> members;  // this host first; none without a network
+    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
 
-    static void fields(auto& field, auto& self) { field.required("members", self.members); }
+    static void fields(auto& field, auto& self) {
+        field.required("members", self.members);
+        field.sparse("complete", self.is_complete);
+    }
 };
 
 }  // namespace hearsay::api

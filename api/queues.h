@@ -91,10 +91,12 @@ struct Queues {
 
     std::vector<Queue> queues;  // by name
     bool is_retired = false;    // this host: see `queue.retire`
+    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
         field.required("queues", self.queues);
+        field.sparse("complete", self.is_complete);
         field.required("retired", self.is_retired);
         field.source(self.json);
     }

@@ -105,6 +105,7 @@ struct Rules {
     std::vector<Invitation> invitations;
     std::string untrusted = {};    // why grants do not apply to this network; empty: they do
     bool allows_wildcard = false;  // "*" grants all the same
+    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
 
     static void fields(auto& field, auto& self) {
         Keeper::fields(field, self.keeper);
@@ -116,6 +117,7 @@ struct Rules {
         field.required("invitations", self.invitations);
         field.sparse("untrusted", self.untrusted);
         field.sparse("allows_wildcard", self.allows_wildcard);
+        field.sparse("complete", self.is_complete);
     }
 };
 

@@ -4,6 +4,7 @@
 #include "api/members.h"
 #include "api/queues.h"
 #include "api/reply.h"
+#include "api/sync.h"
 
 namespace hearsay::api {
 
@@ -390,6 +391,7 @@ struct Status {
     std::optional<Network> network;
     std::uint64_t links = 0;
     MemberCounts members;
+    std::optional<Sync> sync;
     std::optional<Scan> scan;
     Rates rates;
     Entries<std::uint64_t> counters;
@@ -406,11 +408,16 @@ struct Status {
     std::vector<Queue> queues;  // of the whole network
     Health health;
 
+    bool is_synced() const {
+        return sync ? sync->state == SyncStage::current : daemon.uptime >= kAssumedSyncTime;
+    }
+
     static void fields(auto& field, auto& self) {
         field.required("self", self.daemon);
         field.required("network", self.network);
         field.required("links", self.links);
         field.required("members", self.members);
+        field.sparse("sync", self.sync);
         field.required("scan", self.scan);
         field.required("rates", self.rates);
         field.required("counters", self.counters);

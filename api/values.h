@@ -40,10 +40,12 @@ struct Values {
     bool is_clock_skewed = false;
     Texts warnings = {};
     std::vector<Value> values;  // by key, the newest first
+    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
 
     static void fields(auto& field, auto& self) {
         field.sparse("clock_skewed", self.is_clock_skewed);
         field.sparse("warnings", self.warnings);
+        field.sparse("complete", self.is_complete);
         field.required("values", self.values);
     }
 };

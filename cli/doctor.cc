@@ -14,9 +14,6 @@
 namespace hearsay::client {
 namespace {
 
-// Beacons, seeds and a scan of a small range have found somebody by then, if anybody is there.
-constexpr double kSettled = 15;
-
 struct DoctorOptions {
     bool is_json = false;
 };
@@ -25,6 +22,7 @@ struct Examination {
     Json facts;  // null: no daemon
     std::vector<Finding> findings;
     std::vector<Finding> notes;
+    bool is_searching = false;  // the daemon has neither found another host nor given up
 };
 
 // None where there is no network, or a daemon that knows no rules.
@@ -83,6 +81,8 @@ Examination examine(const Globals& globals) {
     }
     for (Finding& finding : handler_findings(Installation::current().handlers_folder()))
         result.notes.push_back(std::move(finding));
+    result.is_searching =
+        !result.facts.value("alone_for", Json()).is_null() && !is_reported_alone(result.facts);
     for (const char* const judged : {"findings", "health"}) result.facts.erase(judged);
     return result;
 }
@@ -118,10 +118,10 @@ void diagnose(const Globals& globals, const DoctorOptions& options) {
                     {"facts", examination.facts}});
     else
         print(examination, globals.paint);
-    if (!examination.facts.is_null() && examination.facts["uptime"].get<double>() < kSettled)
+    if (examination.is_searching)
         std::fprintf(stderr,
-                     "hearsayd has just started. Some problems take 15 seconds to show, so run "
-                     "this again then.\n");
+                     "hearsayd is still looking for other hosts. Some problems take 15 seconds to "
+                     "show, so run this again then.\n");
     if (examination.facts.is_null()) throw Stop{kExitNotRunning, ""};
     if (!examination.findings.empty()) throw Stop{kExitRefused, ""};
 }

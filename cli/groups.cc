@@ -3,6 +3,7 @@
 
 #include "api/groups.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -21,12 +22,15 @@ std::string group_count_text(const api::GroupCount& count) {
 
 void list_groups(const Globals& globals, bool is_json) {
     Visit visit(globals);
-    const std::vector<api::Group> groups = visit.ask<api::Groups>().groups;
-    if (is_json) return print_json({{"groups", sources_of(groups)}});
+    const auto reply = visit.ask<api::Groups>();
+    if (is_json)
+        return print_json(
+            with_completeness({{"groups", sources_of(reply.groups)}}, reply.is_complete));
+    tell_if_incomplete(reply.is_complete);
     Table table({"GROUP", "TOPICS", "WORKERS", "WAITING", "HELD", "OLDEST", "CONFIRMED", "REPEATS",
                  "FAILED", "EXPIRED", "HOSTS"});
     for (std::size_t column = 2; column < 10; ++column) table.right_align(column);
-    for (const api::Group& group : groups) {
+    for (const api::Group& group : reply.groups) {
         std::vector<std::string> hosts;
         for (const api::GroupHost& host : group.hosts) hosts.push_back(host.label);
         table.row({printable(group.name), some_of(group.topics), std::to_string(group.workers),

@@ -9,6 +9,7 @@
 #include "api/rules.h"
 #include "api/run.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/token_input.h"
@@ -198,6 +199,7 @@ void show_rules(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
     if (options.is_json) return print_json(visit.ask(api::Rules::kOperation));
     const auto rules = visit.ask<api::Rules>();
+    tell_if_incomplete(rules.is_complete);
     std::printf("kept by  %s\njoining  %s\n\n", keeper_text(rules).c_str(),
                 joining_text(rules).c_str());
     Table hosts({"HOST", "KEY", "STANDS", "SINCE", "BY", "ROLES"});

@@ -3,6 +3,7 @@
 
 #include "api/kept.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -19,8 +20,8 @@ struct KeptOptions {
     bool is_json = false;
 };
 
-std::vector<api::KeptMessage> kept_of(Visit& visit, const KeptOptions& options) {
-    return visit.ask<api::Kept>({{"topics", options.topics}}).messages;
+api::Kept kept_of(Visit& visit, const KeptOptions& options) {
+    return visit.ask<api::Kept>({{"topics", options.topics}});
 }
 
 std::string waiting_words(const api::KeptMessage& kept, std::size_t shown) {
@@ -36,8 +37,11 @@ std::string waiting_words(const api::KeptMessage& kept, std::size_t shown) {
 
 void list_kept(const Globals& globals, const KeptOptions& options) {
     Visit visit(globals);
-    const auto all = kept_of(visit, options);
-    if (options.is_json) return print_json({{"kept", sources_of(all)}});
+    const api::Kept reply = kept_of(visit, options);
+    const auto& all = reply.messages;
+    if (options.is_json)
+        return print_json(with_completeness({{"kept", sources_of(all)}}, reply.is_complete));
+    tell_if_incomplete(reply.is_complete);
     Table table({"ID", "TOPIC", "SIZE", "FROM", "UNTIL", "WAITS FOR"});
     table.right_align(2);
     for (const api::KeptMessage& kept : all)
@@ -58,7 +62,7 @@ void list_kept(const Globals& globals, const KeptOptions& options) {
 std::vector<std::string> own_kept_ids(Visit& visit, const KeptOptions& options) {
     const std::string self = visit.ask("key")["node"];
     std::vector<std::string> ids;
-    for (const api::KeptMessage& kept : kept_of(visit, options))
+    for (const api::KeptMessage& kept : kept_of(visit, options).messages)
         if (kept.publisher == self) ids.push_back(kept.id);
     if (ids.empty())
         throw Stop{kExitRefused, "no durable message of this host has the topic " +

@@ -4,6 +4,7 @@
 
 #include "api/links.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/screen.h"
 #include "cli/shared/selection.h"
 #include "cli/shared/visit.h"
@@ -24,6 +25,7 @@ struct MembersOptions {
 struct MemberList {
     std::vector<api::Member> members;
     std::vector<api::SelectedHost> remembered = {};
+    std::optional<bool> is_complete = {};
 };
 
 Color color_of(api::MemberState state) {
@@ -78,12 +80,13 @@ std::string auto_leaves_text(const MemberList& listing) {
 }
 
 MemberList selected_members(Visit& visit, const std::vector<std::string>& words) {
-    MemberList all{visit.ask<api::Members>().members};
+    auto reply = visit.ask<api::Members>();
+    MemberList all{std::move(reply.members), {}, reply.is_complete};
     if (words.empty()) return all;
     const api::Selection selection = select_hosts(visit, words);
     std::map<std::string_view, const api::Member*> members;
     for (const api::Member& member : all.members) members[member.id] = &member;
-    MemberList selected;
+    MemberList selected{{}, {}, all.is_complete};
     for (const api::SelectedHost& host : selection.hosts) {
         if (const auto member = members.find(host.id); member != members.end())
             selected.members.push_back(*member->second);
@@ -98,8 +101,9 @@ MemberList selected_members(Visit& visit, const std::vector<std::string>& words)
 void print_members_json(Visit& visit, const std::vector<std::string>& words) {
     if (words.empty()) return print_json(visit.ask(api::Members::kOperation));
     const MemberList listing = selected_members(visit, words);
-    print_json(
-        {{"members", sources_of(listing.members)}, {"remembered", sources_of(listing.remembered)}});
+    print_json(with_completeness(
+        {{"members", sources_of(listing.members)}, {"remembered", sources_of(listing.remembered)}},
+        listing.is_complete));
 }
 
 std::string candidates_text(const std::vector<api::Candidate>& candidates) {
@@ -160,6 +164,7 @@ void add_members(CLI::App& app, Globals& globals) {
         std::fputs(members_text(listing, globals.paint).c_str(), stdout);
         std::fflush(stdout);
         std::fputs(auto_leaves_text(listing).c_str(), stderr);
+        tell_if_incomplete(listing.is_complete);
     });
 
     auto link_options = std::make_shared<MembersOptions>();

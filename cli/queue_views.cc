@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "api/queues.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "config/text/timestamp.h"
 
@@ -102,6 +103,7 @@ void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
 void list_queues(const Globals& globals, bool is_json) {
     const auto reply = Visit(globals).ask<api::Queues>();
     if (is_json) return print_json(Json::parse(reply.json));
+    tell_if_incomplete(reply.is_complete);
     Table table(
         {"QUEUE", "TOPICS", "WORKERS", "WAITING", "DELAYED", "FAILED", "OLDEST", "HOLDERS"});
     for (std::size_t column = 2; column < 7; ++column) table.right_align(column);
@@ -124,8 +126,12 @@ void list_queues(const Globals& globals, bool is_json) {
 
 void show_queue(const Globals& globals, const QueueView& view) {
     Visit visit(globals);
-    const std::vector<api::Queue> queues = visit.ask<api::Queues>().queues;
+    const auto reply = visit.ask<api::Queues>();
+    const std::vector<api::Queue>& queues = reply.queues;
     const auto queue = std::ranges::find(queues, view.queue, &api::Queue::name);
+    if (queue == queues.end() && reply.is_complete == false)
+        throw Stop{kExitRefused,
+                   "there is no queue " + printable(view.queue) + " so far, but " + kNotSynced};
     if (queue == queues.end())
         throw Stop{kExitRefused,
                    "there is no queue " + printable(view.queue) + "; see `hearsay queues`"};

@@ -16,6 +16,7 @@
 #include "addons/services/view/offers.h"
 #include "api/names.h"
 #include "base/installation.h"
+#include "cli/shared/incomplete.h"
 #include "config/text/timestamp.h"
 #include "os/process/program.h"
 
@@ -94,16 +95,25 @@ std::string duties_text(const Json& reply, const Painter& paint) {
     return table.empty() ? "No host holds a duty or has run one recently.\n" : table.text(paint);
 }
 
-// Prints it whole at each change, and goes on over a restart of the daemon.
+Json listing_json(const Listing& listing, const platform::NetworkState& state) {
+    return with_completeness(Json::parse(listing.json(state)), state.reported_completeness());
+}
+
+// Prints it whole at each change, and goes on over a restart of the daemon. What that daemon has
+// yet to hear of would look deleted, so nothing is printed while it catches up.
 [[noreturn]] void watch_listing(const Globals& globals, const Listing& listing, bool is_json) {
     platform::DaemonWatcher lookout(globals.socket, {listing.keys});
     Screen screen;
+    bool has_restarted = false;
     for (std::string shown;;) {
         lookout.advance();
         if (lookout.fd() < 0 && !std::exchange(shown, "").empty())
             std::fprintf(stderr, "hearsay: %s; waiting for it\n", lookout.trouble().what());
-        const bool has_news = lookout.is_answering() && lookout.take_changed();
-        if (std::string now = has_news ? listing.json(lookout.state()) : shown; now != shown) {
+        has_restarted |= lookout.fd() < 0;
+        const bool waits = has_restarted && lookout.state().is_catching_up(platform::moment_now());
+        const bool has_news = lookout.is_answering() && !waits && lookout.take_changed();
+        if (std::string now = has_news ? listing_json(listing, lookout.state()).dump() : shown;
+            now != shown) {
             shown = std::move(now);
             if (is_json)
                 print_json_line(with_schema(Json::parse(shown)));
@@ -124,11 +134,12 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
     verb.add_flag("--watch", options->is_watch,
                   "Keep the list updated; with --json, print a line for each change");
     on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
-        const Json reply = Json::parse(Visit(globals).use([&](Client& client) {
-            return listing.json(platform::NetworkState::ask(client, {listing.keys}));
-        }));
+        const auto state = Visit(globals).use(
+            [&](Client& client) { return platform::NetworkState::ask(client, {listing.keys}); });
+        const Json reply = listing_json(listing, state);
         if (chosen.is_watch) watch_listing(globals, listing, chosen.is_json);
         if (chosen.is_json) return print_json(reply);
+        tell_if_incomplete(state.reported_completeness());
         std::fputs(listing.text(reply, globals.paint).c_str(), stdout);
     });
 }

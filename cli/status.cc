@@ -161,6 +161,14 @@ void print_health(const api::Status& status, const Painter& paint) {
                     total_text(lagged).c_str());
 }
 
+void print_sync(api::SyncStage state) {
+    if (state == api::SyncStage::current) return;
+    const char* const hint = state == api::SyncStage::isolated
+                                 ? "; if a host is gone for good: hearsay forget HOST"
+                                 : "";
+    print_field("sync", std::string(name_of(state)) + ", so lists may be incomplete" + hint);
+}
+
 void print_status(const api::Status& status, const Painter& paint) {
     const api::Self& self = status.daemon;
     std::printf("%s, hearsayd %s, up %s\n", paint(Color::bold, printable(self.name)).c_str(),
@@ -184,6 +192,7 @@ void print_status(const api::Status& status, const Painter& paint) {
     print_field("links", std::to_string(status.links));
     if (status.delivery) print_leaf(*status.delivery);
     print_field("members", member_words(status.members));
+    if (status.sync) print_sync(status.sync->state);
     if (status.scan) print_field("scan", scan_words(*status.scan));
     print_rates(status.rates);
     if (status.delivery) print_routes(status.delivery->routes);

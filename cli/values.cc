@@ -5,15 +5,20 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <set>
 
+#include "api/json/reader.h"
+#include "api/sync.h"
 #include "api/values.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/while_running.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
+#include "client/handle.h"
 
 namespace hearsay::client {
 namespace {
@@ -109,16 +114,25 @@ void print_change(const api::Value& change, const Globals& globals, const GetOpt
 }
 
 // What a watch has shown, so that after a restart of the daemon, which tells all anew, it shows
-// what has changed and nothing else.
+// what has changed and nothing else. The library reports deletions. The fallback time applies only
+// to an older daemon, and to a held value, whose program may be about to reconnect and set it
+// again.
 class ShownValues {
 public:
     using Clock = std::chrono::steady_clock;
-    // A daemon that has just started has yet to hear the values of others. A guess.
-    static constexpr auto kSettle = std::chrono::seconds(5);
 
     // Whether it is to be shown.
     bool note(const api::Value& change) {
         const std::pair place(change.key, change.host);
+        if (flag_at(change.json, "stale")) {
+            expiring_.erase(place);
+            return false;
+        }
+        if (!change.text && change.is_held && doubted_.contains(place)) {
+            expiring_.insert(place);
+            return false;
+        }
+        expiring_.erase(place);
         const auto before = doubted_.extract(place);
         if (!change.text)
             shown_.erase(place);
@@ -129,19 +143,20 @@ public:
 
     void note_restart() {
         doubted_.merge(shown_);
-        settled_at_ = Clock::now() + kSettle;
+        for (const auto& [place, value] : doubted_) expiring_.insert(place);
+        settled_at_ = Clock::now() + api::kAssumedSyncTime;
     }
 
     std::optional<Clock::time_point> deadline() const {
-        return doubted_.empty() ? std::nullopt : std::optional(settled_at_);
+        return expiring_.empty() ? std::nullopt : std::optional(settled_at_);
     }
 
     // As the changes that unset them.
     std::vector<api::Value> take_gone() {
         std::vector<api::Value> gone;
         if (Clock::now() < settled_at_) return gone;
-        for (const auto& [place, value] : std::exchange(doubted_, {}))
-            gone.emplace_back(value).text.reset();
+        for (const auto& place : std::exchange(expiring_, {}))
+            gone.emplace_back(doubted_.extract(place).mapped()).text.reset();
         return gone;
     }
 
@@ -150,6 +165,7 @@ private:
 
     ByKeyAndHost shown_;
     ByKeyAndHost doubted_;  // shown before the restart, and not told since
+    std::set<ByKeyAndHost::key_type> expiring_;  // those of them that end at settled_at_
     Clock::time_point settled_at_;
 };
 
@@ -187,7 +203,7 @@ void watch(const Globals& globals, const GetOptions& options,
         const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
-            if (client.fd() < 0) shown.note_restart();
+            if (client.fd() < 0 || client.get()->watch_request != 0) shown.note_restart();
             for (const api::Value& gone : shown.take_gone()) print(gone);
             std::fflush(stdout);
             wait_for_daemon(client, wait_ms(shown.deadline()));
@@ -215,7 +231,11 @@ void get(const Globals& globals, const GetOptions& options) {
             "see `hearsay status`\n",
             stderr);
     print_values(reply.values, globals, options);
-    if (!reply.values.empty()) return;
+    if (reply.is_complete == false && reply.values.empty() && !is_all)
+        throw Stop{kExitRefused, all_of(keys) + ": not known yet, as " + kNotSynced};
+    if (!reply.values.empty()) return tell_if_incomplete(reply.is_complete);
+    if (reply.is_complete == false)
+        return advise(std::string("No values are known yet, as ") + kNotSynced + "\n");
     if (is_all) std::fputs("No values are set. To set one: hearsay set KEY VALUE\n", stderr);
     if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};
 }

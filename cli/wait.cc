@@ -15,16 +15,32 @@ using Clock = std::chrono::steady_clock;
 
 struct WaitOptions {
     int members = 0;
+    bool is_synced = false;
     std::string timeout = "30s";
 };
 
+// Why the wait would fail if it ended now; empty: it is over.
+std::string unmet_condition(const api::Status& status, const WaitOptions& options) {
+    if (status.members.alive < static_cast<std::uint64_t>(options.members))
+        return "only " + std::to_string(status.members.alive) + " of " +
+               std::to_string(options.members) + " members are alive";
+    if (!options.is_synced) return "";
+    if (!status.network) return "this host is in no network";
+    if (status.is_synced()) return "";
+    return std::string("this host has not caught up with the others: it is ") +
+           (status.sync ? name_of(status.sync->state) : "starting");
+}
+
 // Looks again at every event, and now and then in case one was missed.
-void wait_in(const Globals& globals, int members, Clock::time_point end, int& seen) {
+std::string wait_in(const Globals& globals, const WaitOptions& options, Clock::time_point end) {
     Visit visit(globals);
-    visit.use([](Client& client) { client.events(); });
+    if (options.is_synced && visit.ask<api::Status>().sync)
+        visit.ask("events", {{"sync", true}});
+    else
+        visit.use([](Client& client) { client.events(); });
     while (true) {
-        seen = static_cast<int>(visit.ask<api::Status>().members.alive);
-        if (seen >= members || Clock::now() >= end) return;
+        std::string unmet = unmet_condition(visit.ask<api::Status>(), options);
+        if (unmet.empty() || Clock::now() >= end) return unmet;
         const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());
         visit.use([&](Client& client) {
             client.next(static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 500)));
@@ -35,12 +51,14 @@ void wait_in(const Globals& globals, int members, Clock::time_point end, int& se
 
 // A daemon that is still starting is waited for like the rest.
 void wait(const Globals& globals, const WaitOptions& options) {
+    if (options.members == 0 && !options.is_synced)
+        throw CLI::RequiredError("--synced or --members");
     const auto end = Clock::now() + duration_argument("--timeout", options.timeout);
-    int seen = 0;
+    std::string unmet;
     std::optional<Stop> problem;
     const auto attempt = [&] {
         try {
-            wait_in(globals, options.members, end, seen);
+            unmet = wait_in(globals, options, end);
             problem.reset();
         } catch (const Stop& stop) {
             if (stop.exit_code != kExitNotRunning) throw;
@@ -48,22 +66,21 @@ void wait(const Globals& globals, const WaitOptions& options) {
         }
         return !problem;
     };
-    if (Reconnect().run(attempt, end) && seen >= options.members) return;
+    if (Reconnect().run(attempt, end) && unmet.empty()) return;
     if (problem) throw Stop(*problem);
-    throw Stop{kExitRefused, "only " + std::to_string(seen) + " of " +
-                                 std::to_string(options.members) + " members are alive after " +
-                                 options.timeout};
+    throw Stop{kExitRefused, unmet + " after " + options.timeout};
 }
 
 }  // namespace
 
 void add_wait(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<WaitOptions>();
-    CLI::App& verb = *app.add_subcommand("wait", "Wait until enough members are alive");
+    CLI::App& verb = *app.add_subcommand(
+        "wait", "Wait until enough members are alive, or this host has caught up");
     verb.add_option("--members", options->members, "Number of members, including this host")
-        ->required()
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
+    verb.add_flag("--synced", options->is_synced, "Until this host has caught up with the others");
     add_duration(verb, "--timeout", options->timeout, "Give up after this time (30s)");
     on_run(verb, options, [&globals](const WaitOptions& chosen) { wait(globals, chosen); });
 }

@@ -325,10 +325,6 @@ hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, std:
             return handle->fail(HEARSAY_BAD_ARGUMENT, "keys are needed");
         const std::string request = operation_member<api::Values>() + R"(,"watch":true,)" +
                                     list_member("keys", keys, count);
-        const hearsay_code code = handle->ask_newer(request);
-        if (code != HEARSAY_OK) return code;
-        handle->listening.repeat("watch", request);
-        handle->keep_values(handle->reply);
-        return code;
+        return handle->watch(request);
     });
 }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "api/json/reader.h"
-#include "api/values.h"
 #include "client/requests.h"
 
 using hearsay::json_member;
@@ -32,6 +31,9 @@ using Clock = std::chrono::steady_clock;
 
 // Events and changes of values are not kept for who was away.
 constexpr auto kMissedEvents = R"({"event":"gap","reason":"restarted","messages":0})";
+
+// Asks for the event "listing". A daemon before 0.5.0 refuses it, and is asked again without it.
+constexpr auto kWithSync = R"(,"sync":true)";
 
 // A daemon that starts lets its group in a moment after it has made the socket.
 bool is_away(hearsay_code code) {
@@ -87,6 +89,7 @@ void hearsay_client::forget() {
     run_left = 0;
     listening = {};
     following = {};
+    watched.reset();
     is_worker = has_answer_limit = false;
     group_request.clear();
     listening_request = watch_request = repeated_from = repeated_to = 0;
@@ -213,6 +216,7 @@ hearsay_code hearsay_client::fail_refused(std::string_view answer) {
 }
 
 void hearsay_client::keep(Frame&& frame) {
+    if (watched) keep_events(watched->take_event(frame.line));
     const bool is_awaited =
         note_end_of_question(frame) || (has_answer_limit && deadlines.note(frame.line));
     // The daemon itself bounds what it sends to who follows or works.
@@ -288,7 +292,7 @@ hearsay_code hearsay_client::next_of_frame(Frame&& frame) {
         note_answer(frame.line);  // a late one
         return HEARSAY_TIMEOUT;
     } else if (item.read_event(std::move(frame))) {
-        return HEARSAY_OK;
+        return watched && item.event == "listing" ? HEARSAY_TIMEOUT : HEARSAY_OK;
     }
     return fail(HEARSAY_PROTOCOL, "hearsayd sent an event that cannot be read");
 }
@@ -380,6 +384,16 @@ hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
     const hearsay_code code = ask(request);
     if (code == HEARSAY_OK) following.begin(std::move(request));
     explain_age(code);
+    return code;
+}
+
+hearsay_code hearsay_client::watch(const std::string& request) {
+    hearsay_code code = ask_newer(request + kWithSync);
+    if (code == HEARSAY_REFUSED && error_code == "bad_request") code = ask_newer(request);
+    if (code != HEARSAY_OK) return code;
+    listening.repeat("watch", request);
+    watch_request = 0;
+    keep_events(watched.emplace().take_reply(reply));
     return code;
 }
 
@@ -508,7 +522,7 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
         requests = request_line(listening_request, listening.request_after(newest_id()));
     }
     for (const auto& [what, request] : listening.repeated()) {
-        requests += request_line(++last_id, request);
+        requests += request_line(++last_id, what == "watch" ? request + kWithSync : request);
         if (what == "watch") watch_request = last_id;
     }
     if (listening.has_events()) requests += request_line(++last_id, R"("op":"events")");
@@ -525,10 +539,20 @@ void hearsay_client::lose_questions() {
         keep(Frame{R"({"event":"lost","question":")" + question + "\"}", {}});
 }
 
-// The answer to hearsay_watch(), as the events that tell changes.
-void hearsay_client::keep_values(std::string_view answer) {
-    for (const auto& one : hearsay::api::read_leniently<hearsay::api::Values>(answer).values)
-        keep(Frame{R"({"event":"value",)" + one.json.substr(1), {}});
+void hearsay_client::keep_events(std::vector<std::string> lines) {
+    for (std::string& line : lines) keep(Frame{std::move(line), {}});
+}
+
+void hearsay_client::note_watch_answer(std::string_view line) {
+    const bool was_with_sync = std::exchange(watch_request, 0) <= repeated_to;
+    const std::string code = hearsay::text_at(json_member(line, "error"), "code");
+    if (code.empty() && watched) return keep_events(watched->take_reply(line));
+    if (hearsay::client::is_denial(code)) refusal = line;
+    if (code != "bad_request" || !was_with_sync) return;
+    watch_request = ++last_id;
+    // When this fails the connection has ended, and the next one asks again.
+    connection.write(request_line(watch_request, listening.repeated().at("watch")),
+                     deadline_in(timeout_ms));
 }
 
 Failure hearsay_client::take_in() {
@@ -565,7 +589,7 @@ void hearsay_client::note_answer(std::string_view line) {
         const auto code = json_text(json_member(json_member(line, "error"), "code"));
         if (hearsay::client::is_denial(code.value_or(""))) refusal = line;
     }
-    if (request == std::to_string(watch_request)) return keep_values(line);
+    if (request == std::to_string(watch_request)) return note_watch_answer(line);
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;
     if (json_member(line, "ok") == "true") return;
@@ -582,6 +606,7 @@ Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {
         const bool was_ours = connection.is_ours();
         if (was_ours) failure = connection.read(frame, deadline, &interrupt);
         if (failure.code == HEARSAY_OK && has_answer_limit) deadlines.note(frame.line);
+        if (failure.code == HEARSAY_OK && watched) keep_events(watched->take_event(frame.line));
         if (failure.code != HEARSAY_CLOSED || !is_connected || (was_ours && !reconnects))
             return failure;
         failure = come_back(deadline, true);

@@ -14,6 +14,7 @@
 #include "client/deadlines.h"
 #include "client/following.h"
 #include "client/interrupt.h"
+#include "client/known_values.h"
 #include "client/listening.h"
 #include "client/patience.h"
 #include "client/reconnect.h"
@@ -75,6 +76,7 @@ struct hearsay_client {
     hearsay::client::Listening listening;
     hearsay::client::Following following;
     hearsay::client::Deadlines deadlines;
+    std::optional<hearsay::client::KnownValues> watched;
     std::chrono::steady_clock::time_point finished_told_at;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
@@ -101,7 +103,7 @@ struct hearsay_client {
     std::uint64_t repeated_from = 0;      // the first of the requests that went on with the rest
     std::uint64_t repeated_to = 0;        // the last of them
     std::string refusal;                  // an answer to one of these, if that was a no
-    std::uint64_t watch_request = 0;      // that went on watching values
+    std::uint64_t watch_request = 0;      // that went on watching values, until it is answered
     std::set<std::string> questions;      // whose end has not come
     std::size_t reached = 0;              // by the last one, or by a message to some hosts
     std::string too_old;                  // those it could not reach
@@ -146,7 +148,7 @@ struct hearsay_client {
     void open_question(const std::string& id, std::uint64_t kept_since);
     // Of a question to this handle, by all that the daemon has sent so far.
     int time_left_ms(const std::string& question);
-    void keep_values(std::string_view answer);
+    hearsay_code watch(const std::string& request);
     hearsay_code next(hearsay_item* item, int wait_ms);
     hearsay_code follow(std::string request, bool by_hand);
     // All that was given out; the daemon has it on disk then.
@@ -170,6 +172,8 @@ private:
                                        bool can_be_interrupted);
     hearsay::client::Failure listen_again(const hearsay::client::Deadline& deadline);
     void lose_questions();
+    void keep_events(std::vector<std::string> lines);
+    void note_watch_answer(std::string_view line);
     // Keeps what is there. HEARSAY_CLOSED: and nothing more will come.
     hearsay::client::Failure take_in();
     // Of the last message that has come, given out or not.

@@ -422,7 +422,10 @@ hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** v
 /* All that hosts say of these keys, patterns as of hearsay_subscribe(), comes from hearsay_next()
  * as HEARSAY_VALUE: first what there is, then each change. When the daemon was away, all comes
  * again behind a HEARSAY_GAP. A second call takes the place of the first. Of a key that several
- * hosts have set, the newest value is the first at the start, so compare their `created`. */
+ * hosts have set, the newest value is the first at the start, so compare their `created`.
+ *
+ * A value that a restarted daemon has yet to hear of comes again as it was, with "stale":true in
+ * its `line`. One that was deleted meanwhile is reported once the daemon has caught up. */
 hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, size_t count);
 
 /* ---- listening -------------------------------------------------------------------------- */

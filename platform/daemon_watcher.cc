@@ -9,6 +9,7 @@
 #include "base/installation.h"
 #include "client/replies.h"
 #include "config/text/hint.h"
+#include "os/service_log.h"
 
 namespace hearsay::platform {
 namespace {
@@ -38,6 +39,7 @@ void DaemonWatcher::advance() {
     if (fd() < 0) reconnect_.run([this] { return connect(); }, client::deadline_in(0));
     read();
     if (fd() < 0) return;
+    warn_if_giving_up();
     if (now_ >= refresh_at_ && !is_refreshing_) refresh();
     if (replies_.empty() && now_ - heard_at_ >= kPingPause)
         request(Fields().text("op", "ping"), [](std::string_view) {});
@@ -51,14 +53,33 @@ bool DaemonWatcher::connect() {
     }
     heard_at_ = refresh_at_ = now_;
     request(Fields().text("op", "events"), [](std::string_view) {});
-    request(Fields().text("op", api::Values::kOperation).texts("keys", keys_).flag("watch", true),
-            [this](std::string_view reply) {
-                if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
-                for (const api::Value& value : client::read_reply<api::Values>(reply).values)
-                    state_.take_value(value);
-            });
+    is_refreshing_ = true;  // the values come first
+    watch_values(true);
     if (on_connected) on_connected();
     return true;
+}
+
+// A daemon before 0.5.0 refuses the key "sync".
+void DaemonWatcher::watch_values(bool with_sync) {
+    Fields fields = Fields().text("op", api::Values::kOperation).texts("keys", keys_);
+    if (with_sync) fields.flag("sync", true);
+    request(fields.flag("watch", true), [this, with_sync](std::string_view reply) {
+        if (with_sync && text_at(json_member(reply, "error"), "code") == "bad_request")
+            return watch_values(false);
+        if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
+        const auto listing = client::read_reply<api::Values>(reply);
+        for (const api::Value& value : listing.values) state_.take_value(value);
+        are_values_complete_ = listing.is_complete;
+        awaits_first_sync_ = listing.is_complete == false;
+        refresh();
+    });
+}
+
+void DaemonWatcher::warn_if_giving_up() {
+    if (!epoch_ || state_.is_catching_up(now_) || !std::exchange(awaits_first_sync_, false)) return;
+    os::log_warning(
+        "hearsay: this host has not caught up with the others, and goes on without them; "
+        "see `hearsay status`");
 }
 
 void DaemonWatcher::disconnect(client::Failure why) {
@@ -104,6 +125,11 @@ void DaemonWatcher::handle_event(const client::Frame& frame) {
     if (kind == "value") {
         state_.take_value(api::read_leniently<api::Value>(frame.line));
         has_changed_ = true;
+    } else if (kind == "listing") {
+        are_values_complete_ = flag_at(frame.line, "complete");
+        if (are_values_complete_ == false) state_.take_completeness(false);
+        awaits_first_sync_ = false;
+        refresh_at_ = now_;
     } else if (kind == "message") {
         if (on_message) on_message(frame);
     } else if (kind == "asked") {
@@ -123,7 +149,10 @@ void DaemonWatcher::refresh() {
         state_.take_rules(flag_at(reply, "ok") ? client::read_reply<api::Rules>(reply)
                                                : api::Rules{});
     });
-    request(Fields().text("op", api::Members::kOperation), [this](std::string_view reply) {
+    // Rules and members are complete only if the values were so before they were asked for.
+    request(Fields().text("op", api::Members::kOperation), [this, before = are_values_complete_](
+                                                               std::string_view reply) {
+        state_.take_completeness(before == are_values_complete_ ? before : std::optional(false));
         handle_members(client::read_reply<api::Members>(reply));
     });
 }
@@ -155,11 +184,12 @@ client::Error DaemonWatcher::trouble() const {
     return {failure_.code, failure_.text.c_str(), ""};
 }
 
-bool DaemonWatcher::is_young() const { return !epoch_ || state_.is_young(now_); }
+bool DaemonWatcher::has_just_arrived() const { return !epoch_ || state_.has_just_arrived(now_); }
 
 bool DaemonWatcher::is_steady() const {
     const bool is_in_touch = state_.has_link() || !state_.has_other(HostState::alive);
-    return is_answering() && !is_young() && is_in_touch && now_ - disturbed_at_ >= kCalm;
+    return is_answering() && !state_.is_catching_up(now_) && is_in_touch &&
+           now_ - disturbed_at_ >= kCalm;
 }
 
 void DaemonWatcher::hold(const std::string& key, const std::string& text) {

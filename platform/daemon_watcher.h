@@ -37,9 +37,9 @@ public:
     // Why it is not.
     client::Error trouble() const;
     const std::string& socket() const { return socket_; }
-    // The daemon is still finding the hosts that were there before it.
-    bool is_young() const;
-    // Nothing says that the state lags: no start, stall or loss of all links a moment ago.
+    // See NetworkState. It is also true while there is no daemon.
+    bool has_just_arrived() const;
+    // Nothing says that the state lags: no catching up, and no recent stall or loss of all links.
     bool is_steady() const;
     // How long this program has stood still before the last advance(); zero below kStall.
     Span stall() const { return stall_; }
@@ -75,6 +75,8 @@ private:
     };
 
     bool connect();
+    void watch_values(bool with_sync);
+    void warn_if_giving_up();
     void disconnect(client::Failure why);
     void read();
     void handle_event(const client::Frame& frame);
@@ -96,6 +98,8 @@ private:
     std::optional<std::uint64_t> epoch_;  // there when the state is whole
     bool has_changed_ = false;
     bool is_refreshing_ = false;
+    std::optional<bool> are_values_complete_;  // the state has it after the next refresh
+    bool awaits_first_sync_ = false;
 
     Moment now_ = moment_now();
     Moment refresh_at_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/sync.h"
 #include "client/replies.h"
 #include "config/text/acl.h"
 #include "config/text/typed.h"
@@ -9,10 +10,9 @@
 namespace hearsay::platform {
 namespace {
 
-// A daemon learns members and values from its first neighbour in a fraction of this.
-constexpr Span kYouth = 2s;
-// One that has none may have missed a beacon, of which one comes every five seconds.
-constexpr Span kYouthAlone = 6s;
+// A host that has arrived makes its links and spreads its values in a fraction of this. The sync
+// state does not cover that: it is about what a neighbour had when its link opened.
+constexpr Span kArrivalTime = 2s;
 
 }  // namespace
 
@@ -20,6 +20,7 @@ NetworkState NetworkState::ask(client::Client& client, const std::vector<std::st
     NetworkState state;
     const auto reply = client::ask_for<api::Values>(client, R"("keys":)" + json_list_of(keys));
     for (const api::Value& value : reply.values) state.take_value(value);
+    state.take_completeness(reply.is_complete);
     if (state.values_.empty()) return state;
     state.ask_members(client);
     state.ask_rules(client);
@@ -90,12 +91,23 @@ bool NetworkState::has_other(HostState state) const {
     });
 }
 
-bool NetworkState::is_young(Moment now) const {
-    return now - host(self_).since < (has_link_ ? kYouth : kYouthAlone);
+bool NetworkState::has_just_arrived(Moment now) const {
+    return now - host(self_).since < (has_link_ ? kArrivalTime : Span(api::kAssumedSyncTime));
+}
+
+// A new host expects nobody and calls itself complete, although a beacon may yet find others.
+bool NetworkState::is_complete(Moment now) const {
+    if (is_complete_ == true && has_link_) return true;
+    return is_complete_ != false && !has_just_arrived(now);
+}
+
+bool NetworkState::is_catching_up(Moment now) const {
+    return !is_complete(now) && now - host(self_).since < api::kSyncPatience;
 }
 
 bool NetworkState::may_lack_values_of(const Host& other, Moment now) const {
-    return is_young(now) || (other.state == HostState::alive && now - other.since < kYouth);
+    if (other.short_key != host(self_).short_key && !is_complete(now)) return true;
+    return other.state == HostState::alive && now - other.since < kArrivalTime;
 }
 
 const std::vector<std::string>* NetworkState::roles_of(const std::string& id) const {

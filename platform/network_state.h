@@ -51,6 +51,7 @@ public:
     void take_members(const api::Members& reply);
     void take_rules(const api::Rules& reply);
     void take_value(const api::Value& value);
+    void take_completeness(std::optional<bool> of_values) { is_complete_ = of_values; }
 
     // Empty: this host is in no network.
     const std::string& self() const { return self_; }
@@ -59,9 +60,15 @@ public:
     const std::map<std::string, Host>& hosts() const { return hosts_; }
     bool has_link() const { return has_link_; }
     bool has_other(HostState state) const;
-    // The daemon is still finding the hosts that were there before it.
-    bool is_young(Moment now) const;
-    // Likewise, or that host has just arrived, and its values may follow.
+    // What the daemon has said of its values; none: it is too old to say.
+    std::optional<bool> reported_completeness() const { return is_complete_; }
+    // A host or value that is not here does not exist.
+    bool is_complete(Moment now) const;
+    // It is not complete, and api::kSyncPatience is not over.
+    bool is_catching_up(Moment now) const;
+    // The daemon is still making its first links, and its programs are still connecting.
+    bool has_just_arrived(Moment now) const;
+    // It is not complete, or that host has just arrived, and its values may follow.
     bool may_lack_values_of(const Host& other, Moment now) const;
 
     // Null: unknown, as for a host that the daemon has yet to meet. An outsider has no roles.
@@ -100,6 +107,7 @@ private:
     std::string distrust_;
     bool allows_wildcard_ = false;
     bool has_link_ = false;
+    std::optional<bool> is_complete_;
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;
     RolesBy roles_of_host_;

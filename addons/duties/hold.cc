@@ -101,6 +101,9 @@ private:
         if (why.empty()) why = contender_.obstacle();
         if (why.empty() && !all.empty() && all[0].term > 0 && all[0].run != contender_.own().run)
             why = label_of(all[0]) + " holds it" + backoff_note();
+        if (why.empty() && !lookout_.has_just_arrived() &&
+            lookout_.state().is_catching_up(moment_now()))
+            why = "this host has not caught up with the others";
         if (!why.empty()) tell("waiting: " + why);
     }
 

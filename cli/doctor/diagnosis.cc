@@ -12,8 +12,6 @@ namespace {
 // Larger datagrams are only sent where they arrive.
 constexpr unsigned kDatagramSize = 1200;
 constexpr unsigned kIpv4Headers = 28;
-// As the daemon: who has just begun to look for others is not alone yet.
-constexpr double kAloneGrace = 10;
 
 std::string text_of(const Json& object, const char* key) { return object[key].get<std::string>(); }
 bool flag_of(const Json& object, const char* key) { return object[key].get<bool>(); }
@@ -24,9 +22,7 @@ public:
 
     std::vector<Finding> run() {
         if (!facts_["network"].is_null()) {
-            const Json& alone_for = facts_["alone_for"];
-            const bool is_alone = !alone_for.is_null() && alone_for.get<double>() >= kAloneGrace;
-            findings_ = judge_firewall(facts_, local_, is_alone);
+            findings_ = judge_firewall(facts_, local_, is_reported_alone(facts_));
             interfaces();
         }
         for (Finding& finding : findings_in(api::read_leniently<api::Health>(facts_.dump())))
@@ -131,6 +127,14 @@ private:
 };
 
 }  // namespace
+
+// The first release has sentences and no codes.
+bool is_reported_alone(const Json& facts) {
+    return std::ranges::any_of(
+        findings_in(api::read_leniently<api::Health>(facts.dump())), [](const Finding& each) {
+            return each.code == "alone" || each.text.starts_with("alone for");
+        });
+}
 
 std::vector<Finding> diagnose(const Json& facts, const LocalFacts& local) {
     return Diagnosis(facts, local).run();

@@ -24,7 +24,8 @@ OnceEvents::OnceEvents(const std::string& socket, const std::string& name,
 void OnceEvents::add(const hearsay_item& event, os::Job job) {
     const std::string kind = event.event;
     // To a host that comes, all others seem to.
-    if ((kind == "member_joined" || kind == "link_up") && bids_.lookout().is_young()) return;
+    if ((kind == "member_joined" || kind == "link_up") && bids_.lookout().has_just_arrived())
+        return;
     if (waiting_.size() >= ExecPool::kWaitingMax) {
         std::fprintf(stderr, "hearsay: the queue is full; %s is left to other hosts\n",
                      job.about.c_str());

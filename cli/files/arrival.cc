@@ -34,12 +34,14 @@ std::string bar_for(std::uint64_t part, std::uint64_t all) {
            std::to_string(percent) + "%";
 }
 
-bool is_daemon_young(Client& client) try {
-    constexpr std::chrono::seconds kMeetingTime{11};  // two beacons
-    return ask_for<api::Status>(client).daemon.uptime < kMeetingTime;
+// None while the daemon is away or catching up.
+std::optional<std::uint64_t> epoch_if_caught_up(Client& client) try {
+    const auto status = ask_for<api::Status>(client);
+    if (!status.is_synced() && status.daemon.uptime < api::kSyncPatience) return std::nullopt;
+    return status.daemon.epoch;
 } catch (const Error& error) {
     if (error.code() != HEARSAY_CLOSED) throw;
-    return true;
+    return std::nullopt;
 }
 
 }  // namespace
@@ -150,14 +152,16 @@ std::string Arrival::await_own_copy(const std::string& own_key, bool is_held) co
 }
 
 // A daemon that has just started calls the hosts of its roll offline until it has met them again.
+// So that counts only if the same daemon had caught up before the hosts were asked.
 void Arrival::wait_for_unmet(const std::map<std::string, Host>& before) {
-    std::optional<bool> is_young;
+    const auto epoch_before = caught_up_epoch_;
+    bool has_asked = false;
     for (const auto& [key, was] : before) {
         const auto host = hosts_.find(key);
         if (host == hosts_.end() || host->second.state != "off" || verdict(was) != Verdict::pending)
             continue;
-        if (!is_young) is_young = is_daemon_young(visit_.client());
-        if (!*is_young) return;
+        if (!std::exchange(has_asked, true)) caught_up_epoch_ = epoch_if_caught_up(visit_.client());
+        if (caught_up_epoch_ && caught_up_epoch_ == epoch_before) return;
         host->second.state = "silent";
     }
 }

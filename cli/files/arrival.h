@@ -78,6 +78,7 @@ private:
     std::vector<Host> all() const;
 
     Visit& visit_;
+    std::optional<std::uint64_t> caught_up_epoch_;
     std::vector<std::string> to_;
     bool is_listed_ = false;  // `to_` has the keys of the live ones, so empty means none
     bool is_sealed_ = false;

@@ -143,7 +143,8 @@ class Client {
   async watch(pattern, options = {}) {
     checkOptions(options, "signal");
     const { signal } = options;
-    const stream = new Stream(this.#context, () => ({ op: "get", keys: [pattern], watch: true }), signal);
+    const request = () => ({ op: "get", keys: [pattern], watch: true, sync: true });
+    const stream = new Stream(this.#context, request, signal, "sync");
     const loop = changes(stream, await stream.start());
     return { [Symbol.asyncIterator]: () => loop, close: async () => stream.close() };
   }
@@ -228,20 +229,39 @@ class Client {
   }
 }
 
+// What a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
+const ASSUMED_SYNC_MS = 6000;
+
 /**
- * Each connection begins with a full list, of which this gives what differs from what the program knows.
+ * Its reply stands behind all values that have come by then.
+ * @param {Stream} stream
+ */
+function pingWhenAssumedSynced({ connection }) {
+  setTimeout(() => {
+    if (connection && !connection.life.signal.aborted) connection.send({ op: "ping", id: "synced" });
+  }, ASSUMED_SYNC_MS).unref();
+}
+
+/**
+ * Each connection begins with a listing, of which this gives what differs from what the program knows.
+ * A value that it lacks counts as deleted only once the daemon says that the listing is complete.
  * @param {Stream} stream @param {Frame} reply
  */
 async function *changes(stream, reply) {
   /** @type {Map<string, Value>} */
   const known = new Map();
+  /** @type {Map<string, Value>} Those that the present connection has not sent. */
+  let unconfirmed = new Map();
   const placeOf = (/** @type {Value} */ value) => `${value.host} ${value.key}`;
   try {
     for await (const { line } of stream.frames(reply)) {
       /** @type {Value[]} The newest of a key comes last, as among events. */
       const values = (line.values ?? (line.event === "value" ? [line] : [])).map(valueOf).reverse();
-      const listed = new Set(values.map(placeOf));
-      const gone = line.values ? [...known.values()].filter((old) => !listed.has(placeOf(old))) : [];
+      if (line.values) unconfirmed = new Map(known);
+      for (const value of values) unconfirmed.delete(placeOf(value));
+      if (line.values && line.complete === undefined && unconfirmed.size > 0) pingWhenAssumedSynced(stream);
+      const gone = line.complete || line.id === "synced" ? [...unconfirmed.values()] : [];
+      if (gone.length > 0) unconfirmed.clear();
       for (const value of [...gone.map((old) => ({ ...old, value: null })), ...values]) {
         const old = known.get(placeOf(value));
         if (old?.value === value.value && Number(old.since) === Number(value.since)) continue;

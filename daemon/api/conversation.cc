@@ -146,7 +146,7 @@ bool Conversation::is_full() const {
 
 bool Conversation::is_blocked() const {
     return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ || is_full() ||
-           (parked_ && saving_count_ > 0);
+           (parked_ && (saving_count_ > 0 || hub_.values().is_delayed(output_)));
 }
 
 bool Conversation::is_finished() const {
@@ -163,7 +163,7 @@ void Conversation::advance() {
         }
         const ApiReader::Step step =
             parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
-        if (must_wait_for_disk(step)) {
+        if (must_wait_for_disk(step) || delay_if_early_watch(step)) {
             parked_ = step;
             continue;
         }
@@ -189,6 +189,16 @@ void Conversation::advance() {
 bool Conversation::must_wait_for_disk(ApiReader::Step step) const {
     if (saving_count_ == 0 || step == ApiReader::Step::nothing) return false;
     return step != ApiReader::Step::request || reader_.request().op->saves != saving_;
+}
+
+// Later requests wait behind it, to keep their order. A connection is delayed only once, since its
+// channels may have thousands of watches.
+bool Conversation::delay_if_early_watch(ApiReader::Step step) {
+    if (step != ApiReader::Step::request || was_delayed_) return false;
+    const ApiRequest& request = reader_.request();
+    was_delayed_ = request.op->right == ApiRight::get && request.value_or("watch", false) &&
+                   !request.value_or("sync", false) && hub_.values().delay_until_synced(output_);
+    return was_delayed_;
 }
 
 void Conversation::handle_problem() {

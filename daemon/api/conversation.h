@@ -76,6 +76,7 @@ private:
     // Makes the channel of the request the current one. False: the request has been refused.
     bool choose_channel(const ApiRequest& request);
     bool must_wait_for_disk(ApiReader::Step step) const;
+    bool delay_if_early_watch(ApiReader::Step step);
     void handle_request();
     void reply_when_saved(const ApiRequest& request, std::string reply);
     void serve_if_allowed(const ApiRequest& request);
@@ -99,8 +100,9 @@ private:
     std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for
     std::size_t saving_count_ = 0;
-    std::optional<ApiReader::Step> parked_;  // in the reader, until they are sent
+    std::optional<ApiReader::Step> parked_;  // in the reader, until they are sent or a delay ends
     int turns_left_ = kRequestsPerTurn;
+    bool was_delayed_ = false;
     bool is_ended_ = false;
     bool is_closing_ = false;
     bool has_let_go_ = false;  // see discard_output()

@@ -66,9 +66,9 @@ void ApiHub::remove(Place place) {
     missed_before_ += subscriber.reader().missed();
 }
 
-void ApiHub::set_events(SubscriberConnection& subscriber, bool is_on) {
+void ApiHub::set_events(SubscriberConnection& subscriber, bool is_on, bool with_sync) {
     if (is_on)
-        with_events_.insert(&subscriber);
+        with_events_[&subscriber] = with_sync;
     else
         with_events_.erase(&subscriber);
 }
@@ -148,14 +148,15 @@ void ApiHub::handle_event(const gossip::Event& event) {
     messaging_.handle_event(event);
     have_rules_changed_ |=
         event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
-    if (changes_values(event.kind)) values_.note_change();
+    const bool is_sync = event.kind == gossip::EventKind::sync_changed;
+    if (is_sync || changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed ||
         event.kind == gossip::EventKind::member_recalled ||
-        event.kind == gossip::EventKind::sync_changed ||
         event.kind == gossip::EventKind::requests_missed)
         return;
-    const std::string line = event_line(event, messaging_.names(), now().wall);
-    for (SubscriberConnection* const client : with_events_) client->output().add_event(line);
+    const std::string line = event_line(event, messaging_.names(), now().wall, target_.sync());
+    for (const auto& [client, with_sync] : with_events_)
+        if (with_sync || !is_sync) client->output().add_event(line);
 }
 
 void ApiHub::serve_letters() {

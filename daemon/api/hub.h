@@ -3,7 +3,6 @@
 #include <functional>
 #include <list>
 #include <map>
-#include <set>
 
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
@@ -57,7 +56,7 @@ public:
     Place add(SubscriberConnection& subscriber, std::function<void()> check_rights);
     void remove(Place place);
     // Whether it gets the events of the operation `events`.
-    void set_events(SubscriberConnection& subscriber, bool is_on);
+    void set_events(SubscriberConnection& subscriber, bool is_on, bool with_sync = false);
     std::size_t channels_of(uid_t user) const;
     // Of all its channels, which keep the count.
     std::size_t& patterns_of(uid_t user) { return patterns_[user]; }
@@ -107,7 +106,7 @@ private:
     Publishing publishing_{
         {target_, questions(), queues(), runs_, sealed_, environment_.now, environment_.run_aside}};
     std::list<Client> clients_;  // connections, and their channels
-    std::set<SubscriberConnection*> with_events_;
+    std::map<SubscriberConnection*, bool> with_events_;  // true: also sync_changed
     std::map<uid_t, std::size_t> channels_;  // by user
     std::map<uid_t, std::size_t> patterns_;  // likewise
     RecentTopics topics_;

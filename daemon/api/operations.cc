@@ -6,6 +6,7 @@
 #include "daemon/api/answers/rights.h"
 #include "daemon/api/answers/selecting.h"
 #include "daemon/api/conversation.h"
+#include "daemon/api/lines/sync.h"
 
 namespace hearsay::host {
 namespace {
@@ -109,9 +110,10 @@ void confirm(ApiChannel& from, const ConfirmRequest& request) {
 
 struct EventsRequest : TypedRequest {
     bool on = flag("on", true);
+    bool sync = flag("sync");
 };
 void switch_events(ApiChannel& from, const EventsRequest& request) {
-    from.hub().set_events(from.subscriber(), request.on);
+    from.hub().set_events(from.subscriber(), request.on, request.sync);
     from.output().reply_result(request);
 }
 
@@ -123,7 +125,10 @@ void ping(ApiChannel& from, const ApiRequest& request) {
     from.output().reply(line);
 }
 
-void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
+void list_groups(const ApiCall& to) {
+    to.send(
+        api::Groups{to.context.use.groups(false), is_complete(to.context.target.sync().values)});
+}
 
 struct CancelRequest : TypedRequest {
     std::string question = needed_text("question");

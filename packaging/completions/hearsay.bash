@@ -209,7 +209,7 @@ _hearsay()
                 --no-start --dry-run --json"
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --delete-jobs --user --config" ;;
-        wait) choices="--members --timeout" ;;
+        wait) choices="--members --synced --timeout" ;;
         check) choices="--members --json" ;;
     esac
     local found

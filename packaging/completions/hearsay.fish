@@ -82,7 +82,7 @@ complete -c hearsay -n __hearsay_verb_is -a setup -d 'Join a network, set tags, 
 complete -c hearsay -n __hearsay_verb_is -a config -d 'Check, show and harden the configuration'
 complete -c hearsay -n __hearsay_verb_is -a rights -d 'Show what a local account may do, and why'
 complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state and shared files, for cloning'
-complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive'
+complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive, or this host has caught up'
 complete -c hearsay -n __hearsay_verb_is -a check -d 'One line for monitoring'
 complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration of the daemon'
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
@@ -219,6 +219,7 @@ end
 complete -c hearsay -n '__hearsay_verb_is get' -l raw -d 'Values and nothing else'
 complete -c hearsay -n '__hearsay_is_behind key' -a show -d 'The public key'
 complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'
+complete -c hearsay -n '__hearsay_verb_is wait' -l synced -d 'Until this host has caught up'
 complete -c hearsay -n '__hearsay_verb_is wait' -l timeout -x -a '10s 30s 1min'
 complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when fewer are alive'
 

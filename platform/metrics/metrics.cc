@@ -96,6 +96,9 @@ void write_self(Page& page, const api::Status& status) {
     page.gauge("members", "Members this host knows, itself included, by state.");
     for (const auto& [state, count] : status.members.by_state())
         page.sample(count, {{"state", name_of(state)}});
+    if (status.sync)
+        write_figures(page, {{status.is_synced(), "synced",
+                              "1 when this host has caught up with the others."}});
 }
 
 void write_findings(Page& page, const api::Status& status) {

@@ -48,8 +48,10 @@ void NamesFile::restore() {
 }
 
 void NamesFile::advance() {
-    if (!lookout_.is_answering() || lookout_.is_young()) return;
     const Moment now = moment_now();
+    if (!lookout_.is_answering()) return;
+    // A first file would deny names that are about to be known. Local ones cannot wait for long.
+    if (lookout_.has_just_arrived() && !lookout_.state().is_complete(now)) return;
     if (lookout_.take_changed() || table_.has_grace()) {
         std::string lines = table_.update(lookout_.state(), now);
         if (lines != lines_) renew_at_ = now;

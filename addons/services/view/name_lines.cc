@@ -53,6 +53,14 @@ std::string NameLines::update(const NetworkState& picture, Moment now) {
         }
     }
     for (auto& [instance, entry] : before) {
+        if (entries_.contains(instance)) continue;
+        const bool is_own = instance.second == picture.host(picture.self()).short_key;
+        const bool is_down = patience.contains(instance) && patience[instance] == Span{};
+        if (!is_down && (is_own ? picture.has_just_arrived(now) : picture.is_catching_up(now))) {
+            entry.unknown_since = entry.unknown_since.value_or(now);
+            entries_[instance] = std::move(entry);
+            continue;
+        }
         if (healthy.contains(instance.first)) continue;
         if (!patience.contains(instance) &&
             may_reappear(picture, instance.second, entry.own_epoch != own_epoch, now))

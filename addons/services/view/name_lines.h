@@ -12,9 +12,11 @@ namespace hearsay::services {
 // While a program restarts, the health of an instance is unknown. If the service has other healthy
 // instances, it is dropped at once. Otherwise its lines stay for kGrace, and until a first check
 // that is under way has had its time: an address that worked a moment ago is better than none.
+// While this host catches up, an instance is dropped only if it is known to be down.
 class NameLines {
 public:
-    // systemd restarts a unit within 2 s, and a daemon finds its neighbours within 6 s.
+    // For the instance's host: systemd restarts a unit within 2 s, and a daemon is found within 6
+    // s.
     static constexpr Span kGrace = 10s;
 
     // Takes the lines that an earlier process has written for those of healthy instances.

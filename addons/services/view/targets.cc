@@ -25,7 +25,7 @@ std::optional<Endpoint> target_address(const Offer& offer) {
 
 void TargetList::update(const NetworkState& picture,
                         const std::optional<std::set<std::string>>& expected, Moment now) {
-    const bool is_blind = picture.is_young(now) || (!expected && !picture.has_link());
+    const bool is_blind = picture.is_catching_up(now) || (!expected && !picture.has_link());
     const auto is_expected = [&](const std::string& id) {
         if (picture.is_outsider(id)) return false;
         return is_blind || (expected ? expected->contains(id) : picture.hosts().contains(id));
@@ -54,7 +54,7 @@ void TargetList::update(const NetworkState& picture,
     }
     const bool is_cut_off = expected && expected->size() > picture.hosts().size() &&
                             picture.hosts().size() == 1 && targets_.empty();
-    is_complete_ |= !picture.is_young(now) && !is_cut_off;
+    is_complete_ |= !picture.is_catching_up(now) && !is_cut_off;
 }
 
 std::string TargetList::json(std::string_view service) const {

@@ -61,11 +61,18 @@ func (h *held) Close() error {
 	return nil
 }
 
+// assumedSyncTime is what a daemon before 0.5.0 is given to catch up, since it cannot say when it
+// has. It is the same in api/sync.h.
+const assumedSyncTime = 6 * time.Second
+
 // Watch delivers the current values and then each change, also those during a daemon restart.
+// A deletion during a restart is delivered once the daemon has caught up with the other hosts.
 type Watch struct {
 	stream stream
 	items  chan Value
 	known  map[place]Value
+	// unconfirmed has those of known that the present connection has not sent.
+	unconfirmed map[place]Value
 }
 
 type place struct{ key, host string }
@@ -73,8 +80,8 @@ type place struct{ key, host string }
 // Watch follows the values whose keys match a pattern.
 func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
 	w := &Watch{items: make(chan Value), known: map[place]Value{}}
-	w.stream = stream{client: c, handle: w.handle, request: func() request {
-		return request{"op": "get", "keys": []string{pattern}, "watch": true}
+	w.stream = stream{client: c, handle: w.handle, optional: "sync", request: func() request {
+		return request{"op": "get", "keys": []string{pattern}, "watch": true, "sync": true}
 	}}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
@@ -91,14 +98,22 @@ func (w *Watch) Close() error {
 	return nil
 }
 
-func (w *Watch) handle(_ *conn, f *frame) error {
+func (w *Watch) handle(on *conn, f *frame) error {
 	switch f.Event {
-	case "":
-		var reply struct{ Values []Value }
-		if err := f.decode(&reply); err != nil {
+	case "", "listing":
+		var listing struct {
+			Values   []Value
+			Complete *bool
+		}
+		if err := f.decode(&listing); err != nil {
 			return err
 		}
-		return w.catchUp(reply.Values)
+		if listing.Values != nil {
+			return w.catchUp(on, listing.Values, listing.Complete)
+		}
+		if listing.Complete == nil || *listing.Complete { // nil in the reply to catchUp's ping
+			return w.deleteUnconfirmed()
+		}
 	case "lagged":
 		return errResume
 	case "value":
@@ -117,17 +132,23 @@ func (w *Watch) handle(_ *conn, f *frame) error {
 	return nil
 }
 
-// catchUp tells how a full list differs from what the program knows. The newest value of a key
+// catchUp tells how a listing differs from what the program knows. The newest value of a key
 // comes last, as it would among events.
-func (w *Watch) catchUp(values []Value) error {
-	listed := map[place]bool{}
-	for _, value := range values {
-		listed[place{value.Key, value.HostID}] = true
-	}
+func (w *Watch) catchUp(on *conn, values []Value, complete *bool) error {
+	w.unconfirmed = map[place]Value{}
 	for at, old := range w.known {
-		if !listed[at] {
-			values = append(values, Value{Key: old.Key, HostID: old.HostID, Host: old.Host, Deleted: true})
+		w.unconfirmed[at] = old
+	}
+	for _, value := range values {
+		delete(w.unconfirmed, place{value.Key, value.HostID})
+	}
+	if complete != nil && *complete {
+		if err := w.deleteUnconfirmed(); err != nil {
+			return err
 		}
+	} else if complete == nil && len(w.unconfirmed) > 0 {
+		// Its reply stands behind all values that have come by then.
+		time.AfterFunc(assumedSyncTime, func() { _ = on.send(on.ctx, request{"op": "ping"}, nil) })
 	}
 	for i := len(values) - 1; i >= 0; i-- {
 		if err := w.tell(values[i]); err != nil {
@@ -137,8 +158,18 @@ func (w *Watch) catchUp(values []Value) error {
 	return nil
 }
 
+func (w *Watch) deleteUnconfirmed() error {
+	for _, old := range w.unconfirmed {
+		if err := w.tell(Value{Key: old.Key, HostID: old.HostID, Host: old.Host, Deleted: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (w *Watch) tell(value Value) error {
 	at := place{value.Key, value.HostID}
+	delete(w.unconfirmed, at)
 	old, isKnown := w.known[at]
 	if value.Deleted {
 		delete(w.known, at)

@@ -8,40 +8,91 @@ import threading
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from ._connection import _Connection, _this_process
 from ._errors import Error, _log
-from ._feed import _AsyncListener, _Feed, _Listener
-from ._protocol import ANSWER_TIMEOUT, _words
+from ._feed import _AsyncListener, _Feed, _Listener, _Missing
+from ._protocol import ANSWER_TIMEOUT, _line_of, _words
 from ._records import Value, _value_of
+
+# Seconds that a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
+_ASSUMED_SYNC_TIME = 6.0
 
 
 class _Watch(_Feed[Value]):
-    """What Values and AsyncValues share."""
+    """What Values and AsyncValues share. Only a complete listing shows that a value was deleted."""
 
     def __init__(self, keys: Iterable[str], path: str | None = None,
                  timeout: float = ANSWER_TIMEOUT) -> None:
         self._known: dict[tuple[str, str], Value] = {}
+        self._unconfirmed: set[tuple[str, str]] = set()  # of those, by the present connection
+        self._asks_for_sync = True
         request: dict[str, Any] = {"op": "get", "watch": True}
         if wanted := _words(keys):
             request["keys"] = wanted
         super().__init__(request, _values_in, path, timeout, True)
 
+    def _request_now(self) -> dict[str, Any]:
+        self._asks_for_sync = True
+        return {**self._request, "sync": True}
+
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
-        has_one = super()._take(taken, wants_reply)
-        if has_one and isinstance(taken[0], Value):
-            self._known[taken[0].key, taken[0].host] = taken[0]
-        return has_one
+        with self._lock if self._process == _this_process() else self._new_lock():
+            while super()._take(taken, wants_reply):
+                if not isinstance(taken[0], Value) or self._note_value(taken[0]):
+                    return True
+                taken.clear()
+        return False
+
+    def _note_value(self, value: Value) -> bool:
+        """False: it only confirms what the program knew before the daemon restarted."""
+        place = value.key, value.host
+        is_news = place not in self._unconfirmed or self._known[place] != value
+        self._unconfirmed.discard(place)
+        if value.value is None:
+            self._known.pop(place, None)
+        else:
+            self._known[place] = value
+        return is_news
+
+    def _has_noted(self, item: _Missing | dict[str, Any]) -> bool:
+        if isinstance(item, dict):
+            if "event" in item or item.get("id") == "synced":
+                if item.get("complete", True):
+                    self._give(self._deletions(self._unconfirmed))
+                return False
+            if self._asks_for_sync and item.get("error", {}).get("code") == "bad_request":  # an older daemon
+                self._asks_for_sync = False
+                _send_if_open(self._connection, self._request)
+                return False
+        return super()._has_noted(item)
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
-        """Gives what is new: after a restart of the daemon that is what has changed meanwhile."""
         super()._note_reply(reply)
-        now = {(value.key, value.host): value for value in map(_value_of, reply["values"])}
-        gone = [dataclasses.replace(old, value=None) for place, old in self._known.items()
-                if old.value is not None and place not in now]
-        news = [value for place, value in now.items() if self._known.get(place) != value]
-        news = sorted(reversed(news), key=lambda value: value.key)  # the newest of a key last, as among changes
-        if self._connection is not None:
-            for value in reversed(gone + news):
-                self._connection.put_back(value)
+        # The newest of a key comes last, as among changes.
+        listed = sorted(map(_value_of, reversed(reply["values"])), key=lambda value: value.key)
+        self._unconfirmed = set(self._known)
+        missing = self._unconfirmed - {(value.key, value.host) for value in listed}
+        self._give(self._deletions(missing) + listed if reply.get("complete") else listed)
+        if missing and "complete" not in reply:
+            # Its reply stands behind all values that have come by then, however slowly the program reads.
+            ping = {"op": "ping", "id": "synced"}
+            timer = threading.Timer(_ASSUMED_SYNC_TIME, _send_if_open, (self._connection, ping))
+            timer.daemon = True
+            timer.start()
+
+    def _deletions(self, places: Iterable[tuple[str, str]]) -> list[Value]:
+        return [dataclasses.replace(self._known[place], value=None) for place in sorted(places)]
+
+    def _give(self, values: list[Value]) -> None:
+        if (connection := self._connection) is not None:
+            for value in reversed(values):
+                connection.put_back(value)
+
+
+def _send_if_open(connection: _Connection | None, request: dict[str, Any]) -> None:
+    if connection is not None:
+        with contextlib.suppress(Error):  # its reader finds that it has ended
+            connection.send(_line_of(request), 0)
 
 
 class Values(_Watch, _Listener[Value]):
@@ -118,4 +169,4 @@ def _hold_request(key: str, value: str) -> dict[str, Any]:
 def _values_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
     if line.get("event") == "value":
         return [_value_of(line)]
-    return [line] if "ok" in line else []
+    return [line] if "ok" in line or line.get("event") == "listing" else []

@@ -5,6 +5,7 @@
 #include "api/rules.h"
 #include "config/text/hint.h"
 #include "config/validate.h"
+#include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/messaging/hosts/known_hosts.h"
 #include "daemon/messaging/hosts/members.h"
@@ -174,6 +175,7 @@ void Answer::rules(const RulesRequest& keys) {
         std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
     }
     api::Rules reply = rules_of(keeping);
+    reply.is_complete = is_complete(target_.sync().access);
     if (const NetworkTrust& trust = target_.trust(); !trust.changed_by.empty()) {
         reply.untrusted = sentence_of(untrusted_finding(trust));
         reply.allows_wildcard = trust.allows_wildcard();

@@ -6,6 +6,7 @@
 #include "api/kept.h"
 #include "config/text/typed.h"
 #include "daemon/api/lines/message.h"
+#include "daemon/api/lines/sync.h"
 #include "daemon/gossip/told/headers.h"
 #include "daemon/messaging/hosts/addressing.h"
 #include "daemon/messaging/hosts/labels.h"
@@ -266,7 +267,7 @@ void answer_kept(const ApiCall& to, const KeptRequest& request) {
         known.emplace(to.context.target);
     const crypto::NodeId& self = expected.snapshot().self;
     std::size_t room = kKeptPayloadsMax;
-    api::Kept reply{all.size(), {}};
+    api::Kept reply{all.size(), {}, is_complete(to.context.target.sync().kept)};
     for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
         api::KeptMessage& entry = reply.messages.emplace_back(kept_entry(kept, expected, known));
         add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);

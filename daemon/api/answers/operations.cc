@@ -9,6 +9,7 @@
 #include "daemon/api/answers/doctor.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/tags.h"
+#include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/messaging/hosts/members.h"
 #include "daemon/node/delivery_findings.h"
@@ -60,7 +61,11 @@ void change_tags(const ApiCall& to, Tags tags, Tags persistent) {
 
 }  // namespace
 
-void answer_members(const ApiCall& to) { to.send(members_of(to.context.target.snapshot())); }
+void answer_members(const ApiCall& to) {
+    api::Members reply = members_of(to.context.target.snapshot());
+    reply.is_complete = is_complete(to.context.target.sync().members);
+    to.send(reply);
+}
 
 void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.snapshot())); }
 
@@ -78,6 +83,7 @@ void answer_status(const ApiCall& to) {
     const auto components = component_states(context);
     api::Status status = status_of(facts, context.target.config().flood, context.now);
     status.rates = context.rates.until(facts.snapshot.counters, context.now);
+    status.sync = listed_sync(context.target.sync());
     status.local_use = context.use.counts;
     status.groups = context.use.groups(true);
     status.queues = visible_queues(to);

@@ -3,11 +3,13 @@
 #include "api/json/writer.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/lines/message.h"
+#include "daemon/api/lines/sync.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
 
-std::string event_line(const gossip::Event& event, MemberNames& names, WallTime at) {
+std::string event_line(const gossip::Event& event, MemberNames& names, WallTime at,
+                       const gossip::SyncStatus& sync) {
     using Names = MemberNames::Names;
     std::string line;
     JsonWriter json(line);
@@ -26,6 +28,8 @@ std::string event_line(const gossip::Event& event, MemberNames& names, WallTime 
     event.at.is_dialable() ? json.text(config::to_text(event.at)) : json.null();
     if (event.kind == gossip::EventKind::withdrawn)
         json.key("message").text(message_id_text(event.id));
+    if (event.kind == gossip::EventKind::sync_changed)
+        json.key("sync").raw(api::to_json(listed_sync(sync)));
     const bool is_loss = event.kind == gossip::EventKind::messages_missed;
     if (is_loss) {
         json.key("messages").number(event.missed.messages);

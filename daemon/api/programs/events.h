@@ -7,6 +7,7 @@
 namespace hearsay::host {
 
 // As the operation `events` sends it, with its newline.
-std::string event_line(const gossip::Event& event, MemberNames& names, WallTime at);
+std::string event_line(const gossip::Event& event, MemberNames& names, WallTime at,
+                       const gossip::SyncStatus& sync);
 
 }  // namespace hearsay::host

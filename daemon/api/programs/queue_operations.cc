@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/gossip/told/headers.h"
 #include "daemon/messaging/hosts/known_hosts.h"
@@ -60,6 +61,7 @@ std::optional<ApiError> refuse_order(const CreateQueueRequest& request) {
 
 void QueueOperations::list(const TypedRequest& request, Output& output) {
     api::Queues listed = queues_.list();
+    listed.is_complete = is_complete(node_.sync().values);
     output.caller().hide_errors(listed.queues);
     reply_with(request, output, [&](JsonWriter& json) { api::write_fields(json, listed); });
 }

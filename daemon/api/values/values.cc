@@ -5,7 +5,9 @@
 
 #include "api/names.h"
 #include "api/service_record.h"
+#include "base/deadline.h"
 #include "config/text/acl.h"
+#include "daemon/api/lines/sync.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -15,6 +17,9 @@ using namespace std::chrono_literals;
 
 // Before somebody who reads slowly is told again.
 constexpr Duration kReaderPause = 100ms;
+
+// Well below the five seconds for which the C library waits for a reply.
+constexpr Duration kWatchDelayMax = 2s;
 
 // A quarter of gossip::Board's bounds for one host, and the time for which it keeps an unset key.
 constexpr std::size_t kRestrictedKeysMax = 64;
@@ -161,18 +166,27 @@ void Values::get(const GetRequest& request, Output& client) {
         return client.reply_error(request, *error);
     const auto values = find_values(node_, wanted, client.caller());
     api::Values found;
+    found.is_complete = is_complete(node_.sync().values);
     found.is_clock_skewed = node_.status().is_clock_skewed;
     if (found.is_clock_skewed && values.empty() && !request.watch)
         return client.reply_result(request, refusals::kClockSkewedForReading);
     found.warnings =
         client.caller().warn_of_missed(ApiRight::get, request.keys.value_or(api::Texts{"*"}));
     for (const gossip::Value* value : values) found.values.push_back(listed_value(*value, names_));
-    if (request.watch) watchers_[&client].watch(std::move(wanted), values);
+    if (request.watch)
+        watchers_[&client].watch(std::move(wanted), values,
+                                 request.sync ? found.is_complete : std::nullopt);
     std::string line;
     ApiReply reply(line, request.id, true);
     api::write_fields(reply.json(), found);
     reply.end();
     client.reply(line);
+}
+
+bool Values::delay_until_synced(Output& connection) {
+    if (!is_catching_up(node_.sync().values)) return false;
+    delayed_[&connection] = now_().monotonic + kWatchDelayMax;
+    return true;
 }
 
 std::vector<std::string> Values::watched_by(Output& client) const {
@@ -192,6 +206,7 @@ void Values::stop_watching(Output& client) {
 
 void Values::remove(Output& client) {
     stop_watching(client);
+    delayed_.erase(&client);
     for (auto& [key, holders] : holders_) {
         if (holders.back().client == &client) released_.push_back(key);
         forget(holders, client);
@@ -199,14 +214,26 @@ void Values::remove(Output& client) {
     std::erase_if(holders_, [](const auto& entry) { return entry.second.empty(); });
 }
 
+std::optional<Instant> Values::next_deadline() const {
+    std::optional<Instant> next = tell_again_at_;
+    for (const auto& [connection, until] : delayed_) next = earliest(until, next);
+    return next;
+}
+
 bool Values::has_work() const {
-    return !released_.empty() || has_changed_ ||
-           (tell_again_at_ && *tell_again_at_ <= now_().monotonic);
+    const auto due = next_deadline();
+    return !released_.empty() || has_changed_ || (due && *due <= now_().monotonic);
 }
 
 void Values::serve() {
     for (const std::string& key : std::exchange(released_, {})) pass_on(key);
     const Instant now = now_().monotonic;
+    for (const auto& [connection, until] : std::exchange(delayed_, {})) {
+        if (now < until && is_catching_up(node_.sync().values))
+            delayed_[connection] = until;
+        else
+            connection->wake();
+    }
     if (tell_again_at_ && *tell_again_at_ <= now) {
         std::erase_if(behind_, [&](Output* client) {
             return watchers_.at(client).tell(node_, names_, *client);

@@ -22,6 +22,7 @@ struct UnsetRequest : TypedRequest {
 struct GetRequest : TypedRequest {
     List keys = list("keys");
     bool watch = flag("watch");
+    bool sync = flag("sync");
 };
 
 // Serves `set`, `unset` and `get`, and knows which connection holds or watches which value.
@@ -33,6 +34,11 @@ public:
     void set(const SetRequest& request, Output& client);
     void unset(const UnsetRequest& request, Output& client);
     void get(const GetRequest& request, Output& client);
+
+    // Programs before 0.5.0 take a value that a watch's first reply lacks for deleted. If the node
+    // is catching up, this returns true, and the connection is delayed until serve() wakes it.
+    bool delay_until_synced(Output& connection);
+    bool is_delayed(Output& connection) const { return delayed_.contains(&connection); }
 
     // The patterns and keys that it needs the right for.
     std::vector<std::string> watched_by(Output& client) const;
@@ -46,7 +52,7 @@ public:
     bool has_work() const;
     // Not while the node delivers.
     void serve();
-    std::optional<Instant> next_deadline() const { return tell_again_at_; }
+    std::optional<Instant> next_deadline() const;
 
 private:
     struct Holder {
@@ -76,6 +82,7 @@ private:
     // By restricted user: when each key that it has set was last seen to stand.
     std::map<uid_t, std::map<std::string, Instant>> written_;
     std::map<Output*, WatchedValues> watchers_;
+    std::map<Output*, Instant> delayed_;  // and until when at most
     bool has_changed_ = false;
     std::set<Output*> behind_;  // watchers that had no room
     std::optional<Instant> tell_again_at_;

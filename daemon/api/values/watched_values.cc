@@ -4,6 +4,7 @@
 
 #include "api/json/writer.h"
 #include "api/names.h"
+#include "daemon/api/lines/sync.h"
 
 namespace hearsay::host {
 
@@ -36,7 +37,9 @@ api::Value listed_value(const gossip::Value& value, MemberNames& names) {
             .is_held = value.is_held};
 }
 
-void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told) {
+void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told,
+                          std::optional<bool> was_complete) {
+    was_complete_ = was_complete;
     wanted_ = std::move(wanted);
     told_.clear();
     for (const gossip::Value* value : told) told_[{value->host, value->key}] = told_of(*value);
@@ -81,6 +84,18 @@ bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& rea
         if (!hand(gone)) return false;
         told = told_.erase(told);
     }
+    // Last, so that the reader has every value before it concludes that the others are gone.
+    return tell_completeness(is_complete(target.sync().values), reader);
+}
+
+bool WatchedValues::tell_completeness(bool is_now_complete, Output& reader) {
+    if (!was_complete_ || *was_complete_ == is_now_complete) return true;
+    std::string line;
+    JsonWriter json(line);
+    json.begin_object().key("event").text("listing");
+    json.key("complete").flag(is_now_complete).end_object();
+    if (!reader.hand(line + '\n', {})) return false;
+    was_complete_ = is_now_complete;
     return true;
 }
 

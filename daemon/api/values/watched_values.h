@@ -18,7 +18,9 @@ api::Value listed_value(const gossip::Value& value, MemberNames& names);
 // Values that one connection watches, and what it has been told of them.
 class WatchedValues {
 public:
-    void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told);
+    // `was_complete`: what the reply has said, if the reader wants to hear when that changes.
+    void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told,
+               std::optional<bool> was_complete);
     // Its patterns, and the keys of the values that it has been told of.
     std::vector<std::string> subjects() const;
     std::size_t count_told() const { return told_.size(); }
@@ -31,7 +33,10 @@ private:
     using Told = std::pair<std::uint64_t, std::string>;
     static Told told_of(const gossip::Value& value) { return {value.since_ms, value.text}; }
 
+    bool tell_completeness(bool is_now_complete, Output& reader);
+
     TopicPatterns wanted_;
+    std::optional<bool> was_complete_;
     std::map<Place, Told> told_;
 };
 

@@ -256,6 +256,11 @@ static void revoke_first(hearsay_client* client, const char* queue) {
 
 // NOLINTEND(clang-analyzer-security.insecureAPI.*)
 
+static void watch(const char* pattern) {
+    hearsay_set_reconnect(reader, 1);
+    report(reader, hearsay_watch(reader, &pattern, 1));
+}
+
 static void print_change(void) {
     hearsay_item item = {.kind = HEARSAY_EVENT};
     while (item.kind != HEARSAY_VALUE)
@@ -299,7 +304,7 @@ static int obey_queues_and_values(hearsay_client* client, const char* verb, cons
     else if (strcmp(verb, "hold") == 0)
         report(client, hearsay_set(client, first, second, &held));
     else if (strcmp(verb, "watch") == 0)
-        report(reader, hearsay_watch(reader, &first, 1));
+        watch(first);
     else if (strcmp(verb, "change") == 0)
         print_change();
     else if (strcmp(verb, "spawn") == 0)

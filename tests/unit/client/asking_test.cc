@@ -193,7 +193,21 @@ TEST_CASE("what a handle answers, watches and holds goes on when the daemon is b
     CHECK(again ==
           std::vector<std::string>{R"("op":"answer","topics":["load"]})",
                                    R"("op":"set","key":"a","value":"b","while_connected":true})",
-                                   R"("op":"get","watch":true,"keys":["db*"]})"});
+                                   R"("op":"get","watch":true,"keys":["db*"],"sync":true})"});
+}
+
+TEST_CASE("a message says whether it is out of order") {
+    FakeDaemon daemon([](FakeConnection& connection) {
+        connection.send(R"({"event":"messages","messages":[{"id":"u/1","out_of_order":true},)"
+                        R"({"id":"v/1"}],"sizes":[0,0]})"
+                        "\n");
+    });
+    Client client;
+    client.connect(daemon.path());
+    for (const bool is_late : {true, false}) {
+        REQUIRE(client.next(5000));
+        CHECK(client.is_out_of_order() == is_late);
+    }
 }
 
 TEST_CASE("a value is text or nothing, and an older daemon is named as the cause") {

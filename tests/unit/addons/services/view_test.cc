@@ -139,6 +139,21 @@ TEST_CASE_METHOD(Names, "names: a new process goes on from the lines of the last
     CHECK(lines() == kLinesOfA);
 }
 
+TEST_CASE_METHOD(Names, "names: other hosts' instances stay while this host catches up") {
+    offer("s");
+    offer("a");
+    const std::string all = lines();
+    members = {{"s", {"alive", 2, 0}}};
+    values.clear();
+    offer("s");
+    NetworkState state = picture();
+    state.take_completeness(false);
+    CHECK(table.update(state, moment_now() + 7s) == all);
+    CHECK(table.update(state, moment_now() + 35s) == all);
+    CHECK(table.has_grace());
+    CHECK(kLinesOfA + table.update(state, moment_now() + 46s) == all);
+}
+
 struct Scraped : Network {
     TargetList list;
     std::set<std::string> expected{"s", "a", "b"};

@@ -1,0 +1,56 @@
+#include "client/known_values.h"
+
+#include <utility>
+
+#include "api/json/reader.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string value_event(const std::string& object, const std::string& more_members = "") {
+    return R"({"event":"value",)" + more_members + object.substr(1);
+}
+
+std::string deletion_event(api::Value value) {
+    value.text.reset();
+    return value_event(api::to_json(value));
+}
+
+}  // namespace
+
+std::vector<std::string> KnownValues::take_reply(std::string_view reply) {
+    const auto listing = api::read_leniently<api::Values>(reply);
+    // An older daemon never says that a value is gone for good.
+    if (!listing.is_complete.has_value()) known_.clear();
+    unconfirmed_.clear();
+    for (const auto& [place, value] : known_) unconfirmed_.insert(place);
+    std::vector<std::string> lines;
+    for (const api::Value& value : listing.values) {
+        unconfirmed_.erase({value.key, value.host});
+        lines.push_back(value_event(value.json));
+    }
+    for (const Place& place : unconfirmed_)
+        lines.push_back(listing.is_complete == true
+                            ? deletion_event(known_.at(place))
+                            : value_event(api::to_json(known_.at(place)), R"("stale":true,)"));
+    return lines;
+}
+
+std::vector<std::string> KnownValues::take_event(std::string_view line) {
+    const std::string kind = text_at(line, "event");
+    std::vector<std::string> lines;
+    if (kind == "listing" && flag_at(line, "complete")) {
+        for (const Place& place : unconfirmed_) lines.push_back(deletion_event(known_.at(place)));
+    } else if (kind == "value" && !flag_at(line, "stale")) {
+        auto value = api::read_leniently<api::Value>(line);
+        const Place place{value.key, value.host};
+        unconfirmed_.erase(place);
+        if (value.text)
+            known_[place] = std::move(value);
+        else
+            known_.erase(place);
+    }
+    return lines;
+}
+
+}  // namespace hearsay::client
