@@ -55,10 +55,14 @@ add_executable(sim_programs EXCLUDE_FROM_ALL)
 hearsay_test_sources(sim_programs)
 foreach(NAME sim_tests sim_programs)
   target_sources(${NAME} PRIVATE programs/programs_test.cc programs/cases_test.cc
-    programs/requests_test.cc programs/routes_test.cc programs/positions_test.cc programs/catch_up_test.cc)
+    programs/requests_test.cc programs/routes_test.cc programs/positions_test.cc programs/catch_up_test.cc
+    programs/judge_test.cc)
   target_link_libraries(${NAME} PRIVATE sim_stories hearsay_catch)
   hearsay_link_first(${NAME} hearsay_gossip sim_world sim_load hearsay_messaging sim_stories)
 endforeach()
+
+add_test(NAME exemptions COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/exemptions_test.py")
+set_tests_properties(exemptions PROPERTIES LABELS source)
 
 # Durable queues, on those daemons.
 file(GLOB QUEUE_SOURCES CONFIGURE_DEPENDS queues/*.cc)

@@ -1,6 +1,7 @@
 #include <iostream>
 
 #include "tests/catch.h"
+#include "tests/sim/load/check_shares.h"
 #include "tests/sim/load/load_plan.h"
 
 namespace hearsay::sim {
@@ -8,6 +9,7 @@ namespace hearsay::sim {
 // Goal: no silent loss. Workload says who is owed what, and LoadPlan when a gap is no excuse.
 TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim][invariant]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO(replay_hint(seed) << " '[invariant]'");
         LoadPlan plan(seed);
@@ -17,7 +19,9 @@ TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim
                       << violation.value_or("ok") << std::endl;
         INFO(plan.describe() << violation.value_or(""));
         CHECK_FALSE(violation.has_value());
+        exemptions += plan.exemptions();
     }
+    check_shares(exemptions, count >= 6);
 }
 
 }  // namespace hearsay::sim

@@ -108,6 +108,7 @@ void ChurnAudit::check_lists() {
 
 ChurnAudit::Violations ChurnAudit::finish() {
     if (const auto silent = workload_.settle(30s)) violate("delivery", *silent);
+    exemptions_ = workload_.exemptions();
     check_lists();
     check_failures();
     check_gaps();
@@ -183,20 +184,24 @@ void ChurnAudit::check_delays() {
     for (const Workload::Message& message : workload_.messages()) {
         const Span span{message.offered_at - kWarmUp, message.offered_at + kDelayOfManyMax + path};
         const Flow& flow = workload_.flow_of(message);
-        if (was_disturbed(flow.publisher, span)) continue;
-        if (slowed_.from <= message.offered_at && message.offered_at < slowed_.until) continue;
+        const bool is_publisher_disturbed = was_disturbed(flow.publisher, span);
+        const bool is_slowed =
+            slowed_.from <= message.offered_at && message.offered_at < slowed_.until;
         const bool are_many = faults_within({span.from - kAftermath, span.until}) > 1;
         const Duration limit = (are_many ? kDelayOfManyMax : kDelayMax) + path;
         if (flow.lifetime <= limit) continue;
         for (std::size_t node = 0; node < hosts_.size(); ++node) {
-            if (!Workload::is_wanted_by(message, node) || was_disturbed(node, span)) continue;
+            if (!Workload::is_wanted_by(message, node)) continue;
+            Exemption exemption = is_slowed ? Exemption::slow_host : Exemption::none;
+            if (is_publisher_disturbed || was_disturbed(node, span))
+                exemption = Exemption::no_bystander;
             const auto at = network_.ledger().first_delivery(message.id, node);
             const Duration delay = at.value_or(network_.time()) - message.offered_at;
-            if (delay > limit && delay <= kDelayOfManyMax + path &&
+            if (exemption == Exemption::none && delay > limit && delay <= kDelayOfManyMax + path &&
                 (had_one_hub(node, span.from) || had_one_hub(flow.publisher, span.from)))
                 continue;
-            if (!are_many) delay_max_ = std::max(delay_max_, delay);
-            if (delay > limit)
+            if (exemption == Exemption::none && !are_many) delay_max_ = std::max(delay_max_, delay);
+            if (exemptions_.judge(Check::delay, exemption, delay > limit))
                 violate("delay", flow.topic + " of " + network_.node(flow.publisher).name() +
                                      ", offered at " + time_text(message.offered_at) +
                                      (at ? ", takes " + std::to_string(delay / 1ms) + " ms to "

@@ -52,6 +52,7 @@ public:
     // Undisturbed for at least so long.
     bool is_steady(std::size_t node, Duration for_at_least = {}) const;
     Violations finish();
+    const ExemptionCounts& exemptions() const { return exemptions_; }
     Duration delay_max() const { return delay_max_; }
 
 private:
@@ -89,6 +90,7 @@ private:
     Instant lists_checked_at_;
     Duration delay_max_{};
     Violations violations_;
+    ExemptionCounts exemptions_;
 };
 
 }  // namespace hearsay::sim

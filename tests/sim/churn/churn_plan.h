@@ -20,6 +20,7 @@ public:
     // The names of the episodes that took place, and of all that there are.
     const std::set<std::string>& episodes() const { return episodes_; }
     static std::set<std::string> all_episodes();
+    ExemptionCounts exemptions() const { return audit_ ? audit_->exemptions() : ExemptionCounts{}; }
 
 private:
     // False: the network has no hosts that fit.

@@ -3,12 +3,14 @@
 
 #include "tests/catch.h"
 #include "tests/sim/churn/churn_plan.h"
+#include "tests/sim/load/check_shares.h"
 
 namespace hearsay::sim {
 
 TEST_CASE("under churn lists are true, and messages arrive soon or are reported", "[sim][churn]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
     std::set<std::string> episodes;
+    ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO(replay_hint(seed) << " '[churn]'");
         ChurnPlan plan(seed);
@@ -21,7 +23,9 @@ TEST_CASE("under churn lists are true, and messages arrive soon or are reported"
         INFO(plan.describe() << violations);
         CHECK(violations.empty());
         episodes.insert(plan.episodes().begin(), plan.episodes().end());
+        exemptions += plan.exemptions();
     }
+    check_shares(exemptions, count >= 6);
     if (count >= 16) CHECK(episodes == ChurnPlan::all_episodes());
 }
 

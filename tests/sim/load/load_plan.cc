@@ -193,6 +193,7 @@ std::optional<std::string> LoadPlan::run() try {
     // A host that stays alone after a crash is owed nothing, which must not pass for success.
     if (!violation && !network.run_until([&] { return network.is_connected(); }, kSettleLimit))
         violation = "the network never reconnected";
+    exemptions_ = workload.exemptions();
     text_ << workload.summary();
     return violation ? violation : workload.flapping();
 } catch (const std::runtime_error& breach) {

@@ -19,6 +19,7 @@ public:
     std::optional<std::string> run();
     // The plan, and after run() its figures.
     std::string describe() const { return text_.str(); }
+    const ExemptionCounts& exemptions() const { return exemptions_; }
 
 private:
     // Times count from the start of the traffic.
@@ -62,6 +63,7 @@ private:
     std::vector<ReaderChange> changes_;
     std::optional<Partition> partition_;
     std::ostringstream text_;
+    ExemptionCounts exemptions_;
 };
 
 }  // namespace hearsay::sim

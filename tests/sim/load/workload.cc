@@ -209,6 +209,17 @@ bool Workload::is_reported(std::size_t node, const Message& message) const {
            });
 }
 
+Exemption Workload::excuse_loss(std::size_t node, const Message& message, bool must_arrive) const {
+    if (message.accepted_at <= hosts_[node].joined_at) return Exemption::host_not_linked;
+    if (!is_known(message)) return Exemption::known_to_nobody;
+    if (must_arrive) return Exemption::none;
+    if (is_reported(node, message)) return Exemption::host_reported_gap;
+    // Over a slow way the neighbour's first word follows the link by up to a second.
+    return message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime + 1s
+               ? Exemption::host_joining
+               : Exemption::none;
+}
+
 std::optional<std::string> Workload::violation(Duration must_arrive_from) {
     read_events();
     for (const Source& source : sources_) {
@@ -216,17 +227,16 @@ std::optional<std::string> Workload::violation(Duration must_arrive_from) {
         if (source.waiting > 0 && node.is_running() && node.process == source.process)
             return "never accepted: " + source.flow.topic + " of " + node.name();
     }
+    exemptions_ = {};
     for (const Message& message : messages_)
         for (std::size_t node = 0; node < hosts_.size(); ++node) {
-            if (network_.ledger().deliveries(message.id, node) > 0 || !is_owed(node, message))
-                continue;
-            // Over a slow way the neighbour's first word follows the link by up to a second.
-            const bool was_joining =
-                message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime + 1s;
-            if (!was_joining && !is_reported(node, message))
-                return "silent loss: " + describe(node, message);
-            if (sources_[message.flow].flow.lifetime >= must_arrive_from)
-                return "a gap in place of delivery: " + describe(node, message);
+            if (!network_.is_running(node) || !is_wanted_by(message, node)) continue;
+            const bool must_arrive = flow_of(message).lifetime >= must_arrive_from;
+            if (exemptions_.judge(Check::host_delivery, excuse_loss(node, message, must_arrive),
+                                  network_.ledger().deliveries(message.id, node) == 0))
+                return (is_reported(node, message) ? "a gap in place of delivery: "
+                                                   : "silent loss: ") +
+                       describe(node, message);
         }
     return std::nullopt;
 }

@@ -3,6 +3,7 @@
 #include <deque>
 #include <iosfwd>
 
+#include "tests/sim/load/exemptions.h"
 #include "tests/sim/world/network.h"
 
 namespace hearsay::sim {
@@ -102,6 +103,8 @@ public:
     // Runs until the flows have ended, then until there is no violation; returns the one that is
     // left after `limit`.
     std::optional<std::string> settle(Duration limit, Duration must_arrive_from = Duration::max());
+    // Those that the last violation() has applied.
+    const ExemptionCounts& exemptions() const { return exemptions_; }
 
     // A process that has become a leaf twice within AutoLeaf::kSwitchPause.
     std::optional<std::string> flapping() const;
@@ -139,6 +142,7 @@ private:
     bool is_known(const Message& message) const;
     bool is_owed(std::size_t node, const Message& message) const;
     bool is_reported(std::size_t node, const Message& message) const;
+    Exemption excuse_loss(std::size_t node, const Message& message, bool must_arrive) const;
     std::string describe(std::size_t node, const Message& message) const;
 
     Network& network_;
@@ -148,6 +152,7 @@ private:
     std::vector<Host> hosts_;
     std::map<crypto::Uid, BatchNumber> signed_;
     std::size_t events_read_ = 0;
+    ExemptionCounts exemptions_;
 };
 
 }  // namespace hearsay::sim

@@ -25,7 +25,7 @@ void Connection::add_message(const gossip::Delivery& delivery) {
 }
 
 bool Connection::add(const Item& item) {
-    inbox.push_back(item);
+    inbox.emplace_back(item).sent = daemon_.now().monotonic;
     wake();
     return true;
 }

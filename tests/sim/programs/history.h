@@ -22,14 +22,30 @@ inline bool touches(const std::vector<Period>& periods, Instant from, Instant un
         periods, [&](const Period& one) { return one.from <= until && one.until >= from; });
 }
 
+inline bool is_open(const std::vector<Period>& periods) {
+    return !periods.empty() && periods.back().until == Instant::max();
+}
+
+// Begins a period or ends the last one, unless that is so already.
+inline void set_open(std::vector<Period>& periods, bool should_be_open, Instant now) {
+    if (should_be_open && !is_open(periods)) periods.push_back({now});
+    if (!should_be_open && is_open(periods)) periods.back().until = now;
+}
+
+// docs/DELIVERY.md: a host is covered from five seconds after it first hears from a neighbour.
+inline constexpr Duration kJoinTime = std::chrono::seconds(6);
+
 struct HostHistory {
+    crypto::NodeId id;
     std::vector<Period> down;     // from the beginning of a stop until the next start
-    std::vector<Period> crashed;  // from a crash until the guarantee covers the host again
+    std::vector<Period> crashed;  // from a crash until the next link
+    std::vector<Period> leaf;     // by its settings, or as it has announced
     std::vector<Period> paused;
     std::vector<Period> responder_ends;  // a responder has ended with its work undone
-    bool has_missed = false;      // its engine has reported a loss
     bool is_outcast = false;      // it is banned at some time
     bool is_old = false;          // from its next start on it knows nothing of routes
+
+    bool is_joining(Instant time) const { return touches(crashed, time - kJoinTime, time); }
 };
 
 struct MessageHistory {
@@ -42,9 +58,11 @@ struct MessageHistory {
     bool is_accepted = false;
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
-    std::set<std::size_t> spared{};  // automatic leaves that have fetched it only later
     bool is_routed = false;
 
+    // Of its first delivery there, or Instant::max().
+    Instant arrival_at(std::size_t host) const;
+    Instant expiry() const { return published + lifetime; }
     bool is_kept() const { return lifetime > std::chrono::hours(1); }
     // It outlives every story.
     bool lives_long() const { return lifetime >= std::chrono::hours(1); }
@@ -62,6 +80,12 @@ struct ReaderHistory {
         std::size_t place = 0;               // among those that it has seen
         std::optional<Instant> confirmed{};  // and the daemon has answered
     };
+    // Its time, like that of a gap, is when the daemon sent it.
+    struct Receipt {
+        std::size_t message = 0;
+        Instant at;
+        bool may_repeat = false;
+    };
     struct Gap {
         Instant at;
         gossip::ReplayGap reason{};
@@ -75,20 +99,22 @@ struct ReaderHistory {
     std::optional<Instant> began{};  // once its subscription was answered
     bool has_ended = false;
     bool is_dismissed = false;  // a worker that takes no more jobs
-    std::vector<Instant> resumed{};  // by an id or an age
-    // Each time that it had no id to give, and resumed by age.
+    std::vector<Period> connected{};
+    std::vector<Period> busy{};  // it does not read
+    // The last time that it had no id to give, and resumed by age.
     std::optional<Instant> resumed_by_age{};
-    std::map<std::size_t, Message> seen{};
+    std::vector<Receipt> receipts{};
+    std::map<std::size_t, Message> seen{};  // of a subscriber: each message once
     std::vector<Gap> gaps{};
+
+    bool wants(const MessageHistory& message) const;
 };
 
 // So many attempts at a job are made: the default of a group.
 inline constexpr std::size_t kJobAttempts = 5;
 
 struct JobHistory {
-    Instant last_handed{};  // a busy worker starts it later
     std::size_t starts = 0;
-    std::size_t unflagged_starts = 0;
     std::optional<Instant> confirmed;
     bool is_reported = false;  // as failed or expired
     bool has_failed = false;
@@ -115,16 +141,18 @@ struct RequestHistory {
 };
 
 struct History {
+    Instant began;
     std::vector<HostHistory> hosts;
     std::vector<Period> cuts;             // of wires, and pauses
     std::vector<Period> splits;           // those of them in which a group may do a job twice
     std::vector<Period> noise;            // datagrams are lost, late or damaged, or a link is full
     std::vector<std::string> restricted;  // topics that an ACL has covered at some time
+    std::optional<Instant> first_restriction;  // by a ban or an ACL
     std::optional<Instant> group_began;
     std::uint64_t jobs_waiting = 0;  // at the end, by the host that counts most
     std::uint64_t routed_deliveries = 0;
     bool has_failing_jobs = false;
-    bool has_had_faults = false;  // anything but workers that come and go
+    Instant first_fault = Instant::max();  // anything but workers that come and go
     std::vector<MessageHistory> messages;
     std::deque<ReaderHistory> readers;
     std::map<std::size_t, JobHistory> jobs;  // by message
@@ -134,6 +162,26 @@ struct History {
     std::size_t failures_of(std::size_t message) const {
         return has_failing_jobs && message % 10 == 0 ? message / 10 % (kJobAttempts + 2) : 0;
     }
+
+    JobHistory job(std::size_t message) const {
+        return jobs.contains(message) ? jobs.at(message) : JobHistory{};
+    }
+    // Whether its publisher is banned, or its topic has an ACL, by now.
+    bool is_restricted(const MessageHistory& message) const;
+    // Whether that host has had it, or some host that has known of it has not crashed since.
+    bool is_known(const MessageHistory& message, std::size_t host) const;
+    // Whether a full host still has it.
+    bool is_held(const MessageHistory& message) const;
+    // Whether that host gets it only if it has a reader: by a route, or as a leaf.
+    bool may_be_spared(const MessageHistory& message, std::size_t host) const;
+    bool has_crash(Instant from, Instant until) const;
+    // Whether a wire was cut or disturbed, or a host was down.
+    bool has_fault(Instant from, Instant until) const;
+
+    std::string describe(Instant time) const;
+    std::string describe(const ReaderHistory& reader) const;
+    // A message, and when it reached that host.
+    std::string describe(std::size_t number, std::size_t host) const;
 };
 
 }  // namespace hearsay::sim

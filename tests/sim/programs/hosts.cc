@@ -6,20 +6,15 @@
 #include "tests/sim/load/workload.h"
 
 namespace hearsay::sim {
-namespace {
-
-// docs/DELIVERY.md: a host is covered from five seconds after it first hears from a neighbour.
-constexpr Duration kCoveredAfter = 6s;
-
-}  // namespace
 
 Hosts::Hosts(Options options)
     : random_(plan_random("programs", options.seed)),
       disks_(options.nodes),
       daemons_(options.nodes),
       network_(with_tenant(std::move(options))) {
+    history_.began = network_.time() - network_.elapsed();
     INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
-    network_.run_for(kCoveredAfter);
+    network_.run_for(kJoinTime);
 }
 
 // Connections end before their daemons, and those before their engines.
@@ -70,7 +65,10 @@ void Hosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
 
 void Hosts::handle_start(std::size_t node) {
     trace("host " + std::to_string(node) + " starts");
-    if (auto& down = history_.hosts[node].down; !down.empty()) down.back().until = network_.time();
+    HostHistory& host = history_.hosts[node];
+    host.id = network_.node(node).id;
+    set_open(host.down, false, network_.time());
+    set_open(host.leaf, network_.node(node).settings.config.flood.leaf, network_.time());
     Daemon& daemon = *(daemons_[node] = std::make_unique<Daemon>(network_, node, disks_[node]));
     daemon.on_turn = [this, node, &daemon] {
         for (const auto& program : programs_)
@@ -101,13 +99,13 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
         message.is_routed = wire::route_of(one.epoch) != 0;
         history_.routed_deliveries += message.is_routed ? 1 : 0;
-        if (one.spared_at != Instant::max() && !message.is_routed) message.spared.insert(node);
     }
-    auto& crashed = history_.hosts[node].crashed;
+    HostHistory& host = history_.hosts[node];
     for (const gossip::Event& event : outputs.events) {
-        history_.hosts[node].has_missed |= event.kind == gossip::EventKind::messages_missed;
-        if (event.kind == gossip::EventKind::link_up && !crashed.empty())
-            crashed.back().until = std::min(crashed.back().until, now + kCoveredAfter);
+        if (event.kind == gossip::EventKind::link_up) set_open(host.crashed, false, now);
+        if (event.kind == gossip::EventKind::member_updated && !event.text.empty() &&
+            !network_.node(node).settings.config.flood.leaf)
+            set_open(host.leaf, event.text.starts_with("this host is now a leaf"), now);
     }
     daemons_[node]->handle_outputs(outputs);
 }
@@ -122,10 +120,8 @@ void Hosts::handle_end(std::size_t node, bool is_crash) {
     HostHistory& host = history_.hosts[node];
     if (is_crash) {
         trace("host " + std::to_string(node) + " crashes");
-        if (!daemons_[node]->is_stopping()) host.down.push_back({network_.time()});
-        if (host.crashed.empty() || host.crashed.back().until < network_.time())
-            host.crashed.push_back({network_.time()});
-        host.crashed.back().until = Instant::max();
+        set_open(host.down, true, network_.time());
+        set_open(host.crashed, true, network_.time());
     }
     daemons_[node]->handle_end(is_crash);
     // What one program leaves behind reaches no other, as the daemon writes nothing more.

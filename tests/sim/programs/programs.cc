@@ -19,7 +19,9 @@ void SimulatedProgram::take_turn(Daemon& daemon) {
     }
     if (!connection_) return;
     connection_->subscriber().follower().follow();
-    if (around_.network.time() >= busy_until) read_inbox();
+    const bool is_busy = around_.network.time() < busy_until;
+    note_busy(is_busy);
+    if (!is_busy) read_inbox();
 }
 
 void SimulatedProgram::read_inbox() {
@@ -45,6 +47,7 @@ ReadingProgram::ReadingProgram(Surroundings around, ReaderHistory reader, std::u
       limit_(limit > 0 ? limit : 1 + 15 * around.random.below(2)) {}
 
 void ReadingProgram::begin(Connection& connection) {
+    set_open(reader_.connected, true, around_.network.time());
     reader_.kind == ReaderHistory::Kind::worker ? join_group(connection) : subscribe(connection);
 }
 
@@ -61,7 +64,6 @@ void ReadingProgram::subscribe(Connection& connection) {
         options.start.since = reader_.since + (now - reader_.began.value_or(now));
         if (reader_.began) reader_.resumed_by_age = now;
     }
-    if (reader_.kind == ReaderHistory::Kind::resuming) reader_.resumed.push_back(now);
     INSIST(!connection.subscriber().subscribe(reader_.patterns, options));
     const auto note_began = [this](const std::string&) {
         reader_.began = reader_.began.value_or(around_.network.time());
@@ -85,8 +87,12 @@ void ReadingProgram::join_group(Connection& connection) {
 }
 
 void ReadingProgram::handle(Connection& connection, const Item& item) {
-    if (item.kind == Item::Kind::gap) return around_.judge.note_gap(reader_, item.gap);
-    around_.judge.note_message(reader_, item.number, item.may_repeat);
+    if (item.kind == Item::Kind::gap) return reader_.gaps.push_back({item.sent, item.gap});
+    reader_.receipts.push_back({item.number, item.sent, item.may_repeat});
+    if (reader_.kind == ReaderHistory::Kind::worker)
+        ++around_.history.jobs[item.number].starts;
+    else
+        reader_.seen.try_emplace(item.number, ReaderHistory::Message{reader_.seen.size()});
     last_ = item.id;
     // One message in some takes much longer than the rest of its batch.
     const bool is_slow = works_in_parallel_ && around_.random.below(16) == 0;
@@ -99,7 +105,8 @@ void ReadingProgram::handle(Connection& connection, const Item& item) {
 
 void ReadingProgram::confirm(Connection& connection, const Item& item) {
     const auto on_saved = [this, number = item.number](const std::string&) {
-        reader_.seen.at(number).confirmed = around_.network.time();
+        std::optional<Instant>& confirmed = reader_.seen.at(number).confirmed;
+        if (!confirmed) confirmed = around_.network.time();
     };
     // A paused daemon takes confirmations in any order, and then the later one has covered this.
     connection.subscriber().follower().confirm(item.id, {}, works_in_parallel_, on_saved);
@@ -121,7 +128,12 @@ void ReadingProgram::dismiss() {
     });
 }
 
+void ReadingProgram::note_busy(bool is_busy) {
+    set_open(reader_.busy, is_busy, around_.network.time());
+}
+
 void ReadingProgram::handle_disconnect() {
+    set_open(reader_.connected, false, around_.network.time());
     reader_.has_ended = reader_.kind == ReaderHistory::Kind::plain || reader_.is_dismissed;
 }
 

@@ -2,6 +2,7 @@
 #include "daemon/gossip/messages/delivery_frames.h"
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
+#include "tests/sim/load/check_shares.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"
 
@@ -168,6 +169,7 @@ TEST_CASE("requests run once and end in time, whatever befalls hosts and links",
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
     std::uint64_t direct = 0;
     std::uint64_t flooded = 0;
+    ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         RequestStory story(seed);
         story.tell();
@@ -175,7 +177,9 @@ TEST_CASE("requests run once and end in time, whatever befalls hosts and links",
             FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " [requests]");
         direct += story.hosts().network().counter_total(Counter::direct_sent);
         flooded += story.hosts().network().counter_total(Counter::direct_flooded);
+        exemptions += story.hosts().judge().exemptions();
     }
+    check_shares(exemptions, count >= 24);
     CHECK(direct > 0);
     if (count >= 16) CHECK(flooded > 0);
 }

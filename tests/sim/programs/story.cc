@@ -104,7 +104,8 @@ void Story::tell() {
         if (one_in(2)) add_any_reader(any_host());
         hosts_.trace(episode.name);
         happened_.insert(episode.name);
-        history_.has_had_faults |= episode.happen != &Story::change_workers;
+        if (episode.happen != &Story::change_workers)
+            history_.first_fault = std::min(history_.first_fault, network_.time());
         (this->*episode.happen)();
     }
     work_for(1s);
@@ -406,6 +407,7 @@ void Story::decide(const gossip::Order& order) {
         work_for(30ms);
     }
     network_.run_for(500ms);
+    if (!history_.first_restriction) history_.first_restriction = network_.time();
     INSIST(!network_.decide(kKeeper, order));
     network_.run_for(1s);
     if (!is_away_first) stop_host(away);

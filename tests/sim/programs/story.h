@@ -21,6 +21,8 @@ public:
     void tell();
     // The first breach of each rule.
     const auto& breaches() { return hosts_.judge().breaches(); }
+    const ExemptionCounts& exemptions() { return hosts_.judge().exemptions(); }
+    const History& history() const { return history_; }
     // The episodes that have happened, and what the programs have seen of them.
     std::set<std::string> marks();
     static std::set<std::string> all_marks(Routes routes);

@@ -10,6 +10,7 @@
 
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
+#include "tests/sim/load/check_shares.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/queues/queue_hosts.h"
 
@@ -50,6 +51,7 @@ public:
     }
 
     std::map<std::string, std::string> breaches;  // the first of each rule
+    ExemptionCounts exemptions;
 
 private:
     using Habit = QueueHosts::Habit;
@@ -275,9 +277,14 @@ private:
     void check_start(std::size_t number) {
         const Job& job = hosts_.jobs[number];
         if (job.confirmed && *job.confirmed < done_until_) object("undone", describe(number));
-        if (!has_had_faults_ && (job.starts.size() > job.failures + 1 || job.unflagged_starts != 1))
+        const bool is_repeat = job.starts.size() > job.failures + 1 || job.unflagged_starts != 1;
+        if (exemptions.judge(Check::queued_start,
+                             has_had_faults_ ? Exemption::after_fault : Exemption::none, is_repeat))
             object("twice", describe(number));
-        if (!has_had_wrong_clock_ && network_.time() + 2ms < job.published + job.delay)
+        if (job.delay > 0s &&
+            exemptions.judge(Check::delayed_start,
+                             has_had_wrong_clock_ ? Exemption::wrong_clock : Exemption::none,
+                             network_.time() + 2ms < job.published + job.delay))
             object("early", describe(number));
     }
     // A clock that was ahead has delayed some jobs by as much.
@@ -310,8 +317,10 @@ private:
             if (is_covered(job) && !job.key.empty()) covered_keys.insert(job.key);
         for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
             const Job& job = hosts_.jobs[number];
-            if (job.copies > 0 && !is_covered(job) && !covered_keys.contains(job.key) &&
-                !excused_.contains(number))
+            Exemption exemption =
+                excused_.contains(number) ? Exemption::only_copy : Exemption::none;
+            if (covered_keys.contains(job.key)) exemption = Exemption::duplicate_id;
+            if (job.copies > 0 && exemptions.judge(Check::queued_job, exemption, !is_covered(job)))
                 object("lost", describe(number));
             if (job.confirmed && job.id && failed.contains(*job.id))
                 object("undone", describe(number));
@@ -355,13 +364,16 @@ private:
 
 TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", "[sim][story]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         QueueStory story(seed);
         story.tell();
         for (const auto& [rule, what] : story.breaches)
             FAIL_CHECK(rule << ": " << what << "; replay with HEARSAY_SIM_SEED=" << seed
                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+        exemptions += story.exemptions;
     }
+    check_shares(exemptions, count >= 16);
 }
 
 }  // namespace

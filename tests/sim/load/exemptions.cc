@@ -1,0 +1,202 @@
+#include "tests/sim/load/exemptions.h"
+
+#include <algorithm>
+#include <iomanip>
+#include <sstream>
+
+#include "base/insist.h"
+
+namespace hearsay::sim {
+namespace {
+
+struct ExemptionRow {
+    Check check;
+    Exemption exemption;
+    const char* name;
+    // In percent of the check's cases. Decision 95 says how they are chosen.
+    double covered_max;
+    double used_max;
+    // A page of docs/ and words from it, which tests/sim/exemptions_test.py looks up. Or "harm",
+    // and what a program suffers although the manual does not say so.
+    const char* page;
+    const char* ground;
+};
+
+// A new row or a higher share changes a promise, and needs a decision record.
+// clang-format off
+constexpr ExemptionRow kExemptions[]{
+    {Check::delivery, Exemption::restricted, "restricted", 15, 13, "API.md",
+     "Messages whose publisher has since been banned, or has lost the role for their topic, are "
+     "left out."},
+    {Check::delivery, Exemption::reader_ended, "reader ended", 2, 2, "MESSAGING.md",
+     "Receives new messages. Exits with code 3 when the daemon stops."},
+    {Check::delivery, Exemption::publisher_crashed, "publisher crashed", 2, 2, "DELIVERY.md",
+     "If a publisher crashes before it has sent a message to any other host, the message is "
+     "lost, and no host reports a gap."},
+    {Check::delivery, Exemption::gone_before_asked, "gone before asked", 6, 6, "API.md",
+     "With an age, what had expired before the `subscribe` is no gap."},
+    {Check::delivery, Exemption::gap_never_came, "gap never came", 5, 5, "API.md",
+     "messages that did not reach this host, or expired while its daemon was stopped"},
+    {Check::delivery, Exemption::gap_dropped, "gap dropped", 25, 4, "API.md",
+     "the memory was full, or the reader so slow that messages expired"},
+    {Check::delivery, Exemption::gap_restarted, "gap restarted", 16, 5, "API.md",
+     "what was delivered before the daemon's last start, and no neighbour has brought again"},
+    {Check::delivery, Exemption::expired_in_refill, "expired in refill", 6, 3, "harm",
+     "After a restart, new messages can expire while a replay waits for old ones. The gap then "
+     "has the reason of those."},
+    {Check::delivery, Exemption::host_crashed, "host crashed", 2, 2, "DELIVERY.md",
+     "After a crash, readers get the gap `restarted`"},
+    {Check::delivery, Exemption::joining, "joining", 3, 2, "DELIVERY.md",
+     "A host is covered from five seconds after it first hears from a neighbour"},
+
+    {Check::job, Exemption::job_restricted, "job restricted", 32, 16, "QUEUE-GROUPS.md",
+     "No job is handed out once its publisher is banned or has lost the role"},
+    {Check::job, Exemption::job_without_worker, "job without worker", 13, 12, "QUEUE-GROUPS.md",
+     "If no recipient is in the group, they are not its jobs, and nobody reports them."},
+    {Check::job, Exemption::job_publisher_crashed, "job publisher crashed", 2, 2, "DELIVERY.md",
+     "If a publisher crashes before it has sent a message to any other host"},
+    {Check::job, Exemption::job_gap, "job gap", 31, 8, "QUEUE-GROUPS.md",
+     "Jobs that a host has missed, or cannot account for, are a `gap`."},
+    {Check::job, Exemption::job_outlasts_story, "job outlasts story", 17, 2, "harm",
+     "A job whose message has left every store is reported only when it expires, up to an hour "
+     "later."},
+
+    {Check::gap, Exemption::gap_after_crash, "gap after crash", 34, 15, "API.md",
+     "After a daemon crash there is a `gap` with reason `restarted`, since the neighbours may no "
+     "longer have everything."},
+    {Check::gap, Exemption::gap_of_unknown_topic, "gap of unknown topic", 99, 56, "DELIVERY.md",
+     "A gap says that something *may* be missing."},
+    {Check::gap, Exemption::gap_saved_by_group, "gap saved by group", 38, 8, "harm",
+     "A group saves a gap that no worker has had yet, but not its reason."},
+
+    {Check::earlier, Exemption::on_its_way, "on its way", 28, 6, "harm",
+     "A reader can get a message that was published up to 1.5 s before it began."},
+    {Check::earlier, Exemption::replay_of_all, "replay of all", 8, 8, "API.md",
+     "All that is still there follows"},
+    {Check::earlier, Exemption::arrived_late, "arrived late", 30, 24, "DELIVERY.md",
+     "A copy that comes later is still delivered, once."},
+    {Check::earlier, Exemption::held_for_order, "held for order", 20, 2, "API.md",
+     "With `\"ordered\": true`, later messages wait for it"},
+
+    {Check::receipt, Exemption::unconfirmed, "unconfirmed", 2, 2, "API.md",
+     "after a reconnect you may get messages again whose confirmation was not answered"},
+    {Check::receipt, Exemption::repeat_after_crash, "repeat after crash", 6, 6, "DELIVERY.md",
+     "messages may come a second time, with the `repeat` flag"},
+    {Check::receipt, Exemption::unknown_id, "unknown id", 3, 3, "API.md",
+     "some of it may have been seen"},
+
+    {Check::order, Exemption::durable_message, "durable message", 29, 7, "API.md",
+     "`ordered` does not order them relative to other"},
+    {Check::order, Exemption::wait_ended, "wait ended", 4, 3, "API.md",
+     "The wait lasts at most 5 seconds"},
+    {Check::order, Exemption::about_to_expire, "about to expire", 7, 5, "API.md",
+     "A message that would expire during the wait is delivered just before that, ahead of the "
+     "others."},
+    {Check::order, Exemption::before_joining, "before joining", 19, 4, "API.md",
+     "five seconds after it has joined, may follow newer ones"},
+    {Check::order, Exemption::fetched, "fetched", 10, 2, "API.md",
+     "that are fetched for a reader that was away, on an automatic leaf or from a route"},
+    {Check::order, Exemption::order_over_restart, "order over restart", 7, 2, "harm",
+     "A host that restarts stops waiting for what it lacked."},
+    {Check::order, Exemption::order_of_crashed, "order of crashed", 2, 2, "harm",
+     "The last messages before a publisher's crash can follow those of its next run."},
+
+    {Check::job_start, Exemption::split, "split", 48, 2, "QUEUE-GROUPS.md",
+     "In a partition both sides may do a job"},
+    {Check::job_start, Exemption::confirmation_lost, "confirmation lost", 31, 2, "QUEUE-GROUPS.md",
+     "After a fault a job may come again"},
+
+    {Check::run, Exemption::retried, "retried", 14, 5, "REQUEST-REPLY.md",
+     "With `--retry`, another responder is also tried"},
+    {Check::run, Exemption::responder_ended, "responder ended", 8, 5, "API.md",
+     "If a responder disconnects, another gets its open requests, unless they are for one reply."},
+
+    {Check::deadline, Exemption::asker_away, "asker away", 22, 6, "harm",
+     "A request ends late if its asker's host is paused, and never if that stops."},
+    {Check::deadline, Exemption::waits_for_flood, "waits for flood", 27, 4, "harm",
+     "On a full or lossy link, a request to all hosts can end up to 5 s after its timeout."},
+
+    {Check::answer, Exemption::request_in_fault, "request in fault", 92, 29, "REQUEST-REPLY.md",
+     "No reply arrived before the timeout."},
+
+    {Check::host_delivery, Exemption::host_not_linked, "host not linked", 40, 10, "DELIVERY.md",
+     "Every accepted message is delivered once on every connected host that wants it"},
+    {Check::host_delivery, Exemption::known_to_nobody, "known to nobody", 5, 5, "DELIVERY.md",
+     "If a publisher crashes before it has sent a message to any other host"},
+    {Check::host_delivery, Exemption::host_reported_gap, "host reported gap", 30, 30, "DELIVERY.md",
+     "or that host reports a gap"},
+    {Check::host_delivery, Exemption::host_joining, "host joining", 35, 3, "DELIVERY.md",
+     "A host is covered from five seconds after it first hears from a neighbour"},
+
+    {Check::delay, Exemption::no_bystander, "no bystander", 50, 40, "DELIVERY.md",
+     "A host that crashes, pauses, restarts or leaves delays messages between the others by at "
+     "most 0.5 s."},
+    {Check::delay, Exemption::slow_host, "slow host", 40, 20, "DELIVERY.md",
+     "When a publisher's messages queue for over half a second before some link, that publisher "
+     "waits."},
+
+    {Check::queued_job, Exemption::only_copy, "only copy", 2, 1, "QUEUES.md",
+     "it succeeds with one copy and a warning"},
+    {Check::queued_job, Exemption::duplicate_id, "duplicate id", 8, 5, "QUEUES.md",
+     "Drops duplicates, which are jobs with the same id and topic"},
+
+    {Check::queued_start, Exemption::after_fault, "after fault", 99, 50, "QUEUES.md",
+     "Without faults no job runs twice. After a fault it may"},
+
+    {Check::delayed_start, Exemption::wrong_clock, "wrong clock", 45, 10, "QUEUES.md",
+     "A wrong clock can move a delay, a retry or a deadline."},
+};
+// clang-format on
+
+}  // namespace
+
+bool ExemptionCounts::judge(Check check, Exemption exemption, bool is_broken) {
+    ++cases_[check];
+    if (exemption == Exemption::none) return is_broken;
+    INSIST(std::ranges::any_of(kExemptions, [&](const ExemptionRow& row) {
+        return row.exemption == exemption && row.check == check;
+    }));
+    Count& count = counts_[exemption];
+    ++count.covered;
+    if (is_broken) ++count.used;
+    return false;
+}
+
+ExemptionCounts& ExemptionCounts::operator+=(const ExemptionCounts& other) {
+    for (const auto& [check, cases] : other.cases_) cases_[check] += cases;
+    for (const auto& [exemption, count] : other.counts_) {
+        counts_[exemption].covered += count.covered;
+        counts_[exemption].used += count.used;
+    }
+    return *this;
+}
+
+std::vector<std::string> ExemptionCounts::lines(bool only_excesses) const {
+    std::vector<std::string> result;
+    for (const ExemptionRow& row : kExemptions) {
+        if (!cases_.contains(row.check)) continue;
+        const std::uint64_t cases = cases_.at(row.check);
+        const Count count = counts_.contains(row.exemption) ? counts_.at(row.exemption) : Count{};
+        const double covered =
+            100 * static_cast<double>(count.covered) / static_cast<double>(cases);
+        const double used = 100 * static_cast<double>(count.used) / static_cast<double>(cases);
+        if (only_excesses && covered <= row.covered_max && used <= row.used_max) continue;
+        std::ostringstream line;
+        line << std::fixed << std::setprecision(1) << std::setw(24) << row.name << " covers "
+             << std::setw(5) << covered << "% (at most " << std::setw(5) << row.covered_max
+             << "), is used in " << std::setw(5) << used << "% (at most " << std::setw(5)
+             << row.used_max << "): " << count.covered << " and " << count.used << " of " << cases;
+        result.push_back(line.str());
+    }
+    return result;
+}
+
+std::string ExemptionCounts::table() const {
+    std::string text;
+    for (const std::string& line : lines(false)) text += line + '\n';
+    return text;
+}
+
+std::vector<std::string> ExemptionCounts::excesses() const { return lines(true); }
+
+}  // namespace hearsay::sim

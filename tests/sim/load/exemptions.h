@@ -1,0 +1,108 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace hearsay::sim {
+
+// What the simulations' rules are applied to. An exemption's shares are of the cases of one check.
+enum class Check : std::uint8_t {
+    delivery,       // a message and a subscriber that wants it
+    job,            // a job of a queue group
+    gap,            // a gap that a reader gets
+    earlier,        // a message from before a reader began
+    receipt,        // a message that a subscriber gets
+    order,          // one that an ordered reader gets, if it also gets a later one
+    job_start,      // a job that a worker gets
+    run,            // a request and a host that runs it
+    deadline,       // a request
+    answer,         // a request for which there is a responder
+    host_delivery,  // a message and a host that wants it, in load and churn plans
+    delay,          // the same, for the time that it takes under churn
+    queued_job,     // a job that a durable queue has accepted
+    queued_start,   // one that a worker gets
+    delayed_start,  // the same, if it has a delay
+};
+
+// Every reason for which a rule is waived. exemptions.cc says what each rests on.
+enum class Exemption : std::uint8_t {
+    none,
+    restricted,
+    reader_ended,
+    publisher_crashed,
+    gone_before_asked,
+    gap_never_came,
+    gap_dropped,
+    gap_restarted,
+    expired_in_refill,
+    host_crashed,
+    joining,
+    job_restricted,
+    job_without_worker,
+    job_publisher_crashed,
+    job_gap,
+    job_outlasts_story,
+    gap_after_crash,
+    gap_of_unknown_topic,
+    gap_saved_by_group,
+    on_its_way,
+    replay_of_all,
+    arrived_late,
+    held_for_order,
+    unconfirmed,
+    repeat_after_crash,
+    unknown_id,
+    durable_message,
+    wait_ended,
+    about_to_expire,
+    before_joining,
+    fetched,
+    order_over_restart,
+    order_of_crashed,
+    split,
+    confirmation_lost,
+    retried,
+    responder_ended,
+    asker_away,
+    waits_for_flood,
+    request_in_fault,
+    host_not_linked,
+    known_to_nobody,
+    host_reported_gap,
+    host_joining,
+    no_bystander,
+    slow_host,
+    only_copy,
+    duplicate_id,
+    after_fault,
+    wrong_clock,
+};
+
+// Counts how much the rules do not see. An exemption *covers* a case if the rule could be broken
+// there without an objection, and is *used* if it was.
+class ExemptionCounts {
+public:
+    // Counts one case, and returns whether to object to it.
+    bool judge(Check check, Exemption exemption, bool is_broken);
+    ExemptionCounts& operator+=(const ExemptionCounts& other);
+
+    // A line for each exemption whose check has had cases.
+    std::string table() const;
+    // The lines of those that are above a recorded share.
+    std::vector<std::string> excesses() const;
+
+private:
+    struct Count {
+        std::uint64_t covered = 0;
+        std::uint64_t used = 0;
+    };
+
+    std::vector<std::string> lines(bool only_excesses) const;
+
+    std::map<Check, std::uint64_t> cases_;
+    std::map<Exemption, Count> counts_;
+};
+
+}  // namespace hearsay::sim

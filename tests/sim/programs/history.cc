@@ -1,0 +1,90 @@
+#include "tests/sim/programs/history.h"
+
+#include "config/text/glob.h"
+
+namespace hearsay::sim {
+namespace {
+
+bool matches_any(const std::vector<std::string>& patterns, const std::string& topic) {
+    return std::ranges::any_of(
+        patterns, [&](const std::string& one) { return config::glob_matches(one, topic); });
+}
+
+}  // namespace
+
+Instant MessageHistory::arrival_at(std::size_t host) const {
+    const auto found = delivered.find(host);
+    return found == delivered.end() ? Instant::max() : found->second.from;
+}
+
+bool ReaderHistory::wants(const MessageHistory& message) const {
+    return matches_any(patterns, message.topic) && message.to.value_or(host) == host;
+}
+
+bool History::is_restricted(const MessageHistory& message) const {
+    return hosts[message.publisher].is_outcast || matches_any(restricted, message.topic);
+}
+
+bool History::is_known(const MessageHistory& message, std::size_t host) const {
+    const auto remembers = [&](std::size_t one, Instant since) {
+        return !hosts[one].is_outcast && !touches(hosts[one].crashed, since, Instant::max());
+    };
+    return message.delivered.contains(host) || remembers(message.publisher, message.published) ||
+           std::ranges::any_of(message.delivered, [&](const auto& entry) {
+               return remembers(entry.first, entry.second.until);
+           });
+}
+
+// Logs may have been evicted, but they evict nothing else.
+bool History::is_held(const MessageHistory& message) const {
+    if (!message.lives_long() || message.topic.starts_with("logs/")) return false;
+    const auto holds = [&](std::size_t number, Instant since) {
+        const HostHistory& host = hosts[number];
+        return !host.is_outcast && !is_open(host.leaf) &&
+               (message.is_kept() || !touches(host.down, since, Instant::max()));
+    };
+    return holds(message.publisher, message.published) ||
+           std::ranges::any_of(message.delivered, [&](const auto& entry) {
+               return holds(entry.first, entry.second.until);
+           });
+}
+
+bool History::may_be_spared(const MessageHistory& message, std::size_t host) const {
+    return message.is_routed || touches(hosts[host].leaf, message.published,
+                                        std::min(message.arrival_at(host), message.expiry()));
+}
+
+bool History::has_crash(Instant from, Instant until) const {
+    return std::ranges::any_of(
+        hosts, [&](const HostHistory& host) { return touches(host.crashed, from, until); });
+}
+
+bool History::has_fault(Instant from, Instant until) const {
+    return touches(cuts, from, until) || touches(noise, from, until) ||
+           std::ranges::any_of(
+               hosts, [&](const HostHistory& host) { return touches(host.down, from, until); });
+}
+
+std::string History::describe(Instant time) const {
+    if (time == Instant::max()) return "never";
+    return "at " + std::to_string((time - began) / std::chrono::milliseconds(1)) + " ms";
+}
+
+std::string History::describe(const ReaderHistory& reader) const {
+    constexpr std::array kNames{"plain", "resuming", "durable", "worker"};
+    return std::string(reader.in_order ? "ordered " : "") +
+           kNames.at(static_cast<std::size_t>(reader.kind)) + " reader of " +
+           reader.patterns.front() + " on host " + std::to_string(reader.host) + " (begun " +
+           describe(reader.began.value_or(Instant::max())) + ")";
+}
+
+std::string History::describe(std::size_t number, std::size_t host) const {
+    const MessageHistory& message = messages[number];
+    return "message " + std::to_string(number) + " (" + message.topic + " of host " +
+           std::to_string(message.publisher) + (message.to ? ", addressed" : "") +
+           (message.is_routed ? ", routed, " : ", ") + describe(message.published) + " for " +
+           std::to_string(message.lifetime / std::chrono::seconds(1)) + " s, on host " +
+           std::to_string(host) + " " + describe(message.arrival_at(host)) + ")";
+}
+
+}  // namespace hearsay::sim

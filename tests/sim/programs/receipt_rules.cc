@@ -1,0 +1,217 @@
+// What a reader may get, how often, and in which order.
+#include <utility>
+
+#include "tests/sim/programs/rules.h"
+
+namespace hearsay::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using gossip::ReplayGap;
+using Receipt = ReaderHistory::Receipt;
+// The first receipt of each message. The pointers compare as the receipts came.
+using FirstReceipts = std::map<std::size_t, const Receipt*>;
+
+// A leaf learns within this time that a message was filtered out (LeafFilters), and takes it for
+// new until then.
+constexpr Duration kJustBefore = 1500ms;
+
+std::string describe_receipt(const History& history, const ReaderHistory& reader,
+                             const Receipt& receipt) {
+    return history.describe(receipt.at) + " " + history.describe(reader) + " gets " +
+           history.describe(receipt.message, reader.host);
+}
+
+bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instant until) {
+    return std::ranges::any_of(reader.gaps, [&](const ReaderHistory::Gap& gap) {
+        return gap.reason == reason && from <= gap.at && gap.at <= until;
+    });
+}
+
+// ---- too early
+
+Exemption excuse_early(const History& history, const ReaderHistory& reader,
+                       const MessageHistory& message, Instant from) {
+    if (message.published + kJustBefore >= from) return Exemption::on_its_way;
+    if (has_gap(reader, ReplayGap::unknown_id, from, message.expiry()))
+        return Exemption::replay_of_all;
+    const auto delivered = message.delivered.find(reader.host);
+    if (delivered == message.delivered.end()) return Exemption::none;
+    const Instant arrived = delivered->second.until;
+    if (!history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived))
+        return Exemption::none;
+    // What a host fetches after a fault is new to it.
+    if (arrived + kNewsTime >= from) return Exemption::arrived_late;
+    return reader.in_order && arrived + kOrderWait + kNewsTime >= from ? Exemption::held_for_order
+                                                                       : Exemption::none;
+}
+
+void check_early(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
+                 Findings& findings) {
+    const auto began =
+        reader.kind == ReaderHistory::Kind::worker ? history.group_began : reader.began;
+    if (!began) return;
+    const Instant from = *began - reader.since;
+    for (std::size_t number = 0; number < history.messages.size(); ++number) {
+        const MessageHistory& message = history.messages[number];
+        if (message.published < from && reader.wants(message) &&
+            findings.exemptions.judge(Check::earlier, excuse_early(history, reader, message, from),
+                                      firsts.contains(number)))
+            findings.object("early", describe_receipt(history, reader, *firsts.at(number)));
+    }
+}
+
+// ---- too often
+
+// Whether a message that came at `before` may come again as `receipt`.
+Exemption excuse_repeat(const History& history, const ReaderHistory& reader, Instant before,
+                        const Receipt& receipt) {
+    if (reader.kind != ReaderHistory::Kind::durable) {
+        if (!receipt.may_repeat) return Exemption::none;
+        if (touches(history.hosts[reader.host].crashed, before, receipt.at))
+            return Exemption::repeat_after_crash;
+        return has_gap(reader, ReplayGap::unknown_id, before, receipt.at) ? Exemption::unknown_id
+                                                                          : Exemption::none;
+    }
+    const bool has_reconnected = std::ranges::any_of(reader.connected, [&](const Period& one) {
+        return before <= one.from && one.from <= receipt.at;
+    });
+    const Instant confirmed = reader.seen.at(receipt.message).confirmed.value_or(Instant::max());
+    return has_reconnected && confirmed > receipt.at ? Exemption::unconfirmed : Exemption::none;
+}
+
+void check_repeats(const History& history, const ReaderHistory& reader, Findings& findings) {
+    std::map<std::size_t, Instant> last;
+    for (const Receipt& receipt : reader.receipts) {
+        const bool is_repeat = last.contains(receipt.message);
+        const Instant before = std::exchange(last[receipt.message], receipt.at);
+        const Exemption exemption =
+            is_repeat ? excuse_repeat(history, reader, before, receipt) : Exemption::none;
+        if (findings.exemptions.judge(Check::receipt, exemption, is_repeat))
+            findings.object("repeat", describe_receipt(history, reader, receipt) + " again");
+    }
+}
+
+Exemption excuse_job_start(const History& history, const Receipt& start, bool lacks_flag) {
+    const Instant from = history.messages[start.message].published - kNewsTime;
+    if (touches(history.splits, from, start.at)) return Exemption::split;
+    const bool may_not_know =
+        history.has_crash(from, start.at) || touches(history.noise, from, start.at);
+    return may_not_know && !lacks_flag ? Exemption::confirmation_lost : Exemption::none;
+}
+
+void check_job_starts(const History& history, Findings& findings) {
+    std::multimap<Instant, std::pair<const ReaderHistory*, Receipt>> by_time;
+    for (const ReaderHistory& worker : history.readers)
+        if (worker.kind == ReaderHistory::Kind::worker)
+            for (const Receipt& start : worker.receipts)
+                by_time.emplace(start.at, std::pair(&worker, start));
+    std::map<std::size_t, std::size_t> starts;
+    std::set<std::size_t> unflagged;
+    for (const auto& [at, entry] : by_time) {
+        const auto& [worker, start] = entry;
+        const std::size_t count = ++starts[start.message];
+        const bool is_faultless = at < history.first_fault;
+        if (is_faultless && start.may_repeat && count == 1)
+            findings.object("repeat", describe_receipt(history, *worker, start) + " with the flag");
+        const bool lacks_flag = !start.may_repeat && !unflagged.insert(start.message).second;
+        const std::optional<Instant> confirmed = history.job(start.message).confirmed;
+        const bool is_done = confirmed && *confirmed + kNewsTime < at;
+        const bool is_needless =
+            is_faultless && count > std::min(history.failures_of(start.message) + 1, kJobAttempts);
+        if (findings.exemptions.judge(Check::job_start,
+                                      excuse_job_start(history, start, lacks_flag),
+                                      lacks_flag || is_done || is_needless))
+            findings.object("repeat", describe_receipt(history, *worker, start) + " again");
+    }
+}
+
+// ---- out of order
+
+// For each message, when the host began to wait for it: the first arrival of a later one of its
+// publisher.
+std::vector<Instant> starts_of_waits(const History& history, std::size_t host) {
+    std::vector<Instant> starts(history.messages.size());
+    std::vector<Instant> first_arrivals(history.hosts.size(), Instant::max());
+    for (std::size_t number = starts.size(); number-- > 0;) {
+        const MessageHistory& message = history.messages[number];
+        Instant& first = first_arrivals[message.publisher];
+        starts[number] = first;
+        if (!message.is_kept()) first = std::min(first, message.arrival_at(host));
+    }
+    return starts;
+}
+
+// Whether a message may come behind `ahead`, which was published after it.
+Exemption excuse_order(const History& history, const ReaderHistory& reader, const Receipt& behind,
+                       const Receipt& ahead, Instant awaited_from) {
+    const MessageHistory& message = history.messages[behind.message];
+    const MessageHistory& later = history.messages[ahead.message];
+    const HostHistory& host = history.hosts[reader.host];
+    const Instant arrived = message.arrival_at(reader.host);
+    if (message.is_kept() || later.is_kept()) return Exemption::durable_message;
+    const bool was_given_up =
+        arrived - message.published >= kOrderWait &&
+        has_gap(reader, ReplayGap::never_came, message.published + kOrderWait, behind.at);
+    if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
+    if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
+    if (touches(host.crashed, message.published - kJoinTime, behind.at))
+        return Exemption::before_joining;
+    const auto has_asked = [&](const Period& connection) {
+        return message.published < connection.from &&
+               arrived >= std::min(message.published + 100ms, connection.from);
+    };
+    if (history.may_be_spared(message, reader.host) &&
+        std::ranges::any_of(reader.connected, has_asked))
+        return Exemption::fetched;
+    if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
+    if (touches(history.hosts[message.publisher].crashed, message.published, arrived))
+        return Exemption::order_of_crashed;
+    return Exemption::none;
+}
+
+// A message that came in order is counted as if the next one had overtaken it.
+void check_order(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
+                 Findings& findings) {
+    std::map<std::pair<std::size_t, std::uint8_t>, std::vector<const Receipt*>> by_connection;
+    for (const auto& [number, receipt] : firsts) {
+        const MessageHistory& message = history.messages[number];
+        by_connection[{message.publisher, message.connection}].push_back(receipt);
+    }
+    const std::vector<Instant> waits = starts_of_waits(history, reader.host);
+    for (const auto& [connection, receipts] : by_connection)
+        for (std::size_t i = 0; i + 1 < receipts.size(); ++i) {
+            const Receipt* const receipt = receipts[i];
+            const Receipt* ahead = receipts[i + 1];
+            const auto excuse = [&] {
+                return excuse_order(history, reader, *receipt, *ahead, waits[receipt->message]);
+            };
+            for (const Receipt* const later : std::span(receipts).subspan(i + 1)) {
+                if (later > receipt) continue;
+                ahead = later;
+                if (excuse() == Exemption::none) break;
+            }
+            if (findings.exemptions.judge(Check::order, excuse(), ahead < receipt))
+                findings.object("order", describe_receipt(history, reader, *receipt) + " behind " +
+                                             history.describe(ahead->message, reader.host));
+        }
+}
+
+}  // namespace
+
+void check_receipts(const History& history, Findings& findings) {
+    for (const ReaderHistory& reader : history.readers) {
+        FirstReceipts firsts;
+        for (const Receipt& receipt : reader.receipts) {
+            firsts.emplace(receipt.message, &receipt);
+            if (!reader.wants(history.messages[receipt.message]))
+                findings.object("unwanted", describe_receipt(history, reader, receipt));
+        }
+        check_early(history, reader, firsts, findings);
+        if (reader.kind != ReaderHistory::Kind::worker) check_repeats(history, reader, findings);
+        if (reader.in_order) check_order(history, reader, firsts, findings);
+    }
+    check_job_starts(history, findings);
+}
+
+}  // namespace hearsay::sim

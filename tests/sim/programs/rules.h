@@ -1,0 +1,50 @@
+#pragma once
+
+#include "tests/sim/load/exemptions.h"
+#include "tests/sim/programs/history.h"
+
+// The promises of docs/DELIVERY.md, QUEUE-GROUPS.md and API.md, as rules for a finished history.
+// They see no engine, so hearsay's own bookkeeping cannot excuse it, and a test can show them a
+// history that it has falsified. A rule is waived only by a row of load/exemptions.cc.
+namespace hearsay::sim {
+
+// After a fault, hosts reach each other again within this time (docs/DELIVERY.md, "When other hosts
+// fail").
+inline constexpr Duration kRecoveryTime = std::chrono::seconds(2);
+// Without faults, news reaches every host and its programs within this time.
+inline constexpr Duration kNewsTime = std::chrono::seconds(1);
+// An ordered reader waits so long for a missing message (docs/API.md, "ordered").
+inline constexpr Duration kOrderWait = std::chrono::seconds(5);
+
+struct Findings {
+    std::map<std::string, std::string, std::less<>> breaches;  // the first of each rule
+    ExemptionCounts exemptions;
+
+    void object(std::string_view rule, const std::string& what) { breaches.emplace(rule, what); }
+};
+
+//   lost       Each wanted message arrives, or its reader gets a gap whose reason fits the loss.
+//              Each job is confirmed or reported.
+//   missing    One that a reachable host still has arrives, gap or no gap.
+//   past       So does one from the time that its reader has asked for.
+//   false gap  No gap speaks of the store or a restart unless the reader has lost something there.
+void check_losses(const History& history, Findings& findings);
+
+//   unwanted   Nothing comes that is for other topics or hosts.
+//   early      Nothing comes from before its reader began.
+//   repeat     Nothing comes twice without a cause, and nothing confirmed comes again.
+//   order      An ordered reader gets a connection's messages as they were published.
+void check_receipts(const History& history, Findings& findings);
+
+//   twice      A request runs at most once on a host, and one for one reply on one host.
+//   unstarted  A request of which its asker hears that nothing has run, has not.
+//   request    A request ends by its deadline, and is answered if it can be.
+void check_requests(const History& history, Findings& findings);
+
+inline void check_history(const History& history, Findings& findings) {
+    check_losses(history, findings);
+    check_receipts(history, findings);
+    check_requests(history, findings);
+}
+
+}  // namespace hearsay::sim
