@@ -1,4 +1,3 @@
-#include "daemon/gossip/store/progress.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 
@@ -65,7 +64,7 @@ TEST_CASE("a node's tags and configuration hold at once and after a restart", "[
 
 TEST_CASE("the audit finds a loss unless the crashed publisher told nobody", "[sim][model]") {
     Network network(ethernet(3));
-    network.run_for(3s + gossip::Progress::kJoinTime);
+    network.run_for(3s);
     Workload workload(network);
     network.partition({{2}});
     const std::size_t told = workload.start({});

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "daemon/gossip/store/progress.h"
-
 namespace hearsay::sim {
 namespace {
 
@@ -107,7 +105,7 @@ void ChurnPlan::start_flows() {
 ChurnAudit::Violations ChurnPlan::run() try {
     if (!network_.run_until([&] { return network_.members_agree(); }, 1min))
         return {{"list", "the network never formed"}};
-    network_.run_for(gossip::Progress::kJoinTime + 1s);
+    network_.run_for(6s);  // the audit of delays takes the first hosts for settled
     audit_.emplace(network_, workload_);
     start_flows();
     for (std::size_t played = 0; played < kEpisodes;) {

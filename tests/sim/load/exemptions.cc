@@ -44,10 +44,8 @@ constexpr ExemptionRow kExemptions[]{
     {Check::delivery, Exemption::expired_in_refill, "expired in refill", 6, 3, "harm",
      "After a restart, new messages can expire while a replay waits for old ones. The gap then "
      "has the reason of those."},
-    {Check::delivery, Exemption::host_crashed, "host crashed", 2, 2, "DELIVERY.md",
-     "After a crash, readers get the gap `restarted`"},
-    {Check::delivery, Exemption::joining, "joining", 3, 2, "DELIVERY.md",
-     "A host is covered from five seconds after it first hears from a neighbour"},
+    {Check::delivery, Exemption::not_linked, "not linked", 100, 100, "DELIVERY.md",
+     "Every accepted message is delivered once on every connected host that wants it"},
 
     {Check::job, Exemption::job_restricted, "job restricted", 32, 16, "QUEUE-GROUPS.md",
      "No job is handed out once its publisher is banned or has lost the role"},
@@ -125,8 +123,6 @@ constexpr ExemptionRow kExemptions[]{
      "If a publisher crashes before it has sent a message to any other host"},
     {Check::host_delivery, Exemption::host_reported_gap, "host reported gap", 30, 30, "DELIVERY.md",
      "or that host reports a gap"},
-    {Check::host_delivery, Exemption::host_joining, "host joining", 35, 3, "DELIVERY.md",
-     "A host is covered from five seconds after it first hears from a neighbour"},
 
     {Check::delay, Exemption::no_bystander, "no bystander", 50, 40, "DELIVERY.md",
      "A host that crashes, pauses, restarts or leaves delays messages between the others by at "

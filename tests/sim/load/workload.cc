@@ -11,7 +11,6 @@
 #include "crypto/hash.h"
 #include "crypto/labels.h"
 #include "daemon/gossip/messages/auto_leaf.h"
-#include "daemon/gossip/store/progress.h"
 
 namespace hearsay::sim {
 
@@ -215,9 +214,8 @@ Exemption Workload::excuse_loss(std::size_t node, const Message& message, bool m
     if (must_arrive) return Exemption::none;
     if (is_reported(node, message)) return Exemption::host_reported_gap;
     // Over a slow way the neighbour's first word follows the link by up to a second.
-    return message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime + 1s
-               ? Exemption::host_joining
-               : Exemption::none;
+    return message.accepted_at < hosts_[node].joined_at + 1s ? Exemption::host_not_linked
+                                                             : Exemption::none;
 }
 
 std::optional<std::string> Workload::violation(Duration must_arrive_from) {

@@ -51,7 +51,7 @@ std::ostream& operator<<(std::ostream& out, const Figures& figures);
 //  - they have changed within kJudgedWithin so that they no longer want it,
 //  - it was accepted before the host's first link after its first start or its latest crash, or
 //  - its publisher has crashed since, and had told nobody: see is_known().
-// What it misses within Progress::kJoinTime of that first link it need not report.
+// What it misses within a second of that first link it need not report.
 //
 // The network must not run after the workload is destroyed.
 class Workload {

@@ -54,6 +54,13 @@ bool History::may_be_spared(const MessageHistory& message, std::size_t host) con
                                         std::min(message.arrival_at(host), message.expiry()));
 }
 
+// The neighbour's first word follows the link by two round trips, unless datagrams are lost.
+bool History::is_covered(std::size_t host, Instant time) const {
+    using namespace std::chrono_literals;
+    const Duration first_word = touches(noise, time - 1s, time) ? 1000ms : 10ms;
+    return !touches(hosts[host].unlinked, time - first_word, time);
+}
+
 bool History::has_crash(Instant from, Instant until) const {
     return std::ranges::any_of(
         hosts, [&](const HostHistory& host) { return touches(host.crashed, from, until); });

@@ -32,20 +32,16 @@ inline void set_open(std::vector<Period>& periods, bool should_be_open, Instant 
     if (!should_be_open && is_open(periods)) periods.back().until = now;
 }
 
-// docs/DELIVERY.md: a host is covered from five seconds after it first hears from a neighbour.
-inline constexpr Duration kJoinTime = std::chrono::seconds(6);
-
 struct HostHistory {
     crypto::NodeId id;
     std::vector<Period> down;     // from the beginning of a stop until the next start
     std::vector<Period> crashed;  // from a crash until the next link
+    std::vector<Period> unlinked;  // the same, and from the first start until the first link
     std::vector<Period> leaf;     // by its settings, or as it has announced
     std::vector<Period> paused;
     std::vector<Period> responder_ends;  // a responder has ended with its work undone
     bool is_outcast = false;      // it is banned at some time
     bool is_old = false;          // from its next start on it knows nothing of routes
-
-    bool is_joining(Instant time) const { return touches(crashed, time - kJoinTime, time); }
 };
 
 struct MessageHistory {
@@ -174,6 +170,8 @@ struct History {
     bool is_held(const MessageHistory& message) const;
     // Whether that host gets it only if it has a reader: by a route, or as a leaf.
     bool may_be_spared(const MessageHistory& message, std::size_t host) const;
+    // Whether a new or crashed host had heard from a neighbour by then.
+    bool is_covered(std::size_t host, Instant time) const;
     bool has_crash(Instant from, Instant until) const;
     // Whether a wire was cut or disturbed, or a host was down.
     bool has_fault(Instant from, Instant until) const;

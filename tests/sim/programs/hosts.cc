@@ -6,6 +6,12 @@
 #include "tests/sim/load/workload.h"
 
 namespace hearsay::sim {
+namespace {
+
+// Links and trees have settled by then, so that a test of one situation meets no other.
+constexpr Duration kSettledAfter = 6s;
+
+}  // namespace
 
 Hosts::Hosts(Options options)
     : random_(plan_random("programs", options.seed)),
@@ -14,7 +20,7 @@ Hosts::Hosts(Options options)
       network_(with_tenant(std::move(options))) {
     history_.began = network_.time() - network_.elapsed();
     INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
-    network_.run_for(kJoinTime);
+    network_.run_for(kSettledAfter);
 }
 
 // Connections end before their daemons, and those before their engines.
@@ -67,6 +73,7 @@ void Hosts::handle_start(std::size_t node) {
     trace("host " + std::to_string(node) + " starts");
     HostHistory& host = history_.hosts[node];
     host.id = network_.node(node).id;
+    if (host.down.empty()) set_open(host.unlinked, true, network_.time());
     set_open(host.down, false, network_.time());
     set_open(host.leaf, network_.node(node).settings.config.flood.leaf, network_.time());
     Daemon& daemon = *(daemons_[node] = std::make_unique<Daemon>(network_, node, disks_[node]));
@@ -102,7 +109,10 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
     }
     HostHistory& host = history_.hosts[node];
     for (const gossip::Event& event : outputs.events) {
-        if (event.kind == gossip::EventKind::link_up) set_open(host.crashed, false, now);
+        if (event.kind == gossip::EventKind::link_up) {
+            set_open(host.crashed, false, now);
+            set_open(host.unlinked, false, now);
+        }
         if (event.kind == gossip::EventKind::member_updated && !event.text.empty() &&
             !network_.node(node).settings.config.flood.leaf)
             set_open(host.leaf, event.text.starts_with("this host is now a leaf"), now);
@@ -121,6 +131,7 @@ void Hosts::handle_end(std::size_t node, bool is_crash) {
     if (is_crash) {
         trace("host " + std::to_string(node) + " crashes");
         set_open(host.down, true, network_.time());
+        set_open(host.unlinked, true, network_.time());
         set_open(host.crashed, true, network_.time());
     }
     daemons_[node]->handle_end(is_crash);

@@ -94,10 +94,8 @@ Exemption excuse_loss(const History& history, const ReaderHistory& reader,
     if (message.published <= reader.began ||
         (!message.lives_long() && reader.resumed_by_age > message.published))
         return Exemption::gone_before_asked;
-    if (touches(history.hosts[reader.host].crashed, message.published, message.published))
-        return Exemption::host_crashed;
-    return history.hosts[reader.host].is_joining(message.published) ? Exemption::joining
-                                                                    : Exemption::none;
+    return history.is_covered(reader.host, message.published) ? Exemption::none
+                                                              : Exemption::not_linked;
 }
 
 void check_deliveries(const History& history, const ReaderHistory& reader, Findings& findings) {
@@ -131,7 +129,7 @@ Exemption excuse_lost_job(const History& history, const MessageHistory& message)
         if (worker.is_dismissed) continue;
         has_worker = true;
         if (*worker.began >= message.published ||
-            history.hosts[worker.host].is_joining(message.published))
+            !history.is_covered(worker.host, message.published))
             continue;
         had_worker = true;
         is_known |= history.is_known(message, worker.host);

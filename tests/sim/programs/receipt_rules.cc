@@ -155,7 +155,7 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
         has_gap(reader, ReplayGap::never_came, message.published + kOrderWait, behind.at);
     if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
-    if (touches(host.crashed, message.published - kJoinTime, behind.at))
+    if (touches(host.crashed, message.published - kOrderWait - kNewsTime, behind.at))
         return Exemption::before_joining;
     const auto has_asked = [&](const Period& connection) {
         return message.published < connection.from &&
