@@ -86,18 +86,16 @@ constexpr ExemptionRow kExemptions[]{
     {Check::order, Exemption::durable_message, "durable message", 29, 7, "API.md",
      "`ordered` does not order them relative to other"},
     {Check::order, Exemption::wait_ended, "wait ended", 4, 3, "API.md",
-     "The wait lasts at most 5 seconds"},
+     "The wait lasts while neighbours offer or send what is missing, and 5 seconds longer."},
     {Check::order, Exemption::about_to_expire, "about to expire", 7, 5, "API.md",
-     "A message that would expire during the wait is delivered just before that, ahead of the "
-     "others."},
-    {Check::order, Exemption::before_joining, "before joining", 19, 4, "API.md",
-     "five seconds after it has joined, may follow newer ones"},
-    {Check::order, Exemption::fetched, "fetched", 10, 2, "API.md",
-     "that are fetched for a reader that was away, on an automatic leaf or from a route"},
+     "One that would expire during the wait is delivered just before that"},
     {Check::order, Exemption::order_over_restart, "order over restart", 7, 2, "harm",
      "A host that restarts stops waiting for what it lacked."},
     {Check::order, Exemption::order_of_crashed, "order of crashed", 2, 2, "harm",
      "The last messages before a publisher's crash can follow those of its next run."},
+
+    {Check::order_flag, Exemption::flag_after_resume, "flag after resume", 100, 100, "API.md",
+     "After a resume, that later one may have had another topic."},
 
     {Check::job_start, Exemption::split, "split", 48, 2, "QUEUE-GROUPS.md",
      "In a partition both sides may do a job"},

@@ -15,6 +15,7 @@ enum class Check : std::uint8_t {
     earlier,        // a message from before a reader began
     receipt,        // a message that a subscriber gets
     order,          // one that an ordered reader gets, if it also gets a later one
+    order_flag,     // one that an ordered reader gets, unless it is durable
     job_start,      // a job that a worker gets
     run,            // a request and a host that runs it
     deadline,       // a request
@@ -56,10 +57,9 @@ enum class Exemption : std::uint8_t {
     durable_message,
     wait_ended,
     about_to_expire,
-    before_joining,
-    fetched,
     order_over_restart,
     order_of_crashed,
+    flag_after_resume,
     split,
     confirmation_lost,
     retried,

@@ -21,7 +21,9 @@ void Connection::after(Duration delay, std::function<void()> action) {
 void Connection::add_message(const gossip::Delivery& delivery) {
     const std::size_t number = number_in(delivery.payload);
     on_handed_(number);
-    add({Item::Kind::message, number, delivery.id, delivery.may_repeat});
+    Item item{Item::Kind::message, number, delivery.id, delivery.may_repeat};
+    item.is_out_of_order = delivery.is_out_of_order;
+    add(item);
 }
 
 bool Connection::add(const Item& item) {

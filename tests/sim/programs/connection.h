@@ -21,6 +21,7 @@ public:
         gossip::ReplayGap gap = gossip::ReplayGap::none;
         bool is_ok = false;                         // of an answer, as is:
         std::optional<crypto::NodeId> unstarted{};  // its host, if it is marked as retryable
+        bool is_out_of_order = false;
         Instant sent{};
     };
 

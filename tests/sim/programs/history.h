@@ -81,6 +81,7 @@ struct ReaderHistory {
         std::size_t message = 0;
         Instant at;
         bool may_repeat = false;
+        bool is_out_of_order = false;
     };
     struct Gap {
         Instant at;

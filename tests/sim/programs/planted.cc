@@ -63,6 +63,14 @@ bool plant_swap(History& history, crypto::Random& random) {
     return true;
 }
 
+// The flag is on a reader's first message, which nothing has overtaken.
+bool plant_flag(History& history, crypto::Random& random) {
+    const auto place =
+        pick_receipt(history, random, [](ReceiptPlace one) { return one.index == 0; });
+    if (place) place->receipt().is_out_of_order = true;
+    return place.has_value();
+}
+
 bool plant_second_run(History& history, crypto::Random& random) {
     std::vector<std::size_t*> counts;
     for (RequestHistory& request : history.requests)
@@ -80,6 +88,8 @@ std::vector<PlantedFault> PlantedFault::all() {
             {"repeated message", {"repeat"}, plant_repeat<false>},
             {"repeated job", {"repeat"}, plant_repeat<true>},
             {"swap", {"order"}, plant_swap},
+            {"missing flag", {"flag"}, plant_swap},
+            {"needless flag", {"flag"}, plant_flag},
             {"repeated request", {"twice"}, plant_second_run}};
 }
 

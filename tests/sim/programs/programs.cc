@@ -88,7 +88,7 @@ void ReadingProgram::join_group(Connection& connection) {
 
 void ReadingProgram::handle(Connection& connection, const Item& item) {
     if (item.kind == Item::Kind::gap) return reader_.gaps.push_back({item.sent, item.gap});
-    reader_.receipts.push_back({item.number, item.sent, item.may_repeat});
+    reader_.receipts.push_back({item.number, item.sent, item.may_repeat, item.is_out_of_order});
     if (reader_.kind == ReaderHistory::Kind::worker)
         ++around_.history.jobs[item.number].starts;
     else

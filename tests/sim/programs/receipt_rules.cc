@@ -155,15 +155,6 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
         has_gap(reader, ReplayGap::never_came, message.published + kOrderWait, behind.at);
     if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
-    if (touches(host.crashed, message.published - kOrderWait - kNewsTime, behind.at))
-        return Exemption::before_joining;
-    const auto has_asked = [&](const Period& connection) {
-        return message.published < connection.from &&
-               arrived >= std::min(message.published + 100ms, connection.from);
-    };
-    if (history.may_be_spared(message, reader.host) &&
-        std::ranges::any_of(reader.connected, has_asked))
-        return Exemption::fetched;
     if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
     if (touches(history.hosts[message.publisher].crashed, message.published, arrived))
         return Exemption::order_of_crashed;
@@ -197,6 +188,48 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
         }
 }
 
+// Whether the publisher may have signed `other` after `message`. Its connections take turns, so
+// between them the history knows the order only roughly.
+bool may_be_later(const History& history, std::size_t other, std::size_t message) {
+    const MessageHistory& one = history.messages[message];
+    const MessageHistory& two = history.messages[other];
+    return one.connection == two.connection ? other > message
+                                            : two.published + kNewsTime > one.published;
+}
+
+void check_order_flags(const History& history, const ReaderHistory& reader,
+                       const FirstReceipts& firsts, Findings& findings) {
+    // The highest message so far, by publisher and connection.
+    std::map<std::size_t, std::map<std::uint8_t, std::size_t>> highest;
+    for (const Receipt& receipt : reader.receipts) {
+        const MessageHistory& message = history.messages[receipt.message];
+        if (!reader.in_order || message.is_kept()) {
+            if (receipt.is_out_of_order)
+                findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
+            continue;
+        }
+        if (firsts.at(receipt.message) != &receipt) continue;
+        auto& of_publisher = highest[message.publisher];
+        std::size_t& top = of_publisher[message.connection];
+        top = std::max(top, receipt.message);
+        const bool may_be_late = std::ranges::any_of(of_publisher, [&](const auto& entry) {
+            return may_be_later(history, entry.second, receipt.message);
+        });
+        const bool is_wrong = receipt.is_out_of_order ? !may_be_late : top > receipt.message;
+        const bool has_resumed = std::ranges::any_of(reader.connected, [&](const Period& one) {
+            return message.published <= one.from && one.from <= receipt.at;
+        });
+        const Exemption exemption =
+            receipt.is_out_of_order && has_resumed ? Exemption::flag_after_resume : Exemption::none;
+        if (findings.exemptions.judge(Check::order_flag, exemption, is_wrong))
+            findings.object("flag",
+                            describe_receipt(history, reader, receipt) +
+                                (receipt.is_out_of_order
+                                     ? " flagged, though in order"
+                                     : " unflagged behind " + history.describe(top, reader.host)));
+    }
+}
+
 }  // namespace
 
 void check_receipts(const History& history, Findings& findings) {
@@ -210,6 +243,7 @@ void check_receipts(const History& history, Findings& findings) {
         check_early(history, reader, firsts, findings);
         if (reader.kind != ReaderHistory::Kind::worker) check_repeats(history, reader, findings);
         if (reader.in_order) check_order(history, reader, firsts, findings);
+        check_order_flags(history, reader, firsts, findings);
     }
     check_job_starts(history, findings);
 }
