@@ -38,6 +38,8 @@ struct HostHistory {
     std::vector<Period> crashed;  // from a crash until the next link
     std::vector<Period> unlinked;  // the same, and from the first start until the first link
     std::vector<Period> leaf;     // by its settings, or as it has announced
+    std::vector<Period> offline;  // it has started before its network; each is also a cut
+    std::vector<Period> wrong_clock;
     std::vector<Period> paused;
     std::vector<Period> responder_ends;  // a responder has ended with its work undone
     bool is_outcast = false;      // it is banned at some time

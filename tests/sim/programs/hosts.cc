@@ -13,12 +13,13 @@ constexpr Duration kSettledAfter = 6s;
 
 }  // namespace
 
-Hosts::Hosts(Options options)
+Hosts::Hosts(Options options, Start start)
     : random_(plan_random("programs", options.seed)),
       disks_(options.nodes),
       daemons_(options.nodes),
-      network_(with_tenant(std::move(options))) {
+      network_(with_tenant(std::move(options), start)) {
     history_.began = network_.time() - network_.elapsed();
+    if (start == Start::with_daemons) return;
     INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
     network_.run_for(kSettledAfter);
 }
@@ -29,7 +30,8 @@ Hosts::~Hosts() {
     daemons_.clear();
 }
 
-Options Hosts::with_tenant(Options options) {
+Options Hosts::with_tenant(Options options, Start start) {
+    if (start == Start::with_daemons) options.start_spread = 1us;
     history_.hosts.resize(options.nodes);
     options.tenant = this;
     return options;

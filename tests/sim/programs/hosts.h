@@ -18,8 +18,10 @@ public:
         std::size_t size = 0;  // at least
     };
 
-    // Returns once the network has formed.
-    explicit Hosts(Options options);
+    // When the constructor returns, and so when the first programs can start.
+    enum class Start : std::uint8_t { after_forming, with_daemons };
+
+    explicit Hosts(Options options, Start start = Start::after_forming);
     ~Hosts();
 
     Network& network() { return network_; }
@@ -52,7 +54,7 @@ private:
     void end_turn(std::size_t node) override { daemons_[node]->end_turn(); }
     void handle_stop(std::size_t node) override;
     void handle_end(std::size_t node, bool is_crash) override;
-    Options with_tenant(Options options);
+    Options with_tenant(Options options, Start start);
     void note_report(std::string_view kind, const std::vector<host::JobTable::Lost>& jobs);
 
     History history_;

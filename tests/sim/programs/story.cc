@@ -12,6 +12,10 @@ constexpr std::size_t kKeeper = 0;
 constexpr std::size_t kSlowHost = 2;
 constexpr std::uint64_t kStoreSize = 2 << 20;
 constexpr Duration kShortLifetime = 4s;
+// A switch port under the spanning tree protocol forwards after this time.
+constexpr Duration kNetworkDelayMax = 30s;
+// Two wrong clocks stay within flood.clock_skew_max of each other.
+constexpr Duration kClockErrorMax = 2min;
 // Longer than a loss takes to be reported, and than a late worker holds a job.
 constexpr Duration kCalmTime = 40s;
 // Heartbeats take about a tenth of it.
@@ -25,6 +29,7 @@ std::vector<Story::Episode> Story::all_episodes(Routes routes) {
                              {"a host restarts", &Story::restart_host},
                              {"a host crashes", &Story::crash_host},
                              {"a host starts before its network", &Story::restart_before_network},
+                             {"the power fails", &Story::cut_power},
                              {"a publisher restarts", &Story::restart_publisher},
                              {"all hosts restart", &Story::restart_all},
                              {"the workers move", &Story::move_workers},
@@ -85,7 +90,9 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
 
 Story::Story(std::uint64_t seed, Routes routes) : Story(plan_of(seed, routes)) {}
 
-Story::Story(Plan plan) : episodes_(std::move(plan.episodes)), hosts_(std::move(plan.options)) {}
+Story::Story(Plan plan)
+    : episodes_(std::move(plan.episodes)),
+      hosts_(std::move(plan.options), Hosts::Start::with_daemons) {}
 
 void Story::tell() {
     history_.has_failing_jobs = one_in(2);
@@ -97,7 +104,7 @@ void Story::tell() {
         hosts_.add<Responder>(any_host(), Responder::Habits{});
         has_responder_ = true;
     }
-    network_.run_for(2s);
+    form_network();
     for (const Episode& episode : episodes_) {
         // Some stories begin with empty stores, in which nothing stands before the episode's own.
         if (!happened_.empty() || one_in(2)) work_for(random_.between(500ms, 4s));
@@ -210,6 +217,87 @@ void Story::change_workers() {
 
 // ---- hosts --------------------------------------------------------------------------------------
 
+void Story::unplug(const std::set<std::size_t>& hosts) {
+    history_.cuts.push_back({network_.time()});
+    history_.splits.push_back({network_.time()});
+    for (const std::size_t host : hosts) {
+        hosts_.trace("host " + std::to_string(host) + " has no network");
+        history_.hosts[host].offline.push_back({network_.time()});
+        network_.fabric().set_group(host, static_cast<std::uint32_t>(1 + host));
+    }
+}
+
+void Story::plug_in() {
+    hosts_.trace("the network comes");
+    network_.heal();
+    const auto all_list_each_other = [&] {
+        for (std::size_t one = 0; one < outcast(); ++one)
+            for (std::size_t other = 0; other < outcast(); ++other)
+                if (one != other && network_.state_of(other, one) != gossip::MemberState::alive)
+                    return false;
+        return true;
+    };
+    if (!network_.run_until(all_list_each_other, 2min))
+        hosts_.judge().object("stalled", "the hosts do not find each other");
+    history_.cuts.back().until = history_.splits.back().until = network_.time();
+    for (HostHistory& host : history_.hosts) set_open(host.offline, false, network_.time());
+}
+
+void Story::set_clock_error(std::size_t host, Duration error) {
+    hosts_.trace("the clock of host " + std::to_string(host) + " is off by " +
+                 std::to_string(error / 1ms) + " ms");
+    network_.set_clock_offset(host, error / 1ms);
+    set_open(history_.hosts[host].wrong_clock, error != 0s, network_.time());
+}
+
+// The first programs are at work before any two hosts have met. Sometimes one host meets the others
+// only when they have a history.
+void Story::form_network() {
+    if (one_in(4)) {
+        history_.first_fault = network_.time();
+        unplug({1 + random_.below(outcast() - 1)});
+        work_for(random_.between(1s, kNetworkDelayMax));
+    } else {
+        unplug({});
+        if (one_in(2)) publish_some(any_host());
+    }
+    plug_in();
+}
+
+// One or two hosts boot with what they had on disk, often with a wrong clock and before their
+// network. The requests that they have answered are still in the others' stores.
+void Story::cut_power() {
+    const std::set<std::size_t> dark{any_host(), any_host()};
+    const std::size_t asker = any_host();
+    std::set<std::size_t> wrong;
+    const auto upset_clock = [&](std::size_t host) {
+        const Duration error = random_.between(1s, one_in(2) ? 5s : kClockErrorMax);
+        set_clock_error(host, one_in(3) ? error : -error);
+        wrong.insert(host);
+    };
+    hosts_.add<Responder>(*dark.begin(), Responder::Habits{});
+    if (one_in(3)) upset_clock(asker);
+    for (int i = 0; i < 5; ++i) {
+        work_for(200ms);
+        hosts_.add<Asker>(RequestHistory{asker, false, true, 2min});
+    }
+    has_responder_ = true;
+    work_for(random_.between(1ms, 2s));
+    for (const std::size_t host : dark) network_.kill(host, Stop::power_cut);
+    work_for(random_.between(0s, 2 * kShortLifetime));
+    const bool is_late = !one_in(3);
+    unplug(is_late ? dark : std::set<std::size_t>{});
+    for (const std::size_t host : dark) {
+        if (!one_in(3)) upset_clock(host);
+        network_.restart(host);
+        if (one_in(2)) add_any_reader(host);
+    }
+    if (is_late) work_for(random_.between(0s, kNetworkDelayMax));
+    plug_in();
+    work_for(random_.between(3s, 8s));
+    for (const std::size_t host : wrong) set_clock_error(host, 0s);
+}
+
 void Story::restart_host() {
     const std::size_t host = any_host();
     if (one_in(2)) network_.run_for(2 * kShortLifetime);  // its readers finish everything
@@ -239,11 +327,10 @@ void Story::restart_before_network() {
     work_for(1s);
     network_.run_for(500ms);
     stop_host(host);
-    const Duration late = one_in(3) ? random_.between(0s, 4s) : random_.between(6s, 12s);
-    const Period cut{network_.time(), network_.time() + late};
-    history_.cuts.push_back(cut);
-    history_.splits.push_back(cut);
-    network_.fabric().set_group(host, 1);
+    const Duration late =
+        one_in(3) ? random_.between(0s, 4s) : random_.between(6s, kNetworkDelayMax);
+    const Instant plugged_at = network_.time() + late;
+    unplug({host});
     network_.restart(host);
     for (ReadingProgram* const reader : behind) set_stopped(*reader, false);
     if (one_in(4)) {
@@ -251,14 +338,12 @@ void Story::restart_before_network() {
         stop_host(host);
         network_.restart(host);
     }
-    network_.run_for(std::max(cut.until - network_.time(), Duration{}));
-    network_.heal();
-    INSIST(network_.run_until([&] { return network_.engine(host).link_count() > 0; }, 60s));
-    history_.cuts.back().until = history_.splits.back().until = network_.time();
+    network_.run_for(std::max(plugged_at - network_.time(), Duration{}));
+    plug_in();
     network_.run_for(2s);
     // All that lived when the network came is back by now, and the rest had expired by then.
     if (!is_undisturbed || late < 6s || history_.hosts[host].down.size() > 1 ||
-        history_.cuts.size() > 1)
+        history_.cuts.size() > 2)
         return;
     ReadingProgram& late_reader = hosts_.add<ReadingProgram>(
         ReaderHistory{ReaderKind::resuming, host, {"orders/*"}, false, 10min});
@@ -544,6 +629,9 @@ void Story::restart_in_turn() {
 void Story::calm_down() {
     hosts_.trace("all is calm");
     network_.run_for(kCalmTime);
+    for (const RequestHistory& request : history_.requests)
+        if (!request.ended && request.asked + request.timeout + kNewsTime > network_.time())
+            network_.run_for(request.asked + request.timeout + kNewsTime - network_.time());
     // A leaf that is a full host again fetches what it has been spared.
     network_.run_until([&] { return !network_.is_leaf(kSlowHost); }, 2min);
     if (happened_.contains("a host becomes a leaf")) network_.run_for(kCalmTime);

@@ -41,11 +41,13 @@ private:
     static void plan_routes(Options& options);
     explicit Story(Plan plan);
 
+    void form_network();
     void stop_programs();
     void hold_up_programs();
     void restart_host();
     void crash_host();
     void restart_before_network();
+    void cut_power();
     void restart_publisher();
     void restart_all();
     void move_workers();
@@ -73,6 +75,10 @@ private:
     void work_for(Duration duration);
     void set_stopped(SimulatedProgram& program, bool is_stopped);
     void stop_host(std::size_t host) { network_.stop_and_wait(host); }
+    // These hosts hear nobody until plug_in(), which returns when all hosts list each other.
+    void unplug(const std::set<std::size_t>& hosts);
+    void plug_in();
+    void set_clock_error(std::size_t host, Duration error);
     void decide(const gossip::Order& order);
     // The keeper, host 0, or any other that is never banned.
     std::size_t any_host() { return random_.below(network_.size() - 1); }
