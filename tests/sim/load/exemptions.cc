@@ -115,6 +115,14 @@ constexpr ExemptionRow kExemptions[]{
     {Check::answer, Exemption::request_in_fault, "request in fault", 92, 29, "REQUEST-REPLY.md",
      "No reply arrived before the timeout."},
 
+    {Check::sync, Exemption::catching_up, "catching up", 100, 100, "KEY-VALUE.md",
+     "The store is eventually consistent"},
+
+    {Check::value, Exemption::owner_away, "owner away", 100, 100, "KEY-VALUE.md",
+     "while the command runs and the host is alive"},
+    {Check::value, Exemption::owner_out_of_reach, "owner out of reach", 100, 100, "KEY-VALUE.md",
+     "The store is eventually consistent"},
+
     {Check::host_delivery, Exemption::host_not_linked, "host not linked", 40, 10, "DELIVERY.md",
      "Every accepted message is delivered once on every connected host that wants it"},
     {Check::host_delivery, Exemption::known_to_nobody, "known to nobody", 5, 5, "DELIVERY.md",

@@ -20,6 +20,8 @@ enum class Check : std::uint8_t {
     run,            // a request and a host that runs it
     deadline,       // a request
     answer,         // a request for which there is a responder
+    sync,           // a second in which a program watches values
+    value,          // such a second and a value, if the host is current
     host_delivery,  // a message and a host that wants it, in load and churn plans
     delay,          // the same, for the time that it takes under churn
     queued_job,     // a job that a durable queue has accepted
@@ -67,6 +69,9 @@ enum class Exemption : std::uint8_t {
     asker_away,
     waits_for_flood,
     request_in_fault,
+    catching_up,
+    owner_away,
+    owner_out_of_reach,
     host_not_linked,
     known_to_nobody,
     host_reported_gap,

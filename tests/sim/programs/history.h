@@ -139,6 +139,18 @@ struct RequestHistory {
     std::optional<Instant> responder_told{};  // of the cancellation
 };
 
+// A program on each host sets one value, and watches those of all hosts.
+struct WatcherHistory {
+    struct Listing {
+        Period period;
+        bool is_current = false;  // by the host's sync state
+        std::set<std::size_t> owners{};
+    };
+
+    std::size_t host = 0;
+    std::vector<Listing> listings{};
+};
+
 struct History {
     Instant began;
     std::vector<HostHistory> hosts;
@@ -156,6 +168,7 @@ struct History {
     std::deque<ReaderHistory> readers;
     std::map<std::size_t, JobHistory> jobs;  // by message
     std::vector<RequestHistory> requests;
+    std::deque<WatcherHistory> watchers;
 
     // How often that job fails before it succeeds: one in ten does, and some of those too often.
     std::size_t failures_of(std::size_t message) const {

@@ -119,6 +119,8 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             !network_.node(node).settings.config.flood.leaf)
             set_open(host.leaf, event.text.starts_with("this host is now a leaf"), now);
     }
+    // Any event may have changed what a watcher sees.
+    if (!history_.watchers.empty() && !outputs.events.empty()) wake(node);
     daemons_[node]->handle_outputs(outputs);
 }
 

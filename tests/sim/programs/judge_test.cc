@@ -3,6 +3,7 @@
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"
 #include "tests/sim/programs/planted.h"
+#include "tests/sim/programs/watcher.h"
 
 namespace hearsay::sim {
 namespace {
@@ -18,6 +19,7 @@ History faultless_history() {
     for (const ReaderKind kind : {ReaderKind::resuming, ReaderKind::durable})
         hosts.add<ReadingProgram>(ReaderHistory{kind, 1, {"orders"}, true});
     hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::worker, 1, {"jobs/*"}}).job_time = 1ms;
+    hosts.add<ValueWatcher>(1U);
     hosts.add<Responder>(2U, Responder::Habits{});
     hosts.network().run_for(5s);
     for (int i = 0; i < 10; ++i) {

@@ -71,6 +71,17 @@ bool plant_flag(History& history, crypto::Random& random) {
     return place.has_value();
 }
 
+// For one moment a listing is empty, and its host says that it is current or that it is not.
+template <bool IsCurrent>
+bool plant_empty_listing(History& history, crypto::Random& random) {
+    if (history.watchers.empty()) return false;
+    auto& listings = history.watchers[random.below(history.watchers.size())].listings;
+    const Period last = listings.back().period;
+    const Instant at = last.until - random.between({}, (last.until - last.from) / 2);
+    listings.push_back({{at, at}, IsCurrent});
+    return true;
+}
+
 bool plant_second_run(History& history, crypto::Random& random) {
     std::vector<std::size_t*> counts;
     for (RequestHistory& request : history.requests)
@@ -90,6 +101,8 @@ std::vector<PlantedFault> PlantedFault::all() {
             {"swap", {"order"}, plant_swap},
             {"missing flag", {"flag"}, plant_swap},
             {"needless flag", {"flag"}, plant_flag},
+            {"false deletion", {"value"}, plant_empty_listing<true>},
+            {"needless doubt", {"sync"}, plant_empty_listing<false>},
             {"repeated request", {"twice"}, plant_second_run}};
 }
 

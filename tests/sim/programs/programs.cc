@@ -20,7 +20,7 @@ void SimulatedProgram::take_turn(Daemon& daemon) {
     if (!connection_) return;
     connection_->subscriber().follower().follow();
     const bool is_busy = around_.network.time() < busy_until;
-    note_busy(is_busy);
+    note_turn(is_busy);
     if (!is_busy) read_inbox();
 }
 
@@ -128,7 +128,7 @@ void ReadingProgram::dismiss() {
     });
 }
 
-void ReadingProgram::note_busy(bool is_busy) {
+void ReadingProgram::note_turn(bool is_busy) {
     set_open(reader_.busy, is_busy, around_.network.time());
 }
 

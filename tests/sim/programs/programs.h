@@ -40,7 +40,7 @@ protected:
     virtual void begin(Connection& connection) = 0;
     virtual void handle(Connection& connection, const Connection::Item& item) = 0;
     virtual void handle_disconnect() {}
-    virtual void note_busy(bool /*is_busy*/) {}
+    virtual void note_turn(bool /*is_busy*/) {}
 
     Surroundings around_;
 
@@ -69,7 +69,7 @@ private:
     void begin(Connection& connection) override;
     void handle(Connection& connection, const Connection::Item& item) override;
     void handle_disconnect() override;
-    void note_busy(bool is_busy) override;
+    void note_turn(bool is_busy) override;
     void subscribe(Connection& connection);
     void join_group(Connection& connection);
     void confirm(Connection& connection, const Connection::Item& item);

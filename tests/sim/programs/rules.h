@@ -42,10 +42,15 @@ void check_receipts(const History& history, Findings& findings);
 //   request    A request ends by its deadline, and is answered if it can be.
 void check_requests(const History& history, Findings& findings);
 
+//   value      A host that says it is current lists the value of each living, connected host.
+//   sync       A connected host becomes current.
+void check_values(const History& history, Findings& findings);
+
 inline void check_history(const History& history, Findings& findings) {
     check_losses(history, findings);
     check_receipts(history, findings);
     check_requests(history, findings);
+    check_values(history, findings);
 }
 
 }  // namespace hearsay::sim

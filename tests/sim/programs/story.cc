@@ -2,6 +2,7 @@
 
 #include "tests/sim/chaos/chaos.h"
 #include "tests/sim/load/workload.h"
+#include "tests/sim/programs/watcher.h"
 
 namespace hearsay::sim {
 namespace {
@@ -104,6 +105,7 @@ void Story::tell() {
         hosts_.add<Responder>(any_host(), Responder::Habits{});
         has_responder_ = true;
     }
+    for (std::size_t host = 0; host < outcast(); ++host) hosts_.add<ValueWatcher>(host);
     form_network();
     for (const Episode& episode : episodes_) {
         // Some stories begin with empty stores, in which nothing stands before the episode's own.
@@ -117,6 +119,9 @@ void Story::tell() {
     }
     work_for(1s);
     calm_down();
+    // The watchers take a last look.
+    for (std::size_t host = 0; host < outcast(); ++host) hosts_.wake(host);
+    network_.run_for(1ms);
     for (std::size_t host = 0; host < network_.size(); ++host)
         for (const api::Group& group : hosts_.daemon(host)->messaging().groups().list(true))
             history_.jobs_waiting =
