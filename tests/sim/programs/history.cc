@@ -17,8 +17,10 @@ Instant MessageHistory::arrival_at(std::size_t host) const {
     return found == delivered.end() ? Instant::max() : found->second.from;
 }
 
+bool ReaderHistory::reads(const std::string& topic) const { return matches_any(patterns, topic); }
+
 bool ReaderHistory::wants(const MessageHistory& message) const {
-    return matches_any(patterns, message.topic) && message.to.value_or(host) == host;
+    return reads(message.topic) && message.to.value_or(host) == host;
 }
 
 bool History::is_restricted(const MessageHistory& message) const {

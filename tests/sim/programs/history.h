@@ -106,6 +106,7 @@ struct ReaderHistory {
     std::map<std::size_t, Message> seen{};  // of a subscriber: each message once
     std::vector<Gap> gaps{};
 
+    bool reads(const std::string& topic) const;
     bool wants(const MessageHistory& message) const;
 };
 

@@ -208,9 +208,29 @@ bool is_true(const History& history, const ReaderHistory& reader, const ReaderHi
     return false;
 }
 
+// A host learns the topics of what it has missed from neighbours that have had it.
+Exemption excuse_never_came(const History& history, const ReaderHistory& reader, Instant at) {
+    if (touches(history.cuts, at, at)) return Exemption::gap_while_cut_off;
+    for (std::size_t host = 0; host < history.hosts.size(); ++host)
+        if (host != reader.host && touches(history.hosts[host].down, history.began, at))
+            return Exemption::gap_topic_forgotten;
+    std::set<std::size_t> missed_publishers;
+    for (const MessageHistory& message : history.messages) {
+        if (message.published > at) break;
+        if (message.arrival_at(reader.host) > at) {
+            if (message.is_routed) return Exemption::gap_of_route;
+            missed_publishers.insert(message.publisher);
+        }
+        if (missed_publishers.contains(message.publisher) &&
+            (reader.reads(message.topic) || message.topic.starts_with("logs/")))
+            return Exemption::gap_of_mixed_stream;
+    }
+    return Exemption::none;
+}
+
 Exemption excuse_gap(const History& history, const ReaderHistory& reader,
                      const ReaderHistory::Gap& gap) {
-    if (gap.reason == ReplayGap::never_came) return Exemption::gap_of_unknown_topic;
+    if (gap.reason == ReplayGap::never_came) return excuse_never_came(history, reader, gap.at);
     const HostHistory& host = history.hosts[reader.host];
     if (touches(host.crashed, history.began, gap.at)) return Exemption::gap_after_crash;
     const auto is_missed = [&](const MessageHistory& message) {

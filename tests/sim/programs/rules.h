@@ -27,7 +27,7 @@ struct Findings {
 //              Each job is confirmed or reported.
 //   missing    One that a reachable host still has arrives, gap or no gap.
 //   past       So does one from the time that its reader has asked for.
-//   false gap  No gap speaks of the store or a restart unless the reader has lost something there.
+//   false gap  A reader gets a gap only if it has lost something, and for that reason.
 void check_losses(const History& history, Findings& findings);
 
 //   unwanted   Nothing comes that is for other topics or hosts.

@@ -106,6 +106,8 @@ void Story::tell() {
         has_responder_ = true;
     }
     for (std::size_t host = 0; host < outcast(); ++host) hosts_.add<ValueWatcher>(host);
+    // Nobody publishes on its topic, so each of its gaps needs an exemption.
+    hosts_.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, any_host(), {"alarm"}});
     form_network();
     for (const Episode& episode : episodes_) {
         // Some stories begin with empty stores, in which nothing stands before the episode's own.
