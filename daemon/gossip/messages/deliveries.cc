@@ -77,9 +77,9 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     entry.topics = PackedTopics(topics);
     const wire::BatchHeader& header = batch.header;
     const Progress::Entry* const progress = progress_.find(stream.key);
-    entry.predates_join = progress != nullptr && header.seq <= progress->head_at_join;
+    entry.predates_join = progress != nullptr && header.seq <= progress->head_at_join &&
+                          (!progress->is_owed(header.seq) || header.seq <= progress->offline_to);
     arrived_.add(entry, now);
-    if (look_back_) ++changes_;
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
                 decode_follows(content.follows, wire::run_of(header.epoch)), batch.is_routed},
