@@ -6,6 +6,7 @@
 
 #include "api/json/reader.h"
 #include "api/names.h"
+#include "api/selection.h"
 #include "base/installation.h"
 #include "client/replies.h"
 #include "config/text/hint.h"
@@ -71,7 +72,17 @@ void DaemonWatcher::watch_values(bool with_sync) {
         for (const api::Value& value : listing.values) state_.take_value(value);
         are_values_complete_ = listing.is_complete;
         awaits_first_sync_ = listing.is_complete == false;
+        if (awaits_first_sync_) ask_who_is_expected();
         refresh();
+    });
+}
+
+void DaemonWatcher::ask_who_is_expected() {
+    request(Fields().text("op", api::Selection::kOperation), [this](std::string_view reply) {
+        if (!flag_at(reply, "ok")) return;
+        const std::size_t count = client::read_reply<api::Selection>(reply).hosts.size();
+        state_.take_expected(count);
+        if (count <= 1) awaits_first_sync_ = false;  // there is nobody to warn of
     });
 }
 

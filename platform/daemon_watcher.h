@@ -76,6 +76,7 @@ private:
 
     bool connect();
     void watch_values(bool with_sync);
+    void ask_who_is_expected();
     void warn_if_giving_up();
     void disconnect(client::Failure why);
     void read();

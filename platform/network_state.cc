@@ -95,14 +95,14 @@ bool NetworkState::has_just_arrived(Moment now) const {
     return now - host(self_).since < (has_link_ ? kArrivalTime : Span(api::kAssumedSyncTime));
 }
 
-// A new host expects nobody and calls itself complete, although a beacon may yet find others.
 bool NetworkState::is_complete(Moment now) const {
-    if (is_complete_ == true && has_link_) return true;
-    return is_complete_ != false && !has_just_arrived(now);
+    return is_complete_.value_or(!has_just_arrived(now));
 }
 
 bool NetworkState::is_catching_up(Moment now) const {
-    return !is_complete(now) && now - host(self_).since < api::kSyncPatience;
+    const Span patience =
+        remembers_nobody_ && !has_link_ ? api::kAssumedSyncTime : api::kSyncPatience;
+    return !is_complete(now) && now - host(self_).since < patience;
 }
 
 bool NetworkState::may_lack_values_of(const Host& other, Moment now) const {

@@ -52,6 +52,8 @@ public:
     void take_rules(const api::Rules& reply);
     void take_value(const api::Value& value);
     void take_completeness(std::optional<bool> of_values) { is_complete_ = of_values; }
+    // The number of hosts that `select` lists, which includes this one and those that are offline.
+    void take_expected(std::size_t count) { remembers_nobody_ = count <= 1; }
 
     // Empty: this host is in no network.
     const std::string& self() const { return self_; }
@@ -64,7 +66,8 @@ public:
     std::optional<bool> reported_completeness() const { return is_complete_; }
     // A host or value that is not here does not exist.
     bool is_complete(Moment now) const;
-    // It is not complete, and api::kSyncPatience is not over.
+    // It is not complete, and api::kSyncPatience is not over. A host that has never met another may
+    // be the only one, and waits only for a beacon.
     bool is_catching_up(Moment now) const;
     // The daemon is still making its first links, and its programs are still connecting.
     bool has_just_arrived(Moment now) const;
@@ -107,6 +110,7 @@ private:
     std::string distrust_;
     bool allows_wildcard_ = false;
     bool has_link_ = false;
+    bool remembers_nobody_ = false;
     std::optional<bool> is_complete_;
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;

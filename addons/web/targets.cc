@@ -56,7 +56,9 @@ void Targets::ask_daemon() try {
         picture.ask_members(client);
         picture.ask_rules(client);
     }
-    list_.update(picture, expected_hosts(client), platform::moment_now());
+    const auto expected = expected_hosts(client);
+    if (expected) picture.take_expected(expected->size());
+    list_.update(picture, expected, platform::moment_now());
     is_answering_ = true;
     save();
 } catch (const client::Error&) {

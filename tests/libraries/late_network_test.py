@@ -97,6 +97,13 @@ class Short(Watched):
         self.expect_no_failover()
 
 
+class Alone(Holding):
+    def test_a_host_that_has_never_met_another_does_not_wait_for_one(self):
+        only, = self.lan(1)
+        self.assertEqual(only.once(self.notes, "backup").wait(30), 0)
+        self.assertEqual((lines_of(self.notes), only.said()), (["backup h1"], ""))
+
+
 class Long(Watched):
     def test_a_hundred_restarts(self):
         for number, late_by in enumerate([30, 30, 1, 2, 3, 5, 17] + [0] * 93):
