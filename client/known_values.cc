@@ -29,8 +29,9 @@ std::vector<std::string> KnownValues::take_reply(std::string_view reply) {
         unconfirmed_.erase({value.key, value.host});
         lines.push_back(value_event(value.json));
     }
+    const std::string self = text_at(reply, "self");
     for (const Place& place : unconfirmed_)
-        lines.push_back(listing.is_complete == true
+        lines.push_back(listing.is_complete == true || place.second == self
                             ? deletion_event(known_.at(place))
                             : value_event(api::to_json(known_.at(place)), R"("stale":true,)"));
     return lines;

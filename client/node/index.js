@@ -260,8 +260,10 @@ async function *changes(stream, reply) {
       if (line.values) unconfirmed = new Map(known);
       for (const value of values) unconfirmed.delete(placeOf(value));
       if (line.values && line.complete === undefined && unconfirmed.size > 0) pingWhenAssumedSynced(stream);
-      const gone = line.complete || line.id === "synced" ? [...unconfirmed.values()] : [];
-      if (gone.length > 0) unconfirmed.clear();
+      const isComplete = line.complete || line.id === "synced";
+      const missing = isComplete || line.self ? [...unconfirmed.values()] : [];
+      const gone = missing.filter((old) => isComplete || old.host === line.self);
+      for (const old of gone) unconfirmed.delete(placeOf(old));
       for (const value of [...gone.map((old) => ({ ...old, value: null })), ...values]) {
         const old = known.get(placeOf(value));
         if (old?.value === value.value && Number(old.since) === Number(value.since)) continue;

@@ -96,6 +96,17 @@ class Short(Watched):
                 self.expect_deletions(count)
         self.expect_no_failover()
 
+    def test_the_end_of_an_own_value_needs_no_network(self):
+        with self.late.host.api() as holder:
+            holder.call("set", key="db/own", value="held", while_connected=True)
+            self.expect_deletions(0)
+            self.late.host.kill()
+        self.lab.unplug(self.late.name)
+        self.late.host.start()
+        until(lambda: all("-" in seen for seen in self.all_seen().values()), "the deletion")
+        self.lab.replug(self.late.name, "br0")
+        self.expect_deletions(1)
+
 
 class Alone(Holding):
     def test_a_host_that_has_never_met_another_does_not_wait_for_one(self):

@@ -77,6 +77,12 @@ type Watch struct {
 
 type place struct{ key, host string }
 
+type listing struct {
+	Values   []Value
+	Complete *bool  // nil from a daemon before 0.5.0
+	Self     string // the daemon's host, whose values are always complete
+}
+
 // Watch follows the values whose keys match a pattern.
 func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
 	w := &Watch{items: make(chan Value), known: map[place]Value{}}
@@ -101,18 +107,15 @@ func (w *Watch) Close() error {
 func (w *Watch) handle(on *conn, f *frame) error {
 	switch f.Event {
 	case "", "listing":
-		var listing struct {
-			Values   []Value
-			Complete *bool
-		}
-		if err := f.decode(&listing); err != nil {
+		var list listing
+		if err := f.decode(&list); err != nil {
 			return err
 		}
-		if listing.Values != nil {
-			return w.catchUp(on, listing.Values, listing.Complete)
+		if list.Values != nil {
+			return w.catchUp(on, list)
 		}
-		if listing.Complete == nil || *listing.Complete { // nil in the reply to catchUp's ping
-			return w.deleteUnconfirmed()
+		if list.Complete == nil || *list.Complete { // nil in the reply to catchUp's ping
+			return w.deleteUnconfirmed(true, "")
 		}
 	case "lagged":
 		return errResume
@@ -134,7 +137,8 @@ func (w *Watch) handle(on *conn, f *frame) error {
 
 // catchUp tells how a listing differs from what the program knows. The newest value of a key
 // comes last, as it would among events.
-func (w *Watch) catchUp(on *conn, values []Value, complete *bool) error {
+func (w *Watch) catchUp(on *conn, list listing) error {
+	values, complete := list.Values, list.Complete
 	w.unconfirmed = map[place]Value{}
 	for at, old := range w.known {
 		w.unconfirmed[at] = old
@@ -142,11 +146,10 @@ func (w *Watch) catchUp(on *conn, values []Value, complete *bool) error {
 	for _, value := range values {
 		delete(w.unconfirmed, place{value.Key, value.HostID})
 	}
-	if complete != nil && *complete {
-		if err := w.deleteUnconfirmed(); err != nil {
-			return err
-		}
-	} else if complete == nil && len(w.unconfirmed) > 0 {
+	if err := w.deleteUnconfirmed(complete != nil && *complete, list.Self); err != nil {
+		return err
+	}
+	if complete == nil && len(w.unconfirmed) > 0 {
 		// Its reply stands behind all values that have come by then.
 		time.AfterFunc(assumedSyncTime, func() { _ = on.send(on.ctx, request{"op": "ping"}, nil) })
 	}
@@ -158,8 +161,11 @@ func (w *Watch) catchUp(on *conn, values []Value, complete *bool) error {
 	return nil
 }
 
-func (w *Watch) deleteUnconfirmed() error {
+func (w *Watch) deleteUnconfirmed(ofAll bool, ofHost string) error {
 	for _, old := range w.unconfirmed {
+		if !ofAll && old.HostID != ofHost {
+			continue
+		}
 		if err := w.tell(Value{Key: old.Key, HostID: old.HostID, Host: old.Host, Deleted: true}); err != nil {
 			return err
 		}

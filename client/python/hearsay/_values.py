@@ -72,7 +72,8 @@ class _Watch(_Feed[Value]):
         listed = sorted(map(_value_of, reversed(reply["values"])), key=lambda value: value.key)
         self._unconfirmed = set(self._known)
         missing = self._unconfirmed - {(value.key, value.host) for value in listed}
-        self._give(self._deletions(missing) + listed if reply.get("complete") else listed)
+        gone = [(key, host) for key, host in missing if reply.get("complete") or host == reply.get("self")]
+        self._give(self._deletions(gone) + listed)
         if missing and "complete" not in reply:
             # Its reply stands behind all values that have come by then, however slowly the program reads.
             ping = {"op": "ping", "id": "synced"}

@@ -179,6 +179,8 @@ void Values::get(const GetRequest& request, Output& client) {
     std::string line;
     ApiReply reply(line, request.id, true);
     api::write_fields(reply.json(), found);
+    // This host's own values are always all there, so a watcher need not wait to miss one.
+    if (request.sync) reply.json().key("self").text(crypto::to_text(node_.status().id));
     reply.end();
     client.reply(line);
 }
