@@ -56,6 +56,15 @@ bool may_be_wanted(const DeliveryLog::Entry& entry, std::uint32_t from,
     });
 }
 
+// Either sign alone can be wrong: the first head of a stream may be that of a new message, and a
+// leaf is not owed what it was spared long after its start.
+bool may_predate_join(const StoredBatch& batch, const Progress::Entry& progress) {
+    const std::uint64_t seq = batch.header.seq;
+    return (seq <= progress.head_at_join || (batch.is_history && batch.is_age_known)) &&
+           (!progress.is_owed(seq) ||
+            seq <= std::max(progress.offline_to, progress.probably_old_to));
+}
+
 Instant last_added_to(const DeliveryLog& log) {
     return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
@@ -77,8 +86,7 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     entry.topics = PackedTopics(topics);
     const wire::BatchHeader& header = batch.header;
     const Progress::Entry* const progress = progress_.find(stream.key);
-    entry.predates_join = progress != nullptr && header.seq <= progress->head_at_join &&
-                          (!progress->is_owed(header.seq) || header.seq <= progress->offline_to);
+    entry.predates_join = progress != nullptr && may_predate_join(batch, *progress);
     arrived_.add(entry, now);
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
@@ -527,6 +535,15 @@ PastDeliveries Deliveries::save(Now now) const {
     };
     std::vector<DeliveryLog::Entry> ordered = ordered_.entries_with_forgotten();
     order_.late().sort_as_read(ordered);
+    // What an expired batch has overtaken is still out of order after the restart.
+    for (const LateBatches::Last& last : order_.late().last_of_streams()) {
+        const DeliveryLog::Entry* const entry = ordered_.at(last.number);
+        if (entry == nullptr || entry->deadline > now.monotonic || !places.contains(entry->uid))
+            continue;
+        PastDeliveries::Batch& batch = past.arrived[places.at(entry->uid)];
+        batch.stream = last.stream;
+        batch.seq = last.seq;
+    }
     for (const DeliveryLog::Entry& entry : ordered) add_in_order(entry.uid);
     for (const crypto::Uid& uid : order_.held()) add_in_order(uid);
     return past;
@@ -576,6 +593,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
             entry.topics = PackedTopics(kept->topic);
         }
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
+        entry.predates_join = true;
         entry.first_read_at = 1;  // as far as is known
         entry.number = arrived_.restore(entry);
     }

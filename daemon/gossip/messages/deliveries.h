@@ -153,7 +153,7 @@ private:
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<LookBack> look_back_;
     Instant now_{};  // of the last timeout
-    // Rises when a reader's wait may have ended: with a delivery, and at the tick that it has set.
+    // Rises when a reader's wait may have ended: when a batch is back, and at its tick.
     std::uint64_t changes_ = 1;
     mutable std::optional<Instant> tick_at_;
     bool has_had_neighbour_ = false;

@@ -35,7 +35,7 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
         first = std::min(first,
                          std::partition_point(marks.begin(), marks.end() - 1, is_earlier)->number);
     }
-    // Batches that had expired before a restart have left no marks.
+    // Older releases have saved nothing of batches that had expired.
     const Stream* const stream = first == UINT64_MAX ? streams_.find(key) : nullptr;
     return stream != nullptr && place.seq < stream->passed ? 1 : first;
 }
@@ -129,6 +129,14 @@ void LateBatches::sort_as_read(std::vector<DeliveryLog::Entry>& entries) const {
         return Key{late->read_at.first, late->overtaken_at, late->place.created_ms,
                    late->place.seq};
     });
+}
+
+std::vector<LateBatches::Last> LateBatches::last_of_streams() const {
+    std::vector<Last> all;
+    all.reserve(marks_.size());
+    for (const auto& [key, marks] : marks_)
+        all.push_back({key, marks.back().seq, marks.back().number});
+    return all;
 }
 
 }  // namespace hearsay::gossip

@@ -43,6 +43,13 @@ public:
     ReadAhead resume(const DeliveryLog::Entry& last) const;
     // Moves the entries that were read ahead to where they were read, for saving.
     void sort_as_read(std::vector<DeliveryLog::Entry>& entries) const;
+    // For each stream, the last entry that was in order.
+    struct Last {
+        StreamKey stream;
+        std::uint64_t seq = 0;
+        std::uint64_t number = 0;
+    };
+    std::vector<Last> last_of_streams() const;
 
 private:
     // A batch that was in order.

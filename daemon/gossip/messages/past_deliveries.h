@@ -21,7 +21,7 @@ struct PastDeliveries {
         std::uint32_t message_count = 0;
         std::uint64_t delivered_ms = 0;  // Unix time, as is
         std::uint64_t ends_ms = 0;       // its deadline
-        StreamKey stream;                // of one that was still in the store
+        StreamKey stream;                // of one that was still stored, or the last of its stream
         std::uint64_t seq = 0;           // likewise; else 0
         bool is_displaced = false;       // DeliveryLog
         // nullopt: unknown, as older releases do not save them.

@@ -61,6 +61,11 @@ std::uint64_t PublisherOrder::spared_to(const StreamKey& key) const {
     return progress == nullptr ? 0 : std::min(progress->excused_to, progress->filtered_to);
 }
 
+bool PublisherOrder::Run::begins_with_fetched() const {
+    return std::ranges::any_of(
+        queues, [](const auto& queue) { return queue.second.begin()->second.place.is_fetched; });
+}
+
 bool PublisherOrder::may_follow_fetched(const StreamKey& key, std::uint64_t seq) const {
     const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
     for (auto other = with_holes.lower_bound({key.publisher, 0});
@@ -68,11 +73,15 @@ bool PublisherOrder::may_follow_fetched(const StreamKey& key, std::uint64_t seq)
         if (const auto pending = availability_.first_pending(*other, {1, spared_to(*other)});
             pending && (*other != key || *pending < seq))
             return true;
+    for (auto run = held_.lower_bound({key.publisher, 0});
+         run != held_.end() && run->first <= run_of(key); ++run)
+        if (run->second.begins_with_fetched()) return true;
     return paused_.contains(key.publisher);
 }
 
 std::optional<Instant> PublisherOrder::fetching_advanced_at() const {
     bool is_fetching = !paused_.empty();
+    for (const auto& [key, run] : held_) is_fetching |= run.begins_with_fetched();
     Instant last = fetched_at_;
     for (const StreamKey& key : streams_.progress().with_holes()) {
         is_fetching |= availability_.first_pending(key, {1, spared_to(key)}).has_value();

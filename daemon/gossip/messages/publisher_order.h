@@ -84,6 +84,8 @@ private:
         Instant settles_at;
         bool is_young = false;
         Instant advanced_at = Instant::min();  // when something that it lacked last arrived
+
+        bool begins_with_fetched() const;
     };
     // By the key of the run's messages.
     using Runs = std::map<StreamKey, Run>;

@@ -17,6 +17,23 @@ Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
 }
 
+// After a crash the neighbours bring back what is older than the reader, too. Only for what existed
+// when this host joined do clocks decide that, since a new message's may be behind.
+bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step) {
+    if (!step.predates_join || step.messages.empty()) return false;
+    const gossip::Delivery& first = step.messages.front();
+    if (first.kept_number != 0 || !first.may_repeat || first.created >= reader.saved().began)
+        return false;
+    wire::BatchHeader header;
+    header.publisher = first.publisher;
+    header.epoch = first.epoch;
+    header.seq = first.seq;
+    header.created_ms = first.created.ms;
+    header.lifetime_ms = first.lifetime_ms;
+    reader.note_skipped({header, first.id.uid, step.follows_open});
+    return true;
+}
+
 // After a crash only the reader's own record says what it has had.
 bool has_finished_later(const NamedReader* reader, const gossip::Delivery& message) {
     if (reader == nullptr || !message.may_repeat || message.kept_number != 0) return false;
@@ -237,6 +254,7 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
         if (step.gap) tell_gap(step.gap);
+        if (named_ != nullptr && skip_if_older(*named_, step)) continue;
         for (const gossip::Delivery& delivery : step.messages)
             if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
     }

@@ -100,8 +100,6 @@ void NamedReader::note_skipped(const gossip::ReplayBatch& batch) {
 }
 
 bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
-    if (delivery.kept_number == 0 && delivery.may_repeat && delivery.created < saved_.began)
-        return true;
     const auto within = saved_.streams.find(stream_within(delivery.id.uid));
     if (within != saved_.streams.end() && within->second.finished.contains(delivery.id.index))
         return true;

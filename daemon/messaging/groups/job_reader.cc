@@ -91,8 +91,10 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
 }
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {
-    const bool may_be_old = step.predates_join || step.batch < caught_up_from_;
     for (const gossip::Delivery& one : step.messages) {
+        // A durable message has no number in a stream.
+        const bool may_be_old =
+            one.kept_number == 0 ? step.predates_join : step.batch < caught_up_from_;
         const bool is_early = one.spared_at < began_at_ || (may_be_old && one.created < began_);
         if (is_early && jobs_.find(one.id) == nullptr) continue;
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
