@@ -149,8 +149,9 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
         if (wire::route_of(one.epoch) != 0)
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const std::uint64_t seq = place.seq;
-    place.is_fetched =
-        wire::route_of(key.epoch) != 0 ? paused_.contains(key.publisher) : seq <= spared_to(key);
+    place.is_fetched = wire::route_of(key.epoch) != 0
+                           ? place.is_history || paused_.contains(key.publisher)
+                           : seq <= spared_to(key);
     if (place.is_fetched) fetched_at_ = now;
     Held held{std::move(batch), std::move(place), now, now};
     if (seq <= stream.passed) return append(key, held, now);
