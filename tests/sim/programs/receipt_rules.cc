@@ -38,12 +38,13 @@ Exemption excuse_early(const History& history, const ReaderHistory& reader,
     const auto delivered = message.delivered.find(reader.host);
     if (delivered == message.delivered.end()) return Exemption::none;
     const Instant arrived = delivered->second.until;
-    if (!history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived))
-        return Exemption::none;
+    const bool has_fault =
+        history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived);
     // What a host fetches after a fault is new to it.
-    if (arrived + kNewsTime >= from) return Exemption::arrived_late;
-    return reader.in_order && arrived + kOrderWait + kNewsTime >= from ? Exemption::held_for_order
-                                                                       : Exemption::none;
+    if (has_fault && arrived + kNewsTime >= from) return Exemption::arrived_late;
+    const bool may_be_held = reader.in_order && (has_fault || message.is_routed);
+    return may_be_held && arrived + kOrderWait + kNewsTime >= from ? Exemption::held_for_order
+                                                                   : Exemption::none;
 }
 
 void check_early(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
@@ -156,6 +157,7 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
     if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
     if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
+    if (touches(host.crashed, ahead.at, behind.at)) return Exemption::order_over_crash;
     if (touches(history.hosts[message.publisher].crashed, message.published, arrived))
         return Exemption::order_of_crashed;
     return Exemption::none;
@@ -219,8 +221,14 @@ void check_order_flags(const History& history, const ReaderHistory& reader,
         const bool has_resumed = std::ranges::any_of(reader.connected, [&](const Period& one) {
             return message.published <= one.from && one.from <= receipt.at;
         });
-        const Exemption exemption =
+        Exemption exemption =
             receipt.is_out_of_order && has_resumed ? Exemption::flag_after_resume : Exemption::none;
+        const auto is_between = [&](const Period& crash) {
+            return firsts.at(top)->at <= crash.from && crash.from < receipt.at;
+        };
+        if (!receipt.is_out_of_order && receipt.may_repeat &&
+            std::ranges::any_of(history.hosts[reader.host].crashed, is_between))
+            exemption = Exemption::flag_over_crash;
         if (findings.exemptions.judge(Check::order_flag, exemption, is_wrong))
             findings.object("flag",
                             describe_receipt(history, reader, receipt) +
