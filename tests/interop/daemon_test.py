@@ -128,7 +128,7 @@ class Conversation(Case):
         daemon, network = self.started()
         peer = self.peer(network, features=READS_MIXED)
         self.joined(daemon, peer)
-        time.sleep(1)  # until then the daemon does not mix
+        time.sleep(1)  # the daemon looks at what its members read only now and then
         sent = [(f"jobs/{number}", b"%3d" % number) for number in range(100)]
         with daemon.api() as api:
             api.sock.sendall(b"".join(json.dumps({"op": "publish", "topic": topic, "size": 3,

@@ -15,8 +15,7 @@ bool Mixing::has_older_member() const {
 // It begins when this host knows the members and what they read, and does not pause for a later
 // exchange, which would make copies of all mixed batches.
 bool Mixing::is_on(Instant now) {
-    has_begun_ |= !is_catching_up(core_.sync.values);
-    if (!has_begun_) return false;
+    if (!has_begun_ && is_catching_up(core_.sync.values)) return false;
     if (now - looked_at_ >= kLookPause) {
         looked_at_ = now;
         has_older_ = has_older_member();
@@ -76,6 +75,7 @@ void Mixing::handle_notice(MixingNotice notice, Instant now) {
 }
 
 void Mixing::handle_timeout(Instant now) {
+    has_begun_ |= !is_catching_up(core_.sync.values);
     while (!patterns_.empty() && patterns_.front().until <= now) {
         patterns_.pop_front();
         matched_.clear();
