@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEMAND(claim)                                                        \
-    do {                                                                     \
-        if (!(claim)) {                                                      \
-            fprintf(stderr, "line %d: %s: %s (%s)\n", __LINE__, #claim,      \
-                    hearsay_error_text(client), hearsay_error_code(client)); \
-            return 1;                                                        \
-        }                                                                    \
+#define DEMAND(claim)                                                                       \
+    do {                                                                                    \
+        if (!(claim)) {                                                                     \
+            fprintf(stderr, "line %d: %s: %s (%s)\n", __LINE__, #claim,                     \
+                    hearsay_error_text(client), hearsay_error_code(client));                \
+            return 1;                                                                       \
+        }                                                                                   \
     } while (0)
 
 static int publish(hearsay_client* client, char* id) {

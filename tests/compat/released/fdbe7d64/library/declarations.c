@@ -20,89 +20,82 @@ int hearsay_is_retryable(const hearsay_client* handle);
 const char* hearsay_warnings(const hearsay_client* handle);
 hearsay_code hearsay_version(hearsay_client* handle, const char** version, int* api);
 hearsay_code hearsay_request(hearsay_client* handle, const char* request, const char** reply);
-hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const void* payload,
-                             size_t size, const hearsay_publish_options* options, char* message_id);
-hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
-                                  const hearsay_bytes* payloads, size_t count,
-                                  const hearsay_publish_options* options, size_t* accepted);
+hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const void* payload, size_t
+    size, const hearsay_publish_options* options, char* message_id);
+hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic, const hearsay_bytes*
+    payloads, size_t count, const hearsay_publish_options* options, size_t* accepted);
 hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, const void* payload,
-                                 size_t size, const hearsay_job_options* options, char* message_id);
-hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
-                                  const hearsay_bytes* payloads, size_t count,
-                                  const hearsay_job_options* options, size_t* accepted);
+    size_t size, const hearsay_job_options* options, char* message_id);
+hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic, const hearsay_bytes*
+    payloads, size_t count, const hearsay_job_options* options, size_t* accepted);
 int hearsay_copies(const hearsay_client* handle);
 const char* hearsay_slowed(const hearsay_client* handle);
-hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, size_t count,
-                                const char* topic, const void* payload, size_t size,
-                                const hearsay_publish_options* options, char* message_id);
+hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, size_t count, const
+    char* topic, const void* payload, size_t size, const hearsay_publish_options* options, char*
+    message_id);
 size_t hearsay_reached(const hearsay_client* handle, const char** too_old);
 hearsay_code hearsay_set_headers(hearsay_client* handle, const char* const* headers, size_t count);
 const char* hearsay_header(const hearsay_client* handle, const char* name);
 const char* hearsay_headers(const hearsay_client* handle);
 const char* hearsay_away(const hearsay_client* handle);
-hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, size_t count,
-                          const char** list);
+hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, size_t count, const
+    char** list);
 hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
-hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t count,
-                         const char* topic, const void* payload, size_t size, uint32_t timeout_ms,
-                         char* question_id);
-hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size_t count,
-                             const char* topic, const void* payload, size_t size,
-                             uint32_t timeout_ms, unsigned flags, char* question_id);
+hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t count, const char*
+    topic, const void* payload, size_t size, uint32_t timeout_ms, char* question_id);
+hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size_t count, const
+    char* topic, const void* payload, size_t size, uint32_t timeout_ms, unsigned flags, char*
+    question_id);
 hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id);
 void hearsay_set_cancel_on_close(hearsay_client* handle, int on);
 hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, size_t count);
 hearsay_code hearsay_answer_limited(hearsay_client* handle, const char* const* topics, size_t count,
-                                    uint32_t limit);
+    uint32_t limit);
 int hearsay_time_left(hearsay_client* handle, const char* question_id);
 hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
-                           size_t size, int failed);
+    size_t size, int failed);
 hearsay_code hearsay_publish_sealed(hearsay_client* handle, const char* const* to, size_t count,
-                                    const char* topic, const void* payload, size_t size,
-                                    const hearsay_publish_options* options, char* message_id);
-hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, size_t count,
-                                const char* topic, const void* payload, size_t size,
-                                uint32_t timeout_ms, char* question_id);
+    const char* topic, const void* payload, size_t size, const hearsay_publish_options* options,
+    char* message_id);
+hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, size_t count, const
+    char* topic, const void* payload, size_t size, uint32_t timeout_ms, char* question_id);
 int hearsay_is_sealed(const hearsay_client* handle);
 const char* hearsay_user(const hearsay_client* handle);
-hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_t count,
-                         const hearsay_run_options* options, char* run_id);
-hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
-                                 const hearsay_run_options* options);
+hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_t count, const
+    hearsay_run_options* options, char* run_id);
+hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id, const
+    hearsay_run_options* options);
 hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words, size_t count,
-                                const hearsay_run_options* options, char* run_id);
-hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_id,
-                                        const hearsay_run_options* options);
+    const hearsay_run_options* options, char* run_id);
+hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_id, const
+    hearsay_run_options* options);
 hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms);
 const char* hearsay_run_details(const hearsay_client* handle);
 hearsay_code hearsay_run_stop(hearsay_client* handle);
 hearsay_code hearsay_run_planned(hearsay_client* handle, const char* const* words, size_t count,
-                                 const hearsay_run_plan* plan, char* run_id);
+    const hearsay_run_plan* plan, char* run_id);
 hearsay_code hearsay_run_with_files(hearsay_client* handle, const char* const* words, size_t count,
-                                    const hearsay_run_plan* plan, const char* const* files,
-                                    size_t file_count, char* run_id);
-hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* value,
-                         const hearsay_set_options* options);
+    const hearsay_run_plan* plan, const char* const* files, size_t file_count, char* run_id);
+hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* value, const
+    hearsay_set_options* options);
 hearsay_code hearsay_unset(hearsay_client* handle, const char* key);
 hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** value);
 hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, size_t count);
 hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics, size_t count);
 hearsay_code hearsay_subscribe_with(hearsay_client* handle, const char* const* topics, size_t count,
-                                    const hearsay_subscribe_options* options);
-hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, size_t count,
-                            const hearsay_follow_options* options);
+    const hearsay_subscribe_options* options);
+hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, size_t count, const
+    hearsay_follow_options* options);
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);
-hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
-                                const char* const* topics, size_t count,
-                                const hearsay_group_options* options);
-hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
-                                const char* const* topics, size_t count,
-                                const hearsay_group_options* options);
+hearsay_code hearsay_join_group(hearsay_client* handle, const char* group, const char* const*
+    topics, size_t count, const hearsay_group_options* options);
+hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue, const char* const*
+    topics, size_t count, const hearsay_group_options* options);
 hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
-hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
-                             int failed);
-hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
-                              const char* error);
+hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms, int
+    failed);
+hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, uint32_t delay_ms, const
+    char* error);
 hearsay_code hearsay_extend(hearsay_client* handle, const char* job_id);
 hearsay_code hearsay_leave_group(hearsay_client* handle);
 int hearsay_attempt(const hearsay_client* handle);
