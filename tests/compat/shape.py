@@ -13,6 +13,10 @@ TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 WORDS = {"api", "code", "event", "exit", "ok", "reason", "schema", "state", "verdict"}
 # Seconds, or null until they are measured, in every release; a recording on one host may have seen only 0.
 MEASURED = re.compile(r"\b(clock_offset|clock\.offset|links\[\]\.rtt)$")
+# What every release answers at some moments, and a recording may have missed: the message of steps.py that lives
+# for 1.5 seconds, and the counts of a group on a host that no member has told yet.
+PASSING = {"json[].lifetime": "number", **{f"groups[].{count}": "null" for count in (
+    "waiting", "held", "oldest_age", "confirmed", "repeats", "failed", "expired")}}
 
 
 def kind_of(value, name=""):
@@ -69,6 +73,8 @@ def broken(table, value):
     for path, text in table.items():
         path = "" if path == "." else path
         promised = set(text.split(" or ")) | ({"number", "null"} if MEASURED.search(path) else set())
+        if path in PASSING:
+            promised.add(PASSING[path])
         if path.endswith("findings[].code"):  # every release finds the silent seed of steps.py, given the time
             promised.add("=seed_silent")
             promised.add("=group_lost_jobs")  # a corrected result: 0.3.0 kept silent about the job that expires
