@@ -5,6 +5,7 @@ First the programs are built. Then the tests of real daemons, which mostly wait,
 they leave of the processors compiles and runs the others.
 """
 import argparse
+import atexit
 import collections
 import compileall
 import contextlib
@@ -190,8 +191,8 @@ class Run:
             self.builds.append(Job(TESTS, ninja + targets, str(build), set()))
         self.queue = self.builds + sorted(tests, key=self.expected, reverse=True)
         (build / "logs").mkdir(exist_ok=True)
-        self.cache_log = build / "logs/ccache.log"
-        self.cache_log.unlink(missing_ok=True)
+        self.cache_log = build / f"logs/ccache.{os.getpid()}.log"  # another run may use the same build
+        atexit.register(self.cache_log.unlink, missing_ok=True)
 
     def run(self, note: str) -> bool:
         self.began = self.last_said = time.monotonic()
