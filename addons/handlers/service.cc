@@ -97,6 +97,10 @@ void Service::serve() {
     while (true) {
         look_around();
         runner_.advance(!is_replaced_);
+        // At once: after a restart, a file that still counts as new would run what it has denied.
+        const auto is_new = [](const Listed& listed) { return listed.since_ms != 0; };
+        if (std::ranges::any_of(folder_.handlers(), is_new) && !runner_.owes_missed())
+            folder_.settle();
         if (is_replaced_ && !runner_.is_running()) break;
         write_news();
         health_.advance();
