@@ -33,11 +33,14 @@ AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"
 DEFAULTS = {
     "status": {"network.id": "", "kept": None, "waiting": None, "waiting.slowed": "", "delivery": None,
                "needs_recovery_line": False, "kept_by": [], "components": None, "findings": None,
-               "groups": [], "queues": []},
-    "members": {"members[].keeps_messages": True, "members[].leaf": False, "members[].opens_sealed": False},
+               "groups": [], "queues": [], "sync": None},
+    "members": {"members[].keeps_messages": True, "members[].leaf": False, "members[].opens_sealed": False,
+                "complete": None},
+    "get": {"complete": None},
     "links": {"links[].behind_nat": False},
-    "network.rules": {"compared": None, "hosts[].secret": "", "hosts[].listed_name": "", "untrusted": ""},
-    "kept": {"kept[].user": "", "kept[].payload_base64": None},
+    "network.rules": {"compared": None, "hosts[].secret": "", "hosts[].listed_name": "", "untrusted": "",
+                      "complete": None},
+    "kept": {"kept[].user": "", "kept[].payload_base64": None, "complete": None},
     "network.show": {"network.id": ""},
     "select": {"warnings": []},
 }
