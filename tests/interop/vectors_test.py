@@ -9,7 +9,7 @@ from requirements import require
 require("nacl", "flatbuffers")
 
 import vector_file
-from protocol import batch, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
+from protocol import batch, checkpoints, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
 from protocol import direct, headers, letters, records, routes, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
@@ -175,6 +175,16 @@ class RequestNumbers(unittest.TestCase):
     def test_two_ranges(self):
         self.assertEqual(frames.request_numbers(s(0, 32), 1 << 63 | 1000, [(1, 1), (7, 300)]),
                          vector_file.read("request_numbers.txt")["numbers"])
+
+
+class Checkpoints(unittest.TestCase):
+    def test_each_is_made_again(self):
+        vectors, stream = vector_file.read("checkpoints.txt"), (s(0, 32), 1000)
+        self.assertEqual(checkpoints.request(2_000_000, stream, 5, (7, 300)), vectors["request"])
+        self.assertEqual(checkpoints.checkpoint(stream, 5, 9, [(7, 300)], {b"logs/*": [(8, 299)]}),
+                         vectors["checkpoint"])
+        self.assertEqual(checkpoints.start_reply(stream, 7, (s(32, 32), 2000), 5, 2_000_000, [3, 63]),
+                         vectors["start_reply"])
 
 
 class Hints(unittest.TestCase):
