@@ -24,6 +24,12 @@ bool is_before_catalogs(const Link& link) {
            (link.reads(wire::Extra::reads) && !link.reads(wire::Extra::sync_levels));
 }
 
+// Such a neighbour refuses all values, so its level would keep every other host from rising.
+bool has_wrong_clock(const Core& core, const Links& links, const Link& link) {
+    const auto apart = static_cast<std::uint64_t>(std::abs(link.clock_offset_ms().value_or(0)));
+    return apart > whole_ms(core.config.flood.clock_skew_max) && !is_clock_skewed(core, links);
+}
+
 }  // namespace
 
 void SyncState::begin(std::vector<crypto::NodeId> remembered, bool expects_others,
@@ -138,14 +144,15 @@ void SyncState::catch_up(std::size_t catalog, Now now) {
             read(catalog, *link, now);
     }
 
-    std::optional<std::uint8_t> lowest = kCurrent;
+    std::vector<std::optional<std::uint8_t>> levels;
     for (const Link* const link : all) {
         const std::optional<std::uint8_t> level = source_of(link).read_at;
         state.has_read |= level.has_value();
         if (level == kCurrent) state.level = kCurrent;
-        lowest = std::min(lowest, level);
+        if (!has_wrong_clock(core_, links_, *link)) levels.push_back(level);
     }
-    if (state.level < kCurrent && lowest >= state.level && !misses_remembered_host(now.monotonic))
+    if (state.level == kCurrent || levels.empty() || misses_remembered_host(now.monotonic)) return;
+    if (const auto lowest = std::ranges::min(levels); lowest >= state.level)
         state.level = static_cast<std::uint8_t>(*lowest + 1);
 }
 

@@ -86,8 +86,15 @@ void Lan::act(unsigned number, const Outputs& outputs) {
         return;
     }
     for (const VerifyJob& job : put.jobs)
-        act(number, host.engine->handle_verified(job.ticket, is_valid(job), now()));
+        act(number, host.engine->handle_verified(job.ticket, is_valid(job), now_at(number)));
     if (checks_invariants) host.engine->check_invariants();
+}
+
+Now Lan::now_at(unsigned number) const {
+    Now own = now();
+    if (const auto behind = clocks_behind.find(number); behind != clocks_behind.end())
+        own.wall.ms -= static_cast<std::uint64_t>(behind->second / 1ms);
+    return own;
 }
 
 void Lan::turn() {
@@ -95,7 +102,8 @@ void Lan::turn() {
         const Travelling one = std::move(wire_.begin()->second);
         wire_.erase(wire_.begin());
         if (hosts_.contains(one.to))
-            act(one.to, engine(one.to).handle_datagram(place(one.from), one.datagram, now()));
+            act(one.to,
+                engine(one.to).handle_datagram(place(one.from), one.datagram, now_at(one.to)));
     }
     for (auto& [number, host] : hosts_) {
         host.spins = 0;
@@ -103,7 +111,7 @@ void Lan::turn() {
             const auto deadline = host.engine->next_deadline();
             if (!deadline || *deadline > now().monotonic) break;
             INSIST(++host.spins < kSpinsMax);
-            act(number, host.engine->handle_timeout(now()));
+            act(number, host.engine->handle_timeout(now_at(number)));
         }
     }
 }

@@ -58,6 +58,7 @@ public:
     std::function<void(unsigned from, const Transmit& transmit)> sees;
     bool holds_verdicts = false;  // none comes back while true
     bool checks_invariants = true;  // after every call
+    std::map<unsigned, Duration> clocks_behind;  // by host, in all but the calls of a test
 
 private:
     struct Travelling {
@@ -66,6 +67,7 @@ private:
         Bytes datagram;
     };
     void turn();
+    Now now_at(unsigned number) const;
 
     std::map<unsigned, Host> hosts_;
     std::multimap<Duration, Travelling> wire_;

@@ -169,6 +169,19 @@ TEST_CASE("hosts that start together wait for one that they remember", "[sync]")
     }
 }
 
+TEST_CASE("a host with a wrong clock is not current, and keeps nobody else from it", "[sync]") {
+    SyncLan lan(4);
+    lan.set(1, "db");
+    lan.run_for(1s);
+    lan.clocks_behind[4] = 2h;
+    for (unsigned number = 1; number <= 4; ++number) lan.restart(number);
+    lan.run_for(10s);
+    for (unsigned number = 1; number <= 3; ++number) CHECK(lan.stage(number) == SyncStage::current);
+    CHECK(lan.stage(4) == SyncStage::isolated);
+    lan.clocks_behind.clear();
+    CHECK(lan.become_current_with(1, 20s));
+}
+
 TEST_CASE("a host that finds nobody stays isolated until the others are forgotten", "[sync]") {
     SyncLan lan(2);
     lan.remove(1);
