@@ -34,6 +34,31 @@ bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step) {
     return true;
 }
 
+// A name's beginning is saved by the wall clock, which may be behind after a boot. So a fetched
+// message that seems older still counts as new if its number or its publisher's clock says so.
+class ResumedPlace {
+public:
+    ResumedPlace(const NamedReader::Saved& saved, Now now) : began_(saved.began), now_(now) {
+        for (const auto& [name, stream] : saved.streams)
+            if (wire::route_of(name.epoch) != 0 && !stream.finished.all().empty())
+                finished_to_[name] = stream.finished.all().back().last;
+    }
+
+    bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
+        const auto finished = finished_to_.find({message.publisher, message.epoch});
+        if (finished != finished_to_.end() && message.seq > finished->second) return true;
+        const Instant created = message.created > now_.wall
+                                    ? Instant::max()
+                                    : now_.monotonic - age_of(message.created, now_);
+        return message.created >= began_ && topics.match(message.topic, created);
+    }
+
+private:
+    WallTime began_;
+    Now now_;
+    std::map<NamedReader::StreamName, std::uint64_t> finished_to_;  // of routes
+};
+
 // After a crash only the reader's own record says what it has had.
 bool has_finished_later(const NamedReader* reader, const gossip::Delivery& message) {
     if (reader == nullptr || !message.may_repeat || message.kept_number != 0) return false;
@@ -124,6 +149,9 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     if (!is_new) {
         start.after = last;
         start.since = age_of(saved.began, now);
+        // Without a cursor it is older than this daemon, whatever the clock says.
+        if (!changes_order)
+            start.since = std::max(*start.since, now.monotonic - feed_.node().identity().started);
         start.is_resuming = true;
     } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.
@@ -156,9 +184,12 @@ gossip::ReplayFilter Follower::make_filter() {
         return !pattern.starts_with(api::kGroupPrefix) && topics_.overlap(pattern) &&
                (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
     };
-    filter.wants_message = [this](const gossip::Delivery& message) {
-        const bool is_early =
-            message.spared_at != Instant::max() && !topics_.match(message.topic, message.spared_at);
+    std::shared_ptr<const ResumedPlace> resumed;
+    if (is_resumed_) resumed = std::make_shared<ResumedPlace>(named_->saved(), feed_.now());
+    filter.wants_message = [this, resumed](const gossip::Delivery& message) {
+        const bool is_early = message.spared_at != Instant::max() &&
+                              !topics_.match(message.topic, message.spared_at) &&
+                              !(resumed && resumed->precedes(message, topics_));
         return !is_early && (named_ == nullptr || !named_->has_finished(message));
     };
     if (named_ == nullptr) return filter;
