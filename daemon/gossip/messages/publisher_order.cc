@@ -195,8 +195,8 @@ void PublisherOrder::wait_until(const StreamKey& key, Held& held, Instant until,
 // Offers count as well as arrivals, because a slow link may be busy with another publisher. Gaps
 // ends the wait for a neighbour that offers and never sends.
 Instant PublisherOrder::patient_until(const StreamKey& key) const {
-    // Beyond half, the store no longer spares what is held: StoreShares::hold_back().
-    if (held_bytes_ > core_.config.limits.store / 2) return Instant::min();
+    // With more, a full store soon evicts what is held: it spares only half of a topic's share.
+    if (held_bytes_ > core_.config.limits.store / 4) return Instant::min();
     Instant last = held_.at(run_of(key)).advanced_at;
     const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
     for (auto other = with_holes.lower_bound({key.publisher, 0});

@@ -16,7 +16,7 @@ namespace hearsay::gossip {
 // those from before this host's time. Nobody waits for another publisher.
 //
 // Order is given up before messages are: when for kPatience nothing that is missing was offered or
-// has arrived, or when after that time half of the store is held. What comes later is passed
+// has arrived, or when after that time a quarter of the store is held. What comes later is passed
 // on when it comes (LateBatches). A batch that would expire while it is held is passed on ahead of
 // the others, which go on waiting: their readers may not read its topic at all.
 //

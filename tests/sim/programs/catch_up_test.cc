@@ -84,8 +84,8 @@ TEST_CASE("after a restart a reader first gets what it lacks", "[sim][programs][
 TEST_CASE("an ordered reader waits while its host fetches history", "[sim][programs][catch_up]") {
     enum class Start { clean, crashed, first };
     const Start start = GENERATE(Start::clean, Start::crashed, Start::first);
-    const auto [publishers, is_leaf, store_mib] = GENERATE(
-        table<std::size_t, bool, std::uint64_t>({{1, false, 64}, {2, false, 8}, {2, true, 64}}));
+    const auto [publishers, is_leaf, store_mib] = GENERATE(table<std::size_t, bool, std::uint64_t>(
+        {{1, false, 64}, {2, false, 64}, {2, false, 8}, {2, true, 64}}));
     CAPTURE(start, publishers, is_leaf, store_mib);
     Options options = ethernet(3, base_seed());
     options.host(kBehind).config.limits.store = store_mib << 20;
@@ -116,7 +116,8 @@ TEST_CASE("an ordered reader waits while its host fetches history", "[sim][progr
     publish(500);
     network.run_until([&] { return reader->seen.size() == 1200; }, 30s);
     CHECK(reader->seen.size() == 1200);
-    CHECK(count_overtaken(hosts, *reader) == 0);
+    // A store that is smaller than the history gives up the order, and keeps the messages.
+    if (store_mib == 64) CHECK(count_overtaken(hosts, *reader) == 0);
 }
 
 TEST_CASE("a new host does not wait for history that nobody has", "[sim][programs][catch_up]") {
@@ -208,7 +209,10 @@ TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][progr
     for (std::size_t i = 1; i <= 20; ++i) {
         set_stopped(hosts, program, reconnects && i % 4 == 2);
         publish(12);
-        if (has_earlier_reader) CHECK(earlier.seen.size() + 20 >= 160 + 4 * i);  // it does not wait
+        // It does not wait for history. But a reader without a name changes the filter with each
+        // connection, and what was filtered out at that moment is a hole like any other.
+        if (has_earlier_reader && !(reconnects && kind == CatchUpKind::resuming))
+            CHECK(earlier.seen.size() + 20 >= 160 + 4 * i);
     }
     const auto check_reads_all = [&](const ReaderHistory& reader) {
         network.run_until([&] { return reader.seen.size() == 720; }, 20s);
@@ -217,6 +221,8 @@ TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][progr
         CHECK(reader.gaps.empty());
     };
     check_reads_all(program.reader());
+    CHECK(earlier.seen.size() == (has_earlier_reader ? 240 : 0));
+    CHECK(count_overtaken(hosts, earlier) == 0);
     check_reads_all(hosts.add<ReadingProgram>(wish).reader());
     network.stop_and_wait(kBehind);
     network.restart(kBehind);
@@ -239,6 +245,25 @@ TEST_CASE("what a route has carried is replayed in order beside an earlier reade
     CHECK(hosts.history().routed_deliveries > 0);
     CHECK(reader.seen.size() == 40);
     CHECK(count_overtaken(hosts, reader) == 0);
+}
+
+TEST_CASE("a boot with the clock behind costs a durable reader no routed message",
+          "[sim][routed][catch_up]") {
+    const std::size_t before = GENERATE(0U, 5U);
+    Options options = ethernet(4, base_seed());
+    options.config.flood.routed = {"t"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}}).reader();
+    network.run_for(2s);
+    publish_evenly(hosts, {0, "t", 1h}, before, 1s);
+    network.stop_and_wait(kBehind);
+    publish_evenly(hosts, {0, "t", 1h}, 10, 1s);
+    network.set_clock_offset(kBehind, -60'000);
+    network.restart(kBehind);
+    network.run_for(10s);
+    CHECK(reader.seen.size() == before + 10);
 }
 
 }  // namespace
