@@ -103,7 +103,7 @@ constexpr ExemptionRow kExemptions[]{
      "After a crash a host fetches messages again, behind those that a reader has had before its "
      "first link."},
     {Check::order, Exemption::order_of_crashed, "order of crashed", 15, 3, "harm",
-     "The last messages before a publisher's crash can follow those of its next run."},
+     "Messages from before a publisher's crash can follow those of its next run."},
 
     {Check::order_flag, Exemption::flag_after_resume, "flag after resume", 8, 2, "API.md",
      "After a resume, that later one may have had another topic."},

@@ -158,7 +158,9 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
     if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
     if (touches(host.crashed, ahead.at, behind.at)) return Exemption::order_over_crash;
-    if (touches(history.hosts[message.publisher].crashed, message.published, arrived))
+    // On the publisher's own host the first arrival says nothing, as the crash has undone it.
+    const Instant until = message.publisher == reader.host ? later.published : arrived;
+    if (touches(history.hosts[message.publisher].crashed, message.published, until))
         return Exemption::order_of_crashed;
     return Exemption::none;
 }
