@@ -17,13 +17,30 @@ Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
 }
 
+// How far that publisher's clock is behind this host's or the neighbours', whichever is more.
+Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {
+    constexpr std::int64_t kMeasuringErrorMs = 250;  // a guess, for a busy link
+    const std::int64_t median = hosts.clock_offset_ms.value_or(0);
+    std::int64_t offset = median;
+    for (const gossip::LinkSnapshot& link : hosts.links)
+        if (link.id == publisher) offset = link.clock_offset_ms.value_or(median);
+    const std::int64_t lag = std::max(-offset, median - offset);
+    return std::chrono::milliseconds(lag > kMeasuringErrorMs ? lag + kMeasuringErrorMs : 0);
+}
+
 // After a crash the neighbours bring back what is older than the reader, too. Only for what existed
 // when this host joined do clocks decide that, since a new message's may be behind.
-bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step) {
+// `hosts` is filled when it is first needed.
+bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step, const NodePort& node,
+                   std::optional<gossip::Snapshot>& hosts) {
     if (!step.predates_join || step.messages.empty()) return false;
     const gossip::Delivery& first = step.messages.front();
     if (first.kept_number != 0 || !first.may_repeat || first.created >= reader.saved().began)
         return false;
+    if (first.spared_at != Instant::max()) return false;  // the filter has judged it by its age
+    if (!hosts) hosts = node.snapshot();
+    const std::chrono::milliseconds earlier_by(reader.saved().began.ms - first.created.ms);
+    if (earlier_by <= clock_lag_of(first.publisher, *hosts)) return false;
     wire::BatchHeader header;
     header.publisher = first.publisher;
     header.epoch = first.epoch;
@@ -281,11 +298,12 @@ void Follower::follow(std::size_t looks) {
 }
 
 void Follower::read(std::size_t looks, std::size_t queued_max) {
+    std::optional<gossip::Snapshot> hosts;
     while (has_room_to_follow() && program_.queued() < queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
         if (step.gap) tell_gap(step.gap);
-        if (named_ != nullptr && skip_if_older(*named_, step)) continue;
+        if (named_ != nullptr && skip_if_older(*named_, step, feed_.node(), hosts)) continue;
         for (const gossip::Delivery& delivery : step.messages)
             if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
     }
@@ -295,8 +313,12 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
     if (!has_room_to_follow()) return false;
     if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
-        if (order_ && (order_->note_sent(delivery, step) ||
-                       (is_resumed_ && has_finished_later(named_, delivery)))) {
+        // Before it resumed, a name may have had later messages that it has not confirmed.
+        const bool may_have_had_later =
+            order_ && is_resumed_ &&
+            ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
+             has_finished_later(named_, delivery));
+        if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
             program_.add_message(flagged);
