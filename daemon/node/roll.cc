@@ -91,12 +91,12 @@ std::uint64_t Roll::last_day() const {
     return day;
 }
 
-std::vector<crypto::NodeId> Roll::last_seen() const {
+std::map<crypto::NodeId, bool> Roll::last_seen() const {
     const std::uint64_t day = last_day();
-    std::vector<crypto::NodeId> ids;
+    std::map<crypto::NodeId, bool> seen;
     for (const auto& [id, host] : hosts_)
-        if (host.day + 1 >= day && !host.is_replaced) ids.push_back(id);
-    return ids;
+        if (host.day + 1 >= day && !host.is_replaced) seen.emplace(id, host.has_left);
+    return seen;
 }
 
 std::vector<Bytes> Roll::offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const {

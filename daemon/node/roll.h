@@ -50,8 +50,9 @@ public:
     // The last day on which another host was seen; 0: never. Whoever went offline before that is
     // known here, or was forgotten on purpose.
     std::uint64_t last_day() const;
-    // The hosts that were alive on that day or the one before, which a start expects to find.
-    std::vector<crypto::NodeId> last_seen() const;
+    // The hosts that were alive on that day or the one before, which a start expects to find, and
+    // whether each has left.
+    std::map<crypto::NodeId, bool> last_seen() const;
     // For a neighbour: those that are offline in `snapshot` and were alive on that day or later.
     std::vector<Bytes> offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const;
     // One of those parts. False: it had no news.

@@ -334,6 +334,8 @@ void StateFolder::save_values(ByteView saved) { write("values", saved); }
 
 Bytes StateFolder::hosts() { return read("hosts", kSavedMax).value_or(Bytes{}); }
 
+bool StateFolder::has_met_hosts() const { return exists(path("hosts")); }
+
 void StateFolder::save_hosts(ByteView saved) { write("hosts", saved); }
 
 Bytes StateFolder::pass() { return read("pass", kSmallFileMax).value_or(Bytes{}); }

@@ -94,6 +94,8 @@ public:
     void save_values(ByteView saved);
     std::string kept_file() const { return path("kept"); }
     Bytes hosts();
+    // Whether there has ever been a host on the roll, also if all are forgotten now.
+    bool has_met_hosts() const;
     void save_hosts(ByteView saved);
     // Of the invitation this host joined with; empty: none.
     Bytes pass();

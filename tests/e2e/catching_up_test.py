@@ -62,5 +62,30 @@ class CatchingUp(Case):
         self.assertEqual(self.beta.command("wait", "--synced").returncode, 0)
 
 
+class Expected(Case):
+    keeps_ports = True
+
+    def test_a_host_that_has_yet_to_reach_its_seed_is_not_current_after_a_restart(self):
+        alpha, = self.network_of("alpha")
+        token, seed = alpha.call("network.token")["token"], alpha.address()
+        alpha.stop()
+        beta = self.daemon("beta").start()
+        beta.call("network.join", token=token, seeds=[seed])
+        beta.stop()
+        self.assertIs(beta.start().call("get")["complete"], False)
+        alpha.start()
+        self.assertEqual(beta.command("wait", "--synced").returncode, 0)
+
+    def test_hosts_that_start_together_do_not_wait_long_for_one_that_had_left(self):
+        *servers, laptop = self.network_of("alpha", "beta", "laptop")
+        laptop.stop()
+        eventually(lambda: all(each.call("status")["members"]["left"] == 1 for each in servers), "the farewell")
+        for each in servers:
+            each.stop()
+        for each in servers:
+            each.start()
+        self.assertEqual(servers[0].command("wait", "--synced").returncode, 0)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -90,7 +90,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     const Bytes values = std::move(setup.values);
     KeptRecords kept_before = std::move(setup.kept);
     const bool has_lost_kept = setup.has_lost_kept;
-    std::vector<crypto::NodeId> remembered = std::move(setup.last_seen_hosts);
+    SyncState::Remembered remembered = std::move(setup.last_seen_hosts);
     const bool expects_others = setup.expects_others;
     parts_ = std::make_unique<Parts>(std::move(setup), now);
     parts_->roll_since_day = roll_since_day;
@@ -104,7 +104,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->previous_run.account_restored(now.monotonic);
     if (remembered.empty())
         for (const Whereabouts& member : parts_->overlay.remembered())
-            remembered.push_back(member.id);
+            remembered.emplace(member.id, false);
     parts_->sync.begin(std::move(remembered), expects_others,
                        std::bind_front(&Engine::is_unlisted, this), now.monotonic);
     if (parts_->core.self.knows_routes) parts_->route_table.begin(now);

@@ -53,8 +53,9 @@ struct EngineSetup {
     Bytes questions;  // what take_questions_patch() built in the last run; or empty
     std::optional<std::uint64_t> roll_since_day;  // what each new neighbour is asked for
     bool is_first_start = false;       // nothing was ever delivered with this state
-    std::vector<crypto::NodeId> last_seen_hosts;  // those that were there before this start
-    bool expects_others = false;                  // also if it has never met any
+    // The hosts that were there before this start, and whether each has said goodbye.
+    std::map<crypto::NodeId, bool> last_seen_hosts;
+    bool expects_others = false;         // also if it has never met any
     std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
 };

@@ -32,12 +32,12 @@ bool has_wrong_clock(const Core& core, const Links& links, const Link& link) {
 
 }  // namespace
 
-void SyncState::begin(std::vector<crypto::NodeId> remembered, bool expects_others,
-                      IsUnlisted is_unlisted, Instant now) {
+void SyncState::begin(Remembered remembered, bool expects_others, IsUnlisted is_unlisted,
+                      Instant now) {
     remembered_ = std::move(remembered);
     is_unlisted_ = std::move(is_unlisted);
     expects_unknown_hosts_ = expects_others && remembered_.empty();
-    std::erase_if(remembered_, is_unlisted_);
+    drop_unlisted();
     restart_deadlines(now);
     core_.sync = status(now);
 }
@@ -94,7 +94,7 @@ void SyncState::update(Now now) {
         restart_deadlines(now.monotonic);
         for (OwnState& state : own_) state.has_read = false;
     }
-    std::erase_if(remembered_, is_unlisted_);
+    drop_unlisted();
     for (std::size_t catalog = 0; catalog < kCatalogCount; ++catalog)
         if (admitted_ != 0 && !own_[catalog].is_current()) catch_up(catalog, now);
     if (std::ranges::all_of(own_, &OwnState::is_current)) remembered_.clear();
@@ -107,6 +107,10 @@ void SyncState::update(Now now) {
         core_.outbox.tell(std::move(event));
     }
     plan_update(tell_levels(now.monotonic), now.monotonic);
+}
+
+void SyncState::drop_unlisted() {
+    std::erase_if(remembered_, [&](const auto& host) { return is_unlisted_(host.first); });
 }
 
 LinkMask SyncState::admitted_links() const {
@@ -174,7 +178,8 @@ void SyncState::read(std::size_t catalog, Link& link, Now now) {
     }
 }
 
-// An older release does not say whether it has caught up itself, and is taken to have.
+// An older release does not say whether it has caught up itself. It is taken to have, unless it has
+// just started too and a remembered host is missing.
 void SyncState::judge_older(std::size_t catalog, const Link& link, Instant now) {
     const Catalog& statements = *catalogs_[catalog];
     Duration needed = kDifferingCountsAfter;
@@ -185,15 +190,18 @@ void SyncState::judge_older(std::size_t catalog, const Link& link, Instant now) 
                                                                   : kUncomparedCountsAfter;
     else if (statements.agrees_with(link))
         needed = statements.digest(link) != 0 ? Duration{} : kSilenceCountsAfter;
-    if (now - link.opened_at >= needed) peers_[link.slot()].sources[catalog].read_at = kCurrent;
+    if (now - link.opened_at < needed) return;
+    const bool may_lack = !link.has_peer_run_for(kFailedAfter) && misses_remembered_host(now);
+    peers_[link.slot()].sources[catalog].read_at = may_lack ? std::uint8_t{0} : kCurrent;
 }
 
 bool SyncState::misses_remembered_host(Instant now) const {
-    return now < linked_at_ + kFailedAfter &&
-           std::ranges::any_of(remembered_, [&](const crypto::NodeId& id) {
-               const Member* const member = membership_.find(id);
-               return member == nullptr || member->state == MemberState::failed;
-           });
+    return std::ranges::any_of(remembered_, [&](const auto& host) {
+        const auto& [id, has_left] = host;
+        const Member* const member = membership_.find(id);
+        return now < linked_at_ + (has_left ? kRestartTime : kFailedAfter) &&
+               (member == nullptr || member->state == MemberState::failed);
+    });
 }
 
 // Released programs wait for this without a limit, so beside any neighbour it comes true at last.

@@ -31,12 +31,15 @@ public:
     // Remembered hosts that have not been found this long after the first link count as failed.
     // A switch port under the spanning tree protocol forwards after 30 s.
     static constexpr Duration kFailedAfter = std::chrono::seconds(45);
+    // One that has said goodbye is known to be off, unless systemd is just restarting its daemon.
+    static constexpr Duration kRestartTime = std::chrono::seconds(2);
     // One current neighbour is enough. The second is read in case the first is slow.
     static constexpr std::size_t kSources = 2;
     // A full table of values has about 1,300 pages.
     static constexpr double kPageRate = 500;
 
     using Catalogs = std::array<const Catalog*, kCatalogCount>;
+    using Remembered = std::map<crypto::NodeId, bool>;  // True: it has said goodbye.
     // Whether that host was banned or forgotten, or was only passing.
     using IsUnlisted = std::function<bool(const crypto::NodeId&)>;
 
@@ -44,8 +47,7 @@ public:
         : core_(core), links_(links), membership_(membership), catalogs_(catalogs) {}
 
     // `expects_others` counts only if no host is remembered.
-    void begin(std::vector<crypto::NodeId> remembered, bool expects_others, IsUnlisted is_unlisted,
-               Instant now);
+    void begin(Remembered remembered, bool expects_others, IsUnlisted is_unlisted, Instant now);
     // See KeepingSnapshot::has_compared.
     bool has_compared() const { return has_compared_; }
 
@@ -85,6 +87,7 @@ private:
 
     bool handle_frame(Link& from, wire::Extra extra, ByteView bytes, Now now);
     void update(Now now);
+    void drop_unlisted();
     LinkMask admitted_links() const;
     void restart_deadlines(Instant now);
     void catch_up(std::size_t catalog, Now now);
@@ -102,7 +105,7 @@ private:
     const Membership& membership_;
     Catalogs catalogs_;
     IsUnlisted is_unlisted_;
-    std::vector<crypto::NodeId> remembered_;
+    Remembered remembered_;
     bool expects_unknown_hosts_ = false;
     bool has_compared_ = false;
     std::array<OwnState, kCatalogCount> own_;
