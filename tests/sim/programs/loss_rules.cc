@@ -28,6 +28,7 @@ Instant due_time(const History& history, const ReaderHistory& reader,
     const HostHistory& host = history.hosts[reader.host];
     const bool is_held_up = touches(reader.busy, arrived, due) ||
                             touches(host.paused, arrived, due) ||
+                            touches(host.offline, arrived - kOrderWait, due) ||
                             touches(host.down, arrived - kRefillTime, due);
     return is_connected && !(reads_store && is_held_up) ? due : Instant::max();
 }
