@@ -56,6 +56,7 @@ struct Connection {
     void read_some();
     // Until the socket or the backlog is at its end.
     void write_some();
+    void notice_end();
     bool wants_turn() {
         return takes_input ? conversation.wants_turn() : conversation.has_more_to_send();
     }
@@ -118,7 +119,18 @@ void Connection::write_some() {
         }
         backlog.consume(static_cast<std::size_t>(size));
     }
-    if (is_broken) conversation.discard_output();
+    if (!is_broken) return;
+    notice_end();
+    conversation.discard_output();
+}
+
+// In this turn, since the next may bring the program's new connection, which needs the same name.
+void Connection::notice_end() {
+    if (!takes_input || !conversation.wants_input() || conversation.has_requests_to_serve()) return;
+    char next = 0;
+    const auto peek = [&] { return recv(fd.get(), &next, 1, MSG_DONTWAIT | MSG_PEEK); };
+    const ssize_t size = peek();
+    if (size == 0 || (size < 0 && errno == ECONNRESET && peek() == 0)) conversation.receive_end();
 }
 
 // A client may send its requests and go. Those that are still in the socket are carried out too.

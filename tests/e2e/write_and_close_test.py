@@ -1,5 +1,7 @@
 """Every complete request is carried out, also if its program has closed the connection without reading."""
 import json
+import select
+import signal
 import socket
 import time
 import unittest
@@ -43,6 +45,19 @@ class WriteAndClose(Case):
                                 request("set", key="first", value="1"), publish(0, 100_000),
                                 request("set", key="last", value="1")])
         eventually(lambda: [value["key"] for value in alpha.call("get")["values"]] == ["first", "last"], "the values")
+
+    def test_the_name_of_a_closed_connection_is_free_for_the_next(self):
+        alpha, = self.network_of("alpha")
+        subscribe = request("subscribe", topics=["t"], name="jobs")
+        with alpha.api() as first:
+            first.sock.sendall(subscribe)
+            select.select([first.sock], [], [], 30)
+            alpha.process.send_signal(signal.SIGSTOP)  # so that it finds the end and the new connection together
+            first.sock.sendall(request("ping"))
+        with alpha.api() as second:
+            second.sock.sendall(subscribe)
+            alpha.process.send_signal(signal.SIGCONT)
+            self.assertIs(second.read()[0]["ok"], True)
 
 
 if __name__ == "__main__":
