@@ -14,6 +14,7 @@ from released_tests import Job, ReleasedRun, chosen, in_parts
 from scenario_run import ScenarioRun, scenario_job
 
 SCRIPT = """import os, unittest
+LANGUAGE = "c"
 class Cases(unittest.TestCase):
     def test_passes(self): pass
     def test_fails(self): self.fail("other words")
@@ -25,6 +26,8 @@ class Cases(unittest.TestCase):
     def test_fails_again(self):
         with open("runs", "a") as runs: runs.write("x")
         self.assertNotIn(os.path.getsize("runs"), (1, 5))
+    @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
+    def test_does_not_apply(self): pass
     def test_is_skipped(self): self.skipTest("no radio")
     def test_ends_the_script(self): os._exit(0)
 unittest.main(defaultTest=os.environ["CASES"].split())
@@ -60,6 +63,8 @@ class Verdicts(unittest.TestCase):
                 ("fails_twice", "fails_twice", "BROKEN", 1),
                 ("", "passes", "OUTDATED", 1),
                 ("", "renamed", "OUTDATED", 1),
+                ("does_not_apply", "", "kept", 0),
+                ("does_not_apply is_skipped", "", "skipped", 77),
                 ("is_skipped", "", "skipped", 77),
                 ("is_skipped", "is_skipped", "skipped", 77),
                 ("fails ends_the_script", "fails", "BROKEN", 1),

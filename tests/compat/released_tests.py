@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import io
 import pathlib
+import re
 import shutil
 import sys
 
@@ -17,10 +18,11 @@ from release import ROOT, Build, run, unpack
 
 sys.path.append(str(ROOT / "tests/tools"))
 
-from run import Job, Run, known_tests
+from run import Job, Run, known_tests, reasons_for_skips
 
 SUITES = ("e2e", "cluster", "libraries")
 SHIPPED = ("client", "config", "packaging", "package.json", "pyproject.toml")
+SKIP_BY_LANGUAGE = re.compile(r'@unittest\.skip(?:If|Unless)\(LANGUAGE (?:[=!]= "\w+"|in \([\w", ]+\)), "(.+)"\)')
 CACHES = ("go-cache", "resolved")  # tests look for these in their tree's build/
 
 
@@ -108,6 +110,12 @@ def chosen(tests: list[Job], words: list[str]) -> list[Job]:
     return list(found.values())
 
 
+def skipped_here(test: Job, output: str) -> int:
+    """The cases that this machine could not run. One that does not apply to a library runs on no machine."""
+    inapplicable = SKIP_BY_LANGUAGE.findall(test.script) if test.verdict != "skipped" else []
+    return sum(reason not in inapplicable for reason in reasons_for_skips(output, test.skipped))
+
+
 class ReleasedRun(Run):
     """A run that judges by the list of expected differences."""
 
@@ -136,8 +144,9 @@ class ReleasedRun(Run):
             super().look_at(process)
         if process not in self.running:
             listed = [] if job.has_sanitizer_report else self.listed
-            outcome = self.outcomes[job.name] = outcome_of(job.name, job.verdict, job.skipped, self.output_of(job),
-                                                           listed)
+            output = self.output_of(job)
+            outcome = outcome_of(job.name, job.verdict, skipped_here(job, output), output, listed)
+            self.outcomes[job.name] = outcome
             self.say(outcome.verdict, f"{job.name} ({job.seconds:.0f} s)")
 
     def try_alone(self) -> None:
