@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "daemon/messaging/durable/beginning.h"
 
 namespace hearsay::host {
 namespace {
@@ -38,6 +39,7 @@ bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step, const No
     if (first.kept_number != 0 || !first.may_repeat || first.created >= reader.saved().began)
         return false;
     if (first.spared_at != Instant::max()) return false;  // the filter has judged it by its age
+    if (follows_beginning(reader.saved(), node, first)) return false;
     if (!hosts) hosts = node.snapshot();
     const std::chrono::milliseconds earlier_by(reader.saved().began.ms - first.created.ms);
     if (earlier_by <= clock_lag_of(first.publisher, *hosts)) return false;
@@ -178,6 +180,7 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     } else if (named_->was_evicted()) {
         gap.reason = gossip::ReplayGap::dropped;
     }
+    if (is_new) record_beginning(saved, feed_.node(), now.wall);
     if (is_new && start.since)
         saved.began.ms -=
             std::min(saved.began.ms,

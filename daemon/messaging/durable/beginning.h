@@ -1,0 +1,17 @@
+#pragma once
+
+#include "daemon/messaging/durable/reader.h"
+#include "daemon/messaging/port/node_port.h"
+
+// Where a name has begun, as a number in each stream. After a crash that tells what is newer than
+// the name, whatever the clocks say. The numbers stand in its record as streams of epochs that no
+// host uses, which older releases ignore, until all earlier messages have expired.
+namespace hearsay::host {
+
+void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime now);
+// False also if that is unknown: for a name of an older release, and for one of this process, whose
+// host may have been fetching history when it began.
+bool follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
+                       const gossip::Delivery& message);
+
+}  // namespace hearsay::host
