@@ -292,7 +292,8 @@ hearsay_code hearsay_client::next_of_frame(Frame&& frame) {
         note_answer(frame.line);  // a late one
         return HEARSAY_TIMEOUT;
     } else if (item.read_event(std::move(frame))) {
-        return watched && item.event == "listing" ? HEARSAY_TIMEOUT : HEARSAY_OK;
+        const bool is_about_sync = item.event == "listing" || item.event == "isolated";
+        return watched && is_about_sync ? HEARSAY_TIMEOUT : HEARSAY_OK;
     }
     return fail(HEARSAY_PROTOCOL, "hearsayd sent an event that cannot be read");
 }

@@ -42,6 +42,12 @@ std::vector<std::string> KnownValues::take_event(std::string_view line) {
     std::vector<std::string> lines;
     if (kind == "listing" && flag_at(line, "complete")) {
         for (const Place& place : unconfirmed_) lines.push_back(deletion_event(known_.at(place)));
+    } else if (kind == "isolated") {
+        const std::string now = text_at(line, "at");  // times in this form sort as text
+        for (const Place& place : unconfirmed_)
+            if (const api::Value& value = known_.at(place);
+                value.is_held || (value.until && *value.until <= now))
+                lines.push_back(deletion_event(value));
     } else if (kind == "value" && !flag_at(line, "stale")) {
         auto value = api::read_leniently<api::Value>(line);
         const Place place{value.key, value.host};

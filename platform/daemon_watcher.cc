@@ -133,6 +133,7 @@ void DaemonWatcher::read() try {
 
 void DaemonWatcher::handle_event(const client::Frame& frame) {
     const std::string kind = text_at(frame.line, "event");
+    if (kind == "isolated") return;  // no value of an earlier connection is kept here
     if (kind == "value") {
         state_.take_value(api::read_leniently<api::Value>(frame.line));
         has_changed_ = true;

@@ -245,6 +245,7 @@ function pingWhenAssumedSynced({ connection }) {
 /**
  * Each connection begins with a listing, of which this gives what differs from what the program knows.
  * A value that it lacks counts as deleted only once the daemon says that the listing is complete.
+ * A daemon that stays isolated never does, and then the held and expired ones are given up.
  * @param {Stream} stream @param {Frame} reply
  */
 async function *changes(stream, reply) {
@@ -252,21 +253,28 @@ async function *changes(stream, reply) {
   const known = new Map();
   /** @type {Map<string, Value>} Those that the present connection has not sent. */
   let unconfirmed = new Map();
+  /** @type {Map<string, number>} From when an isolated host gives each up. */
+  const ends = new Map();
   const placeOf = (/** @type {Value} */ value) => `${value.host} ${value.key}`;
   try {
     for await (const { line } of stream.frames(reply)) {
+      const sent = line.values ?? (line.event === "value" ? [line] : []);
+      for (const one of sent) ends.set(placeOf(one), one.while_connected ? 0 : Date.parse(one.until) || Infinity);
       /** @type {Value[]} The newest of a key comes last, as among events. */
-      const values = (line.values ?? (line.event === "value" ? [line] : [])).map(valueOf).reverse();
+      const values = sent.map(valueOf).reverse();
       if (line.values) unconfirmed = new Map(known);
       for (const value of values) unconfirmed.delete(placeOf(value));
       if (line.values && line.complete === undefined && unconfirmed.size > 0) pingWhenAssumedSynced(stream);
       const isComplete = line.complete || line.id === "synced";
-      const missing = isComplete || line.self ? [...unconfirmed.values()] : [];
-      const gone = missing.filter((old) => isComplete || old.host === line.self);
+      const isIsolated = line.event === "isolated";
+      const missing = isComplete || isIsolated || line.self ? [...unconfirmed.values()] : [];
+      const gone = missing.filter((old) => isComplete || old.host === line.self ||
+        (isIsolated && Number(ends.get(placeOf(old))) <= Date.parse(line.at)));
       for (const old of gone) unconfirmed.delete(placeOf(old));
       for (const value of [...gone.map((old) => ({ ...old, value: null })), ...values]) {
         const old = known.get(placeOf(value));
         if (old?.value === value.value && Number(old.since) === Number(value.since)) continue;
+        if (value.value === null) ends.delete(placeOf(value));
         if (value.value === null) known.delete(placeOf(value));
         else known.set(placeOf(value), { ...value });
         yield value;

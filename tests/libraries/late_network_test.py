@@ -123,6 +123,11 @@ class Long(Watched):
             self.expect_no_failover()
 
     def test_a_host_whose_peer_is_dead_takes_over_in_the_end(self):
+        holder = self.enterContext(self.owner.host.api())
+        holder.call("set", key="db/primary", value="held", while_connected=True)
+        for seconds in (20, 55, 3600):  # over before the first event "isolated", before a later one, and never
+            holder.call("set", key=f"db/lease{seconds}", value="leased", lifetime=seconds)
+        until(lambda: all(seen.count("leased") == 3 and "held" in seen for seen in self.all_seen().values()), "all")
         self.late.host.stop()
         self.owner.kill()
         self.late.host.start()
@@ -130,6 +135,9 @@ class Long(Watched):
         self.late.wait_for("web")
         self.assertIn("waiting: this host has not caught up", self.late.said())
         self.assertIn("goes on without them", self.late.said())
+        eventually(lambda: all(seen.count("-") >= 3 for seen in self.all_seen().values()), "the deletions", 30)
+        deletions = {watcher: seen.count("-") for watcher, seen in self.all_seen().items()}
+        self.assertEqual(deletions, dict.fromkeys(deletions, 3))
 
 
 if __name__ == "__main__":

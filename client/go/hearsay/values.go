@@ -70,22 +70,30 @@ const assumedSyncTime = 6 * time.Second
 type Watch struct {
 	stream stream
 	items  chan Value
-	known  map[place]Value
+	known  map[place]watchedValue
 	// unconfirmed has those of known that the present connection has not sent.
-	unconfirmed map[place]Value
+	unconfirmed map[place]watchedValue
 }
 
 type place struct{ key, host string }
 
+// watchedValue is a value as the daemon sends it.
+type watchedValue struct {
+	Value
+	Text  *string `json:"value"` // nil if it was deleted
+	Held  bool    `json:"while_connected"`
+	Until *time.Time
+}
+
 type listing struct {
-	Values   []Value
+	Values   []watchedValue
 	Complete *bool  // nil from a daemon before 0.5.0
 	Self     string // the daemon's host, whose values are always complete
 }
 
 // Watch follows the values whose keys match a pattern.
 func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
-	w := &Watch{items: make(chan Value), known: map[place]Value{}}
+	w := &Watch{items: make(chan Value), known: map[place]watchedValue{}}
 	w.stream = stream{client: c, handle: w.handle, optional: "sync", request: func() request {
 		return request{"op": "get", "keys": []string{pattern}, "watch": true, "sync": true}
 	}}
@@ -115,22 +123,24 @@ func (w *Watch) handle(on *conn, f *frame) error {
 			return w.catchUp(on, list)
 		}
 		if list.Complete == nil || *list.Complete { // nil in the reply to catchUp's ping
-			return w.deleteUnconfirmed(true, "")
+			return w.deleteUnconfirmed(func(watchedValue) bool { return true })
 		}
-	case "lagged":
-		return errResume
-	case "value":
-		var event struct {
-			Value
-			Text *string `json:"value"`
-		}
+	case "isolated": // no complete listing is in sight
+		var event struct{ At time.Time }
 		if err := f.decode(&event); err != nil {
 			return err
 		}
-		if event.Deleted = event.Text == nil; !event.Deleted {
-			event.Value.Value = *event.Text
+		return w.deleteUnconfirmed(func(old watchedValue) bool {
+			return old.Held || old.Until != nil && !old.Until.After(event.At)
+		})
+	case "lagged":
+		return errResume
+	case "value":
+		var event watchedValue
+		if err := f.decode(&event); err != nil {
+			return err
 		}
-		return w.tell(event.Value)
+		return w.tell(event)
 	}
 	return nil
 }
@@ -139,14 +149,15 @@ func (w *Watch) handle(on *conn, f *frame) error {
 // comes last, as it would among events.
 func (w *Watch) catchUp(on *conn, list listing) error {
 	values, complete := list.Values, list.Complete
-	w.unconfirmed = map[place]Value{}
+	w.unconfirmed = map[place]watchedValue{}
 	for at, old := range w.known {
 		w.unconfirmed[at] = old
 	}
 	for _, value := range values {
 		delete(w.unconfirmed, place{value.Key, value.HostID})
 	}
-	if err := w.deleteUnconfirmed(complete != nil && *complete, list.Self); err != nil {
+	isGone := func(old watchedValue) bool { return complete != nil && *complete || old.HostID == list.Self }
+	if err := w.deleteUnconfirmed(isGone); err != nil {
 		return err
 	}
 	if complete == nil && len(w.unconfirmed) > 0 {
@@ -161,28 +172,32 @@ func (w *Watch) catchUp(on *conn, list listing) error {
 	return nil
 }
 
-func (w *Watch) deleteUnconfirmed(ofAll bool, ofHost string) error {
+func (w *Watch) deleteUnconfirmed(isGone func(watchedValue) bool) error {
 	for _, old := range w.unconfirmed {
-		if !ofAll && old.HostID != ofHost {
+		if !isGone(old) {
 			continue
 		}
-		if err := w.tell(Value{Key: old.Key, HostID: old.HostID, Host: old.Host, Deleted: true}); err != nil {
+		if err := w.tell(watchedValue{Value: Value{Key: old.Key, HostID: old.HostID, Host: old.Host}}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *Watch) tell(value Value) error {
+func (w *Watch) tell(sent watchedValue) error {
+	value := sent.Value
+	if value.Deleted = sent.Text == nil; !value.Deleted {
+		value.Value = *sent.Text
+	}
 	at := place{value.Key, value.HostID}
 	delete(w.unconfirmed, at)
 	old, isKnown := w.known[at]
 	if value.Deleted {
 		delete(w.known, at)
-	} else if isKnown && old.Value == value.Value && old.Since.Equal(value.Since) {
+	} else if isKnown && *old.Text == value.Value && old.Since.Equal(value.Since) {
 		return nil
 	} else {
-		w.known[at] = value
+		w.known[at] = sent
 	}
 	return offer(&w.stream, w.items, value)
 }

@@ -78,6 +78,7 @@ class Value:
     label: str
     since: datetime.datetime | None
     until: datetime.datetime | None  # when it ends by itself
+    _is_held = False                 # only a watch sets it; it is no field
 
 
 @dataclasses.dataclass(frozen=True)

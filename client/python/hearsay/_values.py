@@ -12,14 +12,15 @@ from ._connection import _Connection, _this_process
 from ._errors import Error, _log
 from ._feed import _AsyncListener, _Feed, _Listener, _Missing
 from ._protocol import ANSWER_TIMEOUT, _line_of, _words
-from ._records import Value, _value_of
+from ._records import Value, _time_of, _value_of
 
 # Seconds that a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
 _ASSUMED_SYNC_TIME = 6.0
 
 
 class _Watch(_Feed[Value]):
-    """What Values and AsyncValues share. Only a complete listing shows that a value was deleted."""
+    """What Values and AsyncValues share. Only a complete listing shows that a value was deleted.
+    A daemon that stays isolated has none, and then the held and expired ones are given up."""
 
     def __init__(self, keys: Iterable[str], path: str | None = None,
                  timeout: float = ANSWER_TIMEOUT) -> None:
@@ -56,6 +57,12 @@ class _Watch(_Feed[Value]):
 
     def _has_noted(self, item: _Missing | dict[str, Any]) -> bool:
         if isinstance(item, dict):
+            if item.get("event") == "isolated":
+                now = _time_of(item["at"])
+                missing = (self._known[place] for place in self._unconfirmed)
+                self._give(self._deletions((old.key, old.host) for old in missing
+                                           if old._is_held or old.until and old.until <= now))
+                return False
             if "event" in item or item.get("id") == "synced":
                 if item.get("complete", True):
                     self._give(self._deletions(self._unconfirmed))
@@ -69,7 +76,7 @@ class _Watch(_Feed[Value]):
     def _note_reply(self, reply: dict[str, Any]) -> None:
         super()._note_reply(reply)
         # The newest of a key comes last, as among changes.
-        listed = sorted(map(_value_of, reversed(reply["values"])), key=lambda value: value.key)
+        listed = sorted(map(_watched_value_of, reversed(reply["values"])), key=lambda value: value.key)
         self._unconfirmed = set(self._known)
         missing = self._unconfirmed - {(value.key, value.host) for value in listed}
         gone = [(key, host) for key, host in missing if reply.get("complete") or host == reply.get("self")]
@@ -167,7 +174,14 @@ def _hold_request(key: str, value: str) -> dict[str, Any]:
     return {"op": "set", "key": key, "value": value, "while_connected": True}
 
 
+def _watched_value_of(line: dict[str, Any]) -> Value:
+    value = _value_of(line)
+    if line.get("while_connected"):
+        object.__setattr__(value, "_is_held", True)
+    return value
+
+
 def _values_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
     if line.get("event") == "value":
-        return [_value_of(line)]
-    return [line] if "ok" in line or line.get("event") == "listing" else []
+        return [_watched_value_of(line)]
+    return [line] if "ok" in line or line.get("event") in ("listing", "isolated") else []

@@ -5,6 +5,7 @@
 
 #include "api/names.h"
 #include "api/service_record.h"
+#include "api/sync.h"
 #include "base/deadline.h"
 #include "config/text/acl.h"
 #include "daemon/api/lines/sync.h"
@@ -20,6 +21,9 @@ constexpr Duration kReaderPause = 100ms;
 
 // Well below the five seconds for which the C library waits for a reply.
 constexpr Duration kWatchDelayMax = 2s;
+
+// Bounds how late the watcher of an isolated host notices that a value has expired.
+constexpr Duration kIsolationPause = 5s;
 
 // A quarter of gossip::Board's bounds for one host, and the time for which it keeps an unset key.
 constexpr std::size_t kRestrictedKeysMax = 64;
@@ -219,6 +223,7 @@ void Values::remove(Output& client) {
 std::optional<Instant> Values::next_deadline() const {
     std::optional<Instant> next = tell_again_at_;
     for (const auto& [connection, until] : delayed_) next = earliest(until, next);
+    if (has_isolated_watchers()) next = earliest(std::max(isolation_due_, now_().monotonic), next);
     return next;
 }
 
@@ -247,6 +252,21 @@ void Values::serve() {
             if (!behind_.contains(client) && !watched.tell(node_, names_, *client))
                 behind_.insert(client);
     if (!behind_.empty() && !tell_again_at_) tell_again_at_ = now + kReaderPause;
+    if (isolation_due_ <= now && has_isolated_watchers()) tell_isolation(now);
+}
+
+bool Values::has_isolated_watchers() const {
+    return !watchers_.empty() && node_.sync().values == gossip::SyncStage::isolated;
+}
+
+void Values::tell_isolation(Instant now) {
+    isolation_due_ = node_.status().started + api::kSyncPatience;
+    if (now < isolation_due_) return;
+    isolation_due_ = now + kIsolationPause;
+    const std::string line = R"({"event":"isolated","at":")" + utc_text(now_().wall.ms) + "\"}\n";
+    // One that is behind may still be owed the very values that it would give up.
+    for (const auto& [client, watched] : watchers_)
+        if (watched.wants_sync() && !behind_.contains(client)) client->hand(line, {});
 }
 
 }  // namespace hearsay::host

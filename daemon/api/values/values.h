@@ -72,6 +72,10 @@ private:
     std::optional<ApiError> refuse_beyond_share(const std::string& key, const Caller& caller);
     // The connection of the program of hearsay that maintains this key; null: none does.
     const Output* maintainer_of(const std::string& key) const;
+    // While this host is isolated, no listing becomes complete. Watchers are then told again and
+    // again, so that they give up the values that cannot outlast their host or their lifetime.
+    bool has_isolated_watchers() const;
+    void tell_isolation(Instant now);
 
     NodeInspection& node_;
     MemberNames& names_;
@@ -86,6 +90,7 @@ private:
     bool has_changed_ = false;
     std::set<Output*> behind_;  // watchers that had no room
     std::optional<Instant> tell_again_at_;
+    Instant isolation_due_{};
 };
 
 }  // namespace hearsay::host

@@ -24,6 +24,7 @@ public:
     // Its patterns, and the keys of the values that it has been told of.
     std::vector<std::string> subjects() const;
     std::size_t count_told() const { return told_.size(); }
+    bool wants_sync() const { return was_complete_.has_value(); }
     // Tells what has changed since. False: not all of it, for want of room.
     bool tell(const NodePort& target, MemberNames& names, Output& reader);
 

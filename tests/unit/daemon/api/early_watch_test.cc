@@ -36,4 +36,18 @@ TEST_CASE_METHOD(Fixture, "an early watch waits for the values, for two seconds 
     CHECK(Json::parse(replies.substr(replies.find('\n')))["id"] == 2);
 }
 
+TEST_CASE_METHOD(Fixture, "a watch with sync hears every five seconds that the host is isolated") {
+    const bool wants_sync = GENERATE(false, true);
+    target.sync_status.values = gossip::SyncStage::isolated;
+    now.monotonic = target.status().started;
+    ask(wants_sync ? R"({"op":"get","watch":true,"sync":true})" : R"({"op":"get","watch":true})");
+    for (int second = 1; second <= 70; ++second) {
+        now.monotonic += std::chrono::seconds(1);
+        if (second == 58) target.sync_status = {};
+        if (hub.has_letters()) hub.serve_letters();
+        CHECK((take().find("isolated") != std::string::npos) ==
+              (wants_sync && (second == 45 || second == 50 || second == 55)));
+    }
+}
+
 }  // namespace hearsay::host
