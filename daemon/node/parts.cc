@@ -239,8 +239,10 @@ void Node::Parts::start_engine(bool is_joining) {
     // A network begins on the host with its admin key, so any other has got its token from a host.
     const config::Discovery& discovery = config.discovery;
     const bool searches = discovery.beacon || !discovery.scan.empty();
-    const bool is_new = is_joining || (saved.is_first_start && searches) ||
-                        (!joined_seeds.empty() && !state.has_met_hosts());
+    // An open network needs no token, so this host may be its first.
+    const bool has_got_token =
+        !network->is_open && (is_joining || (saved.is_first_start && searches));
+    const bool is_new = has_got_token || (!joined_seeds.empty() && !state.has_met_hosts());
     setup.expects_others = !keeper && (is_new || !discovery.seeds.empty());
     name = node_name(config);
     setup.self = {name, tags, software_name(), sockets.port()};

@@ -87,5 +87,12 @@ class Expected(Case):
         self.assertEqual(servers[0].command("wait", "--synced").returncode, 0)
 
 
+class OpenNetwork(Case):
+    def test_its_first_host_expects_no_other(self):
+        first = self.daemon("first").start()
+        first.call("network.open", name="fair")
+        self.assertEqual(first.command("wait", "--synced", "--timeout=5s").returncode, 0)
+
+
 if __name__ == "__main__":
     unittest.main()
