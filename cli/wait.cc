@@ -81,8 +81,13 @@ void add_wait(CLI::App& app, Globals& globals) {
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
     verb.add_flag("--synced", options->is_synced, "Until this host has caught up with the others");
-    add_duration(verb, "--timeout", options->timeout, "Give up after this time (30s)");
-    on_run(verb, options, [&globals](const WaitOptions& chosen) { wait(globals, chosen); });
+    add_duration(verb, "--timeout", options->timeout,
+                 "Give up after this time (30s; with --synced 60s)");
+    on_run(verb, options, [&globals, &verb](WaitOptions chosen) {
+        // Hosts that start together may wait 45 seconds for one that has failed.
+        if (chosen.is_synced && verb.count("--timeout") == 0) chosen.timeout = "60s";
+        wait(globals, chosen);
+    });
 }
 
 }  // namespace hearsay::client
