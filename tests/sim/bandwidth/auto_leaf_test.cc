@@ -119,6 +119,7 @@ TEST_CASE("a new reader gets what a bystander has filtered out", "[sim][slow_lin
     Scenario run(with_bystanders(3));
     run.workload.start(bulk_at(500'000, 25s));
     await_mode(run.network, 2, true, 15s);
+    run.network.run_for(1s);  // until its hubs have its filter
     const std::size_t orders = run.workload.start({.topic = "orders", .duration = 3s});
     run.network.run_for(5s);
     CHECK(run.workload.figures(orders, 2).delivered == 0);
@@ -190,7 +191,8 @@ TEST_CASE("hosts stay full that are not slow bystanders", "[sim][slow_links][aut
     }
     SECTION("one is busy for a moment") {
         options = with_bystanders(6);
-        flow = {.size = 5000, .burst = 50, .interval = 10s, .duration = 40s};
+        // Until the tree is pruned it gets three to six copies, which take up to 3 s of its link.
+        flow = {.size = 5000, .burst = 25, .interval = 10s, .duration = 40s};
     }
     SECTION("the publisher's uplink is slow") { options.bottlenecks.set_access(0, {2 * kMbit}); }
     SECTION("only one hub would be left") {
