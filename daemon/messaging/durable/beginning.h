@@ -14,4 +14,8 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime 
 bool follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                        const gossip::Delivery& message);
 
+// For where only clocks can tell.
+// How far that publisher's clock is behind this host's or the neighbours', whichever is more.
+Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts);
+
 }  // namespace hearsay::host

@@ -18,17 +18,6 @@ Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
 }
 
-// How far that publisher's clock is behind this host's or the neighbours', whichever is more.
-Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {
-    constexpr std::int64_t kMeasuringErrorMs = 250;  // a guess, for a busy link
-    const std::int64_t median = hosts.clock_offset_ms.value_or(0);
-    std::int64_t offset = median;
-    for (const gossip::LinkSnapshot& link : hosts.links)
-        if (link.id == publisher) offset = link.clock_offset_ms.value_or(median);
-    const std::int64_t lag = std::max(-offset, median - offset);
-    return std::chrono::milliseconds(lag > kMeasuringErrorMs ? lag + kMeasuringErrorMs : 0);
-}
-
 // After a crash the neighbours bring back what is older than the reader, too. Only for what existed
 // when this host joined do clocks decide that, since a new message's may be behind.
 // `hosts` is filled when it is first needed.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "daemon/messaging/durable/beginning.h"
 
 namespace hearsay::host {
 namespace {
@@ -78,11 +79,24 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
         return std::ranges::any_of(
             ahead_for_, [&](const auto& key) { return jobs_.queues().at(key).accepts(message); });
     };
+    std::optional<gossip::Snapshot> hosts;
+    // A durable message has no number in a stream, so its place has to say whether it may be old.
+    const auto is_old_history = [&](const gossip::ReplayStep& step) {
+        const gossip::Delivery& job = step.messages.front();
+        const bool may_be_old =
+            job.kept_number == 0 ? step.predates_join : step.batch < caught_up_from_;
+        if (!may_be_old || job.created >= began_) return false;
+        if (!hosts) hosts = node_.snapshot();
+        const std::chrono::milliseconds earlier_by(began_.ms - job.created.ms);
+        return earlier_by > clock_lag_of(job.publisher, *hosts);
+    };
     gossip::Gap gap;
     for (std::size_t looks = kReadPerTurn; looks > 0 && has_more();) {
         const bool is_ahead = is_full();
         if (is_ahead) choose_queues_ahead();
-        const gossip::ReplayStep step = node_.replay(is_ahead ? ahead_ : cursor_, filter, looks);
+        gossip::ReplayStep step = node_.replay(is_ahead ? ahead_ : cursor_, filter, looks);
+        // Only history that is also older than the group stays marked.
+        step.predates_join = !step.messages.empty() && is_old_history(step);
         if (!is_ahead) gap.add(step.gap);
         add_jobs(step, is_ahead ? is_awaited : nullptr, now);
         looks -= std::min(looks, step.messages.size() + 1);
@@ -92,10 +106,7 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {
     for (const gossip::Delivery& one : step.messages) {
-        // A durable message has no number in a stream.
-        const bool may_be_old =
-            one.kept_number == 0 ? step.predates_join : step.batch < caught_up_from_;
-        const bool is_early = one.spared_at < began_at_ || (may_be_old && one.created < began_);
+        const bool is_early = one.spared_at < began_at_ || step.predates_join;
         if (is_early && jobs_.find(one.id) == nullptr) continue;
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
                            one.letter != nullptr && !one.letter->to.empty(),
