@@ -14,6 +14,7 @@ constexpr std::size_t kBehind = 2;  // the host that has to catch up
 std::size_t count_overtaken(Hosts& hosts, const ReaderHistory& reader) {
     std::map<std::size_t, std::size_t> first_place;  // of the later messages of each publisher
     std::size_t count = 0;
+    // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile libstdc++'s views.
     for (auto seen = reader.seen.rbegin(); seen != reader.seen.rend(); ++seen) {
         const std::size_t publisher = hosts.history().messages[seen->first].publisher;
         std::size_t& first = first_place.try_emplace(publisher, SIZE_MAX).first->second;
