@@ -57,7 +57,7 @@ if [ ${#sources[@]} -gt 0 ]; then
     echo "== clang-tidy"
     chosen=("${sources[@]}")
     [ -z "$since" ] || chosen=(--since "$since")  # the batches of --all, which then finds them in the cache
-    python3 tests/tools/clang_tidy.py build/dev "${chosen[@]}" || result=1
+    python3 tests/tools/clang_tidy.py --skip-system-headers build/dev "${chosen[@]}" || result=1
 fi
 
 [ "$result" -eq 0 ] || { echo "== not clean"; exit 1; }

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import typing
 
-from clean_batches import CleanBatches, language_of
+from clean_batches import PLUGIN_SOURCE, CleanBatches, clang_tidy_program, language_of
 from lint_new import C_SUFFIXES, added_since, git, has_commit
 from unite import set_apart
 
@@ -23,6 +23,11 @@ DIAGNOSTIC = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTI
 BATCH_SIZE_MAX = 40
 # The analyzer's default of 225,000 steps a function takes ten times as long, nearly all in the standard library.
 ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=15000"]
+
+
+class Call(typing.NamedTuple):
+    options: list[str]  # for clang-tidy
+    flags: list[str]  # for its compiler
 
 
 class Batch(typing.NamedTuple):
@@ -37,7 +42,25 @@ def preprocessor_flags(build: pathlib.Path) -> list[str]:
         for word in shlex.split(entry["command"].replace(" -isystem ", " -isystem")):
             if word.startswith(("-D", "-I", "-isystem")):
                 flags.setdefault(word.partition("=")[0], word)
-    return [*flags.values(), f"-I{build}/client/include"]  # the examples include <hearsay.h>
+    # The examples include <hearsay.h>, and the plugin includes clang's headers.
+    return [*flags.values(), f"-I{build}/client/include", f"-idirafter{llvm_headers()}"]
+
+
+def llvm_headers() -> pathlib.Path:
+    return clang_tidy_program().parents[1] / "include"
+
+
+def build_plugin(build: pathlib.Path) -> list[str]:
+    """The options with which clang-tidy loads it. Without it the checks only take longer."""
+    plugin = build.resolve() / "skip_system_headers.so"
+    program = clang_tidy_program()
+    if not plugin.exists() or plugin.stat().st_mtime < max(PLUGIN_SOURCE.stat().st_ctime, program.stat().st_ctime):
+        command = [str(program.with_name("clang++")), "-std=c++17", "-DNDEBUG", "-shared", "-fPIC",
+                   f"-isystem{llvm_headers()}", str(PLUGIN_SOURCE), "-o", str(plugin)]
+        if subprocess.run(command).returncode != 0:
+            print("clang-tidy: the plugin does not compile, so the system headers are checked too")
+            return []
+    return [f"--load={plugin}"]
 
 
 def generate_headers(build: pathlib.Path) -> None:
@@ -86,19 +109,19 @@ def covering(batches: list[Batch], changed: set[pathlib.Path]) -> list[Batch]:
     return chosen
 
 
-def diagnostics_of(file: pathlib.Path, flags: list[str]) -> tuple[bool, str]:
+def diagnostics_of(file: pathlib.Path, call: Call) -> tuple[bool, str]:
     """Whether it could be checked, and what was said."""
-    command = ["clang-tidy", "--quiet", "--use-color=false", "--config-file=.clang-tidy", str(file)]
+    command = ["clang-tidy", "--quiet", "--use-color=false", "--config-file=.clang-tidy", *call.options, str(file)]
     if file.suffix in (".h", ".hpp"):  # what a header declares is used elsewhere
         command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls,"
                        "-clang-diagnostic-pragma-once-outside-header")
-    done = subprocess.run([*command, "--", *language_of(file), *ANALYZER_FLAGS, *flags], capture_output=True, text=True,
-                          errors="replace", env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ})
+    done = subprocess.run([*command, "--", *language_of(file), *ANALYZER_FLAGS, *call.flags], capture_output=True,
+                          text=True, errors="replace", env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ})
     is_checked = done.returncode == 0 and "Running without flags" not in done.stderr
     return is_checked, done.stdout if is_checked else done.stdout + done.stderr
 
 
-def diagnostics_of_batch(files: list[pathlib.Path], flags: list[str]) -> tuple[bool, str]:
+def diagnostics_of_batch(files: list[pathlib.Path], call: Call) -> tuple[bool, str]:
     """The texts are joined, since the analyzer and some checks skip what is only included."""
     texts = [set_apart(file.read_text("utf-8"), f"file_{number}") if file.name.endswith("_test.cc")
              else file.read_text("utf-8") for number, file in enumerate(files)]
@@ -111,26 +134,26 @@ def diagnostics_of_batch(files: list[pathlib.Path], flags: list[str]) -> tuple[b
     with tempfile.TemporaryDirectory() as folder:
         joined = pathlib.Path(folder, "joined.cc")
         joined.write_text("\n".join(texts), "utf-8")
-        is_checked, said = diagnostics_of(joined, flags)
+        is_checked, said = diagnostics_of(joined, call)
     return is_checked, re.sub(rf"{re.escape(str(joined))}:(\d+):", place, said)
 
 
-def findings_in(files: list[pathlib.Path], flags: list[str], new: set[pathlib.Path]) -> list[str]:
-    is_checked, said = diagnostics_of_batch(files, flags) if len(files) > 1 else diagnostics_of(files[0], flags)
+def findings_in(files: list[pathlib.Path], call: Call, new: set[pathlib.Path]) -> list[str]:
+    is_checked, said = diagnostics_of_batch(files, call) if len(files) > 1 else diagnostics_of(files[0], call)
     if is_checked:
         return [text for text in DIAGNOSTIC.split(said) if pathlib.Path(text.partition(":")[0]).resolve() in new]
     if len(files) > 1:  # two of them use one name, or one is broken
         middle = len(files) // 2
-        return findings_in(files[:middle], flags, new) + findings_in(files[middle:], flags, new)
+        return findings_in(files[:middle], call, new) + findings_in(files[middle:], call, new)
     return [f"{files[0]}: clang-tidy could not check it\n{said}"]
 
 
-def check(batch: Batch, clean: CleanBatches) -> list[str] | None:
+def check(batch: Batch, call: Call, clean: CleanBatches) -> list[str] | None:
     """Its findings, or None if it is known to be clean."""
     key = clean.key_of(batch.inputs)
     if key and clean.has(key):
         return None
-    findings = findings_in(batch.files, clean.flags, clean.new)
+    findings = findings_in(batch.files, call, clean.new)
     if key and not findings and key == clean.key_of(batch.inputs):  # a file may have been edited meanwhile
         clean.add(key)
     return findings
@@ -147,6 +170,7 @@ def main() -> int:
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="only the new ones among these")
     parser.add_argument("--exempt", default=EXEMPT, help="the commit whose files are left alone")
     parser.add_argument("--since", metavar="COMMIT", help="only the batches with a file that has changed since")
+    parser.add_argument("--skip-system-headers", action="store_true", help="quicker, but first compiles a plugin")
     options = parser.parse_intermixed_args()
     for file in options.files:
         if not file.is_file():
@@ -159,6 +183,7 @@ def main() -> int:
     files = new & {file.resolve() for file in options.files} if options.files else new
     generate_headers(options.build)
     clean = CleanBatches(preprocessor_flags(options.build), new)
+    call = Call(build_plugin(options.build) if options.skip_system_headers else [], clean.flags)
     remembered = 0
     seen: set[str] = set()  # a header's findings come again with each file that includes it
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
@@ -167,7 +192,7 @@ def main() -> int:
         if options.since:
             files = files & changed_since(options.since)
             batches = covering(batches, files)
-        for findings in pool.map(lambda batch: check(batch, clean), batches):
+        for findings in pool.map(lambda batch: check(batch, call, clean), batches):
             if findings is None:
                 remembered += 1
                 continue

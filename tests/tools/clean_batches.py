@@ -13,6 +13,7 @@ import subprocess
 import time
 
 TOOLS = pathlib.Path(__file__).resolve().parent
+PLUGIN_SOURCE = TOOLS / "skip_system_headers.cc"
 UNUSED_SECONDS_MAX = 30 * 24 * 3600
 
 
@@ -31,11 +32,15 @@ def resolved(name: str) -> pathlib.Path:
     return pathlib.Path(name).resolve()
 
 
+def clang_tidy_program() -> pathlib.Path:
+    return resolved(shutil.which("clang-tidy") or "clang-tidy")
+
+
 class CleanBatches:
     def __init__(self, flags: list[str], new: set[pathlib.Path]) -> None:
         """`new`: the files whose findings count."""
         self.flags, self.new = flags, new
-        self.program = resolved(shutil.which("clang-tidy") or "clang-tidy")
+        self.program = clang_tidy_program()
         self.folder = pathlib.Path(os.getenv("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "hearsay/clang-tidy")
         with contextlib.suppress(OSError):  # without a cache, everything is checked
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -56,7 +61,7 @@ class CleanBatches:
 
     def key_of(self, inputs: list[pathlib.Path]) -> str | None:
         checker = [self.program, resolved(".clang-tidy"), TOOLS / "clang_tidy.py", TOOLS / "clean_batches.py",
-                   TOOLS / "unite.py"]
+                   TOOLS / "unite.py", PLUGIN_SOURCE]
         try:
             lines = [f"{file} {file in self.new} {digest_of(file, file.stat().st_ctime_ns)}"
                      for file in checker + inputs]

@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-from clang_tidy import BATCH_SIZE_MAX, batches_of
+from clang_tidy import BATCH_SIZE_MAX, batches_of, llvm_headers
 
 TOOLS = pathlib.Path(__file__).resolve().parent
 HAS_LINTERS = all(map(shutil.which, ("flake8", "mypy", "shellcheck", "cppcheck")))
@@ -270,6 +270,23 @@ class Linters(InFolder):
             self.assertEqual(code, 1)
             self.assertRegex(said, f"{name}:.*{cause}")
             (self.folder / name).unlink()
+
+    @unittest.skipUnless((llvm_headers() / "clang").exists(), "./dev lint installs libclang-dev")
+    def test_skipping_the_system_headers_changes_no_finding(self):
+        shutil.copy(TOOLS.parents[1] / ".clang-tidy", self.folder)
+        self.call("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@localhost commit -m old")
+        self.write("build/build.ninja", "")
+        self.write("build/compile_commands.json", '[{"command": "c++ -I."}]')
+        self.write("a/a.h", "#include <string>\ntemplate <class T> bool none(const T& t) { return t.size() == 0; }\n"
+                   "inline int* null() { return 0; }\n")
+        self.write("a/a.cc", '#include "a/a.h"\nint f(std::string s, std::string t) {\n'
+                   "auto u = std::move(t); int z = 0; return none(s) ? 1 / z : t[0]; }\n")
+        whole, quick = (self.call(sys.executable, TOOLS / "clang_tidy.py", "build", "--exempt", "HEAD", *words)[1]
+                        for words in ([], ["--skip-system-headers"]))
+        self.assertTrue((self.folder / "build/skip_system_headers.so").exists(), quick)
+        self.assertEqual(re.findall(".*warning.*", quick), re.findall(".*warning.*", whole))
+        for check in ("use-nullptr", "unnecessary-value-param", "use-after-move", "DivideZero"):
+            self.assertIn(check, quick)
 
 
 @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
