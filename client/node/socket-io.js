@@ -25,6 +25,7 @@ const { Sequence } = require("./socket-io-sequence");
 const MAIN = "/"; // the namespace that every server has
 const SERVERS_MAX = 10000; // that are remembered; the one that has been silent for longest goes
 const PART_SIZE = PAYLOAD_MAX - 1024; // leaves room for the rest of a part's cluster message
+const PART_WAIT_MS = 120000; // for a missing part: twice the usual lifetime of a message
 const PACKET_MAX = 16 << 20; // fetchSockets() of 10,000 browsers, with 1.5 KiB of handshake each
 
 /** @type {import("./socket-io").createAdapter} */
@@ -64,7 +65,7 @@ class Adapter extends Operations {
   #seq = 0;
   /** @type {Map<string, Sequence>} What has come from each other server. */
   #heard = new Map();
-  /** @type {Map<string, {first: number, parts: Buffer[]}>} The beginning of a large packet, of each server. */
+  /** @type {Map<string, {parts: Map<number, Buffer>, timer: NodeJS.Timeout}>} Incomplete large packets. */
   #partial = new Map();
   #closing = new AbortController();
   #isRefused = false; // the daemon does not let it subscribe
@@ -144,7 +145,6 @@ class Adapter extends Operations {
    */
   removeNode(uid) {
     super.removeNode(uid);
-    this.#partial.delete(uid);
     this.peers.remove(uid);
   }
 
@@ -258,16 +258,19 @@ class Adapter extends Operations {
   }
 
   /**
-   * Returns the packet with its last part.
+   * Returns the packet when all its parts have come, in any order.
    * @param {ClusterMessage} part
    */
   #assemble({ uid, seq, data: { first, count, bytes } }) {
-    if (seq === first) this.#partial.set(uid, { first, parts: [] });
-    const partial = this.#partial.get(uid);
-    if (!partial || partial.first !== first || seq !== first + partial.parts.length) return undefined;
-    if (partial.parts.push(bytes) < count) return undefined;
-    this.#partial.delete(uid);
-    return decode(Buffer.concat(partial.parts));
+    const key = `${uid} ${first}`;
+    const partial = this.#partial.get(key)
+      ?? { parts: new Map(), timer: setTimeout(() => this.#partial.delete(key), PART_WAIT_MS).unref() };
+    this.#partial.set(key, partial);
+    partial.timer.refresh();
+    if (partial.parts.set(seq, bytes).size < count) return undefined;
+    clearTimeout(partial.timer);
+    this.#partial.delete(key);
+    return decode(Buffer.concat(Array.from({ length: count }, (_, index) => partial.parts.get(first + index))));
   }
 }
 

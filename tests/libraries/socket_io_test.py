@@ -20,7 +20,7 @@ class SocketIo(unittest.TestCase):
         self.check("adapter_test.js", 6)
 
     def test_packets(self):
-        self.check("packets_test.js", 11)
+        self.check("packets_test.js", 12)
 
     def test_peers(self):
         self.check("peers_test.js", 7)

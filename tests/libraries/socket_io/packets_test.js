@@ -4,6 +4,7 @@
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
 const { Adapter, MessageType } = require("socket.io-adapter");
+const { encode } = require("../../../client/node/socket-io-codec");
 const { until } = require("./chat");
 const { hears, idsOf, withCluster } = require("./cluster");
 
@@ -157,4 +158,27 @@ withCluster("packets that may be repeats are handled once each, in any order", a
   await client.publish("socket.io/", Buffer.concat(records), { headers: { "socket-io-again": "1" } });
   await until(() => told.at(-1).length > 0);
   orders.forEach((order, sender) => assert.deepEqual(told[sender], [...new Set(order)]));
+});
+
+withCluster("large packets are handled once each, however their parts are ordered", async (cluster, hosts) => {
+  const server = await cluster.server(hosts[0]);
+  await cluster.announced(1);
+  const orders = sequences([1, 2, 3, 4, 5], 5).filter((order) => new Set(order).size === 5);
+  const told = orders.map(() => []);
+  server.on("tell", (sender, first) => told[sender].push(first));
+  const type = MessageType.SERVER_SIDE_EMIT;
+  const emit = (uid, seq, packet) => encode({ uid, nsp: "/", seq, type, data: { packet } });
+  const parts = orders.flatMap((order, sender) => [order[0], ...order].map((seq) => {
+    const [uid, first, count] = seq <= 3 ? [`sender${sender}`, 1, 3] : [`sender${sender}`, 4, 2];
+    const whole = emit(uid, first, ["tell", sender, first]);
+    const size = Math.ceil(whole.length / count);
+    const bytes = whole.subarray((seq - first) * size, (seq - first + 1) * size);
+    return encode({ uid, seq, type: "part", data: { first, count, bytes } });
+  }));
+  const records = [...parts, emit("last", 1, ["end"])].flatMap((body) => [Buffer.of(0, 0, 0, body.length), body]);
+  const client = await hosts[0].connect();
+  const ended = once(server, "end");
+  await client.publish("socket.io/", Buffer.concat(records), { headers: { "socket-io-again": "1" } });
+  await ended;
+  orders.forEach((order, sender) => assert.deepEqual(told[sender].sort(), [1, 4], `${order}`));
 });
