@@ -10,7 +10,7 @@ _hearsay()
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     local selection="--to --to-file --where --except --except-exactly"
-    verbs+=" services duties once hold prepare-image setup rights"
+    verbs+=" services duties once hold backup restore prepare-image setup rights"
 
     case $prev in
         --socket | --config | --token-file | --to-file | --script)
@@ -154,17 +154,21 @@ _hearsay()
         rights) choices="--group --topic --json $(compgen -u)" ;;
         queue)
             case $sub in
-                "") choices="list show create delete retry cancel purge retire" ;;
+                "") choices="list show create delete retry cancel purge import retire" ;;
                 show) choices="--state --limit --raw --json" ;;
                 create) choices="--since --max-jobs --max-bytes --holder --auto-holders --json" ;;
                 delete) choices="--yes --json" ;;
                 purge) choices="--state --yes --json" ;;
+                import)
+                    choices="--queue --json"
+                    _filedir
+                    ;;
                 retire) choices="--timeout --undo --json" ;;
                 *) choices="--json" ;;
             esac
             case $prev in
                 --holder) choices=$(hearsay complete members "${socket[@]}" 2>/dev/null) ;;
-                list | retire) ;;
+                list | import | retire) ;;
                 "$sub") choices+=" $(hearsay complete queues "${socket[@]}" 2>/dev/null)" ;;
             esac
             ;;
@@ -178,7 +182,8 @@ _hearsay()
             ;;
         network)
             case $sub in
-                "") choices="create open join token show leave rotate ban unban accept role allow restrict rules keeper trust" ;;
+                "") choices="create open join token show export leave rotate ban unban accept role allow restrict rules keeper trust" ;;
+                export) choices="--queues" ;;
                 join) choices="--seed --token-file --json" ;;
                 token) choices="--new --role --expires --passing --json" ;;
                 ban | unban | accept | role)
@@ -207,6 +212,11 @@ _hearsay()
         setup)
             choices="--create --join --token-file --seed --tag --allow-run --run-as --allow-files --add --enable
                 --no-start --dry-run --json"
+            ;;
+        backup | restore)
+            choices="--json"
+            [[ $verb == backup ]] || choices+=" --user --config"
+            _filedir
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --delete-jobs --user --config" ;;
         wait) choices="--members --synced --timeout" ;;

@@ -81,6 +81,8 @@ complete -c hearsay -n __hearsay_verb_is -a network -d 'Create or join a network
 complete -c hearsay -n __hearsay_verb_is -a setup -d 'Join a network, set tags, allow runs and files'
 complete -c hearsay -n __hearsay_verb_is -a config -d 'Check, show and harden the configuration'
 complete -c hearsay -n __hearsay_verb_is -a rights -d 'Show what a local account may do, and why'
+complete -c hearsay -n __hearsay_verb_is -a backup -d 'Save keys, state and jobs to a file'
+complete -c hearsay -n __hearsay_verb_is -a restore -d 'Replace the state by a backup'
 complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state and shared files, for cloning'
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive, or this host has caught up'
 complete -c hearsay -n __hearsay_verb_is -a check -d 'One line for monitoring'
@@ -121,7 +123,7 @@ complete -c hearsay -n '__hearsay_verb_is publish' -l no-wait -d 'Be refused at 
 complete -c hearsay -n '__hearsay_verb_is publish' -l delay -x -a '1min 1h 1d' -d 'No worker gets the job before'
 complete -c hearsay -n '__hearsay_verb_is publish' -l job-id -x -d 'Drop a second job with this id'
 complete -c hearsay -n '__hearsay_verb_is publish' -l copies -x -a '1 2' -d 'Fail unless so many disks have the job'
-complete -c hearsay -n '__hearsay_is_behind queue' -a 'list show create delete retry cancel purge retire'
+complete -c hearsay -n '__hearsay_is_behind queue' -a 'list show create delete retry cancel purge import retire'
 for verb in show create delete retry cancel purge
     complete -c hearsay -n "__hearsay_is_behind queue $verb" -a '(__hearsay_ask queues)' -d Queue
 end
@@ -241,6 +243,8 @@ complete -c hearsay -n '__hearsay_is_behind network' -a open -d 'Join an open on
 complete -c hearsay -n '__hearsay_is_behind network' -a join -d 'Join with a token'
 complete -c hearsay -n '__hearsay_is_behind network' -a token -d 'Print the token'
 complete -c hearsay -n '__hearsay_is_behind network' -a show -d 'The network of this host'
+complete -c hearsay -n '__hearsay_is_behind network' -a export -d 'Print hosts, roles and ACLs as a file'
+complete -c hearsay -n '__hearsay_verb_is network export' -l queues -d 'Also the durable queues'
 complete -c hearsay -n '__hearsay_is_behind network' -a leave -d 'Forget it; the daemon stays'
 complete -c hearsay -n '__hearsay_is_behind network' -a rotate -d 'Replace the secret'
 complete -c hearsay -n '__hearsay_is_behind network' -a ban -d 'Put a host out, everywhere'
@@ -284,6 +288,10 @@ end
 complete -c hearsay -n '__hearsay_verb_is rights' -a '(__fish_complete_users)'
 complete -c hearsay -n '__hearsay_verb_is rights' -l group -x -a '(__fish_complete_groups)' -d 'As a member of this group'
 complete -c hearsay -n '__hearsay_verb_is rights' -l topic -x -a '(__hearsay_ask topics)' -d 'Only for this topic'
+complete -c hearsay -n '__hearsay_verb_is backup; or __hearsay_verb_is restore; or __hearsay_verb_is queue import' -F
+complete -c hearsay -n '__hearsay_verb_is queue import' -l queue -x -d 'Only this queue'
+complete -c hearsay -n '__hearsay_verb_is restore' -l user -d 'The state of hearsayd --user'
+complete -c hearsay -n '__hearsay_verb_is restore' -l config -r -F -d 'The file of the daemon'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l dry-run -d 'Only print what would be deleted'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l keep-token -d 'Clones join the network'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l delete-jobs -d 'Confirm deleting the only copy of jobs'
