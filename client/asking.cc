@@ -151,7 +151,10 @@ hearsay_code hearsay::client::ask_sealing(hearsay_client* handle, std::string_vi
     return code;
 }
 
-hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given) {
+hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given,
+                                                       const char* queue) {
+    if (queue != nullptr && !is_safe_topic(queue))
+        throw Error(HEARSAY_BAD_ARGUMENT, "a name has 1 to 64 characters", "");
     if (given == nullptr) return {};
     const hearsay_job_options options = whole_of(given, "hearsay_job_options");
     if (options.job_id != nullptr && !is_text(options.job_id))
@@ -162,14 +165,20 @@ hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options
 hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, const void* payload,
                                  std::size_t size, const hearsay_job_options* options,
                                  char* message_id) {
+    return hearsay_enqueue(handle, nullptr, topic, payload, size, options, message_id);
+}
+
+hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const char* topic,
+                             const void* payload, std::size_t size,
+                             const hearsay_job_options* options, char* message_id) {
     return guarded(handle, [&] {
         if (!is_safe_topic(topic)) return refuse_topic(handle);
-        const hearsay_job_options job = hearsay::client::whole_job_options(options);
+        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue);
         const Secrecy secrecy = job.sealed != 0 ? Secrecy::sealed : Secrecy::plain;
         const hearsay_code code =
             send_to(handle,
                     hearsay::client::publish_request(topic, &job.options, secrecy) +
-                        hearsay::client::job_members(job),
+                        hearsay::client::job_members(job, queue),
                     job.to, job.to_count, payload, size, secrecy);
         return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
     });

@@ -35,6 +35,9 @@ constexpr auto kMissedEvents = R"({"event":"gap","reason":"restarted","messages"
 // Asks for the event "listing". A daemon before 0.5.0 refuses it, and is asked again without it.
 constexpr auto kWithSync = R"(,"sync":true)";
 
+constexpr auto kNoLeases =
+    R"({"warnings":["hearsayd is older than 0.5.0, and ignores the grace and the cut-off wait"]})";
+
 // A daemon that starts lets its group in a moment after it has made the socket.
 bool is_away(hearsay_code code) {
     return code == HEARSAY_NOT_RUNNING || code == HEARSAY_NO_PERMISSION || code == HEARSAY_CLOSED;
@@ -90,8 +93,8 @@ void hearsay_client::forget() {
     listening = {};
     following = {};
     watched.reset();
-    is_worker = has_answer_limit = false;
-    group_request.clear();
+    work.reset();
+    has_answer_limit = false;
     listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
@@ -181,7 +184,8 @@ hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_vie
 // What a daemon says that does not know an operation or one of its keys.
 void hearsay_client::explain_age(hearsay_code code) {
     if (code == HEARSAY_REFUSED &&
-        (error_code == "unknown_op" || error_text.find("\" is not a key") != std::string::npos))
+        (error_code == "unknown_op" || hearsay::client::is_unknown_key(reply) ||
+         error_text == R"(subscribe needs "topics")"))
         error_text = "hearsayd is older than this program and cannot do that: restart it";
 }
 
@@ -211,17 +215,17 @@ hearsay_code hearsay_client::fail_refused(std::string_view answer) {
     const std::string_view error = json_member(answer, "error");
     fail(HEARSAY_REFUSED, json_text(json_member(error, "message")).value_or("refused"));
     error_code = json_text(json_member(error, "code")).value_or("");
-    is_retryable = hearsay::client::is_transient(error_code);
+    is_retryable = hearsay::client::is_transient(answer);
     return HEARSAY_REFUSED;
 }
 
 void hearsay_client::keep(Frame&& frame) {
+    if (work && !note_work_event(frame.line)) return;
     if (watched) keep_events(watched->take_event(frame.line));
     const bool is_awaited =
         note_end_of_question(frame) || (has_answer_limit && deadlines.note(frame.line));
     // The daemon itself bounds what it sends to who follows or works.
-    if (!is_awaited && !following.is_on() && !is_worker &&
-        inbox_size + frame.size() > kInboxSizeMax) {
+    if (!is_awaited && !following.is_on() && !work && inbox_size + frame.size() > kInboxSizeMax) {
         dropped += std::max<std::size_t>(frame.payloads.size(), 1);
         return;
     }
@@ -367,8 +371,7 @@ bool hearsay_client::check_deadline() {
     }
     // When this fails the connection has ended, which frees the place too.
     if (deadlines.erase(item.id) && connection.fd() >= 0 && connection.is_ours())
-        connection.write(request_line(++last_id, hearsay::client::reply_request(item.id, true, 0)),
-                         deadline_in(timeout_ms));
+        send(hearsay::client::reply_request(item.id, true, 0));
     return false;
 }
 
@@ -378,7 +381,7 @@ bool hearsay_client::is_news() {
 }
 
 hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
-    if (listening.has_topics() || following.is_on() || is_worker)
+    if (listening.has_topics() || following.is_on() || work)
         return fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
     reconnects = true;
     finishes_by_hand = by_hand;
@@ -386,6 +389,68 @@ hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
     if (code == HEARSAY_OK) following.begin(std::move(request));
     explain_age(code);
     return code;
+}
+
+hearsay_code hearsay_client::join(hearsay::client::Work wanted) {
+    if (listening.has_topics() || following.is_on() || work)
+        return fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
+    reconnects = true;
+    wanted.begin_anew();
+    hearsay_code code = ask_newer(wanted.join_request());
+    if (code == HEARSAY_REFUSED && wanted.gives_up_leases(reply)) {
+        code = ask_newer(wanted.join_request());
+        if (code == HEARSAY_OK && !wanted.lease_members.empty()) note_warnings(kNoLeases);
+    }
+    if (code == HEARSAY_OK) work = std::move(wanted);
+    return code;
+}
+
+hearsay_code hearsay_client::await_joined(const Deadline& deadline) {
+    while (true) {
+        Failure failure = make_ready(deadline);
+        if (failure.code != HEARSAY_OK) return fail(std::move(failure));
+        if (listening_request == 0) return HEARSAY_OK;
+        const hearsay_code code = receive_reply(listening_request, Patience(deadline));
+        if (code == HEARSAY_OK || code == HEARSAY_REFUSED)
+            note_answer(reply);
+        else if (code != HEARSAY_CLOSED || !reconnects)
+            return code;
+    }
+}
+
+hearsay_code hearsay_client::ask_as_worker(const std::string& request) {
+    const hearsay_code code = await_joined(deadline_in(timeout_ms));
+    return code == HEARSAY_OK ? ask(request) : code;
+}
+
+// Unlike other requests, one that a restart has cut off is sent again: see Work::send_outcomes().
+hearsay_code hearsay_client::settle_job(const std::string& id, const std::string& outcome) {
+    if (!connection.is_ours() || !work->owe(id, outcome)) return ask_as_worker(outcome);
+    const Deadline deadline = deadline_in(timeout_ms);
+    while (true) {
+        hearsay_code code = await_joined(deadline);
+        auto request = work->request_of_outcome(id);
+        if (code != HEARSAY_OK || !request) return code;
+        if (*request == 0) work->owe(id, outcome, request.emplace(send(outcome)));
+        code = receive_reply(*request, Patience(deadline));
+        if (code == HEARSAY_OK || code == HEARSAY_REFUSED) note_answer(reply);
+        if (code != HEARSAY_CLOSED || !reconnects) return code;
+    }
+}
+
+// A worker that has left joins again to resume its jobs, and may be sent others meanwhile.
+bool hearsay_client::note_work_event(std::string_view line) {
+    work->note_event(line);
+    const std::string id = work->has_left ? last_id_in(line) : "";
+    if (id.empty()) return true;
+    const std::string request = hearsay::client::job_request("release", id);
+    work->owe(id, request, send(request));
+    return false;
+}
+
+bool hearsay_client::is_job_cancelled(const std::string& id) {
+    make_ready(deadline_in(0));  // reads what has come; without a daemon nothing is known
+    return work->is_cancelled(id);
 }
 
 hearsay_code hearsay_client::watch(const std::string& request) {
@@ -406,7 +471,7 @@ void hearsay_client::tell_finished(std::size_t at_least) {
         const std::string request =
             hearsay::client::confirm_request(finished.id, finished.is_alone);
         // When this fails the connection has ended, and the daemon sends it again.
-        connection.write(request_line(++last_id, request), deadline_in(timeout_ms));
+        send(request);
         finished_told_at = Clock::now();
     }
 }
@@ -476,6 +541,7 @@ Failure hearsay_client::make_ready(const Deadline& deadline) {
 Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrupted) {
     if (!connection.is_ours()) {
         listening.let_go_of_values();
+        if (work) work->remove_jobs();
         ahead.clear();
     }
     lose_questions();
@@ -513,11 +579,12 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
         requests = request_line(listening_request, following.request());
         for (const std::string& more : following.more_requests())
             requests += request_line(++last_id, more);
-    } else if (!group_request.empty()) {
-        drop_messages();  // they were jobs of the old connection
-        listening_request = ++last_id;
-        requests =
-            request_line(listening_request, hearsay::client::with_limit(group_request, job_limit));
+    } else if (work) {
+        // The program has not seen these, and learns too late whether they are still its own.
+        for (const std::string& id : drop_messages())
+            work->owe(id, hearsay::client::job_request("release", id));
+        listening_request = work->begin_anew() ? ++last_id : 0;
+        if (listening_request != 0) requests = request_line(last_id, work->join_request());
     } else if (listening.has_topics()) {
         listening_request = ++last_id;
         requests = request_line(listening_request, listening.request_after(newest_id()));
@@ -550,10 +617,24 @@ void hearsay_client::note_watch_answer(std::string_view line) {
     if (code.empty() && watched) return keep_events(watched->take_reply(line));
     if (hearsay::client::is_denial(code)) refusal = line;
     if (code != "bad_request" || !was_with_sync) return;
-    watch_request = ++last_id;
-    // When this fails the connection has ended, and the next one asks again.
-    connection.write(request_line(watch_request, listening.repeated().at("watch")),
-                     deadline_in(timeout_ms));
+    watch_request = send(listening.repeated().at("watch"));
+}
+
+bool hearsay_client::note_join_answer(std::string_view line) {
+    const bool is_ok = hearsay::flag_at(line, "ok");
+    if (!is_ok && !work->gives_up_leases(line)) return false;
+    if (!is_ok || !work->note_joined(line)) {
+        listening_request = send(work->join_request());
+        return true;
+    }
+    if (work->has_left) send(R"("op":"unsubscribe")");
+    work->send_outcomes([this](const std::string& outcome) { return send(outcome); });
+    return true;
+}
+
+std::uint64_t hearsay_client::send(std::string_view members) {
+    connection.write(request_line(++last_id, members), deadline_in(timeout_ms));
+    return last_id;
 }
 
 Failure hearsay_client::take_in() {
@@ -584,6 +665,7 @@ void hearsay_client::note_answer(std::string_view line) {
         json_member(json_member(line, "error"), "code") == "\"no_such_message\"";
     if (following.note_answer(request, !is_unknown)) return;
     const std::uint64_t number = json_number(request).value_or(0);
+    if (work && !hearsay::client::is_transient(line)) work->note_answer(number);
     if (number != 0 && number >= repeated_from && number <= repeated_to) {
         note_warnings(line);
         // The program would otherwise wait for ever, for what it is no longer allowed to get.
@@ -593,9 +675,8 @@ void hearsay_client::note_answer(std::string_view line) {
     if (request == std::to_string(watch_request)) return note_watch_answer(line);
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;
-    if (json_member(line, "ok") == "true") return;
-    const auto code = json_text(json_member(json_member(line, "error"), "code"));
-    if (reconnects && hearsay::client::is_transient(code.value_or("")))
+    if (work ? note_join_answer(line) : hearsay::flag_at(line, "ok")) return;
+    if (reconnects && hearsay::client::is_transient(line))
         connection.close();  // the next connection asks again
     else
         refusal = line;
@@ -607,6 +688,7 @@ Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {
         const bool was_ours = connection.is_ours();
         if (was_ours) failure = connection.read(frame, deadline, &interrupt);
         if (failure.code == HEARSAY_OK && has_answer_limit) deadlines.note(frame.line);
+        if (failure.code == HEARSAY_OK && work && !note_work_event(frame.line)) continue;
         if (failure.code == HEARSAY_OK && watched) keep_events(watched->take_event(frame.line));
         if (failure.code != HEARSAY_CLOSED || !is_connected || (was_ours && !reconnects))
             return failure;

@@ -18,6 +18,7 @@
 #include "client/listening.h"
 #include "client/patience.h"
 #include "client/reconnect.h"
+#include "client/work.h"
 
 namespace hearsay::client {
 
@@ -77,16 +78,13 @@ struct hearsay_client {
     hearsay::client::Following following;
     hearsay::client::Deadlines deadlines;
     std::optional<hearsay::client::KnownValues> watched;
+    std::optional<hearsay::client::Work> work;  // also after it has left
     std::chrono::steady_clock::time_point finished_told_at;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
     bool has_answer_limit = false;  // also after it has stopped answering
     bool cancels_on_close = false;
     bool is_retryable = false;  // of the last failure or item
-    bool is_worker = false;     // of a group or a queue, also after it has left
-    bool is_in_queue = false;   // the latter
-    std::string group_request;  // by which each connection joins; empty: none does
-    std::uint32_t job_limit = 0;  // which that request lacks
     std::string headers;        // the member for all that is sent, with its comma; empty: none
     std::string path;
     int timeout_ms = 5000;
@@ -151,6 +149,13 @@ struct hearsay_client {
     hearsay_code watch(const std::string& request);
     hearsay_code next(hearsay_item* item, int wait_ms);
     hearsay_code follow(std::string request, bool by_hand);
+    hearsay_code join(hearsay::client::Work wanted);
+    // Until a new connection has joined and resumed its jobs.
+    hearsay_code await_joined(const hearsay::client::Deadline& deadline);
+    hearsay_code ask_as_worker(const std::string& request);
+    // The same for a confirmation or release, which a queue's worker keeps until it is answered.
+    hearsay_code settle_job(const std::string& id, const std::string& outcome);
+    bool is_job_cancelled(const std::string& id);
     // All that was given out; the daemon has it on disk then.
     hearsay_code confirm_all();
     // Of those that have come alone or in batches and were not given out. Returns the last id of
@@ -174,6 +179,12 @@ private:
     void lose_questions();
     void keep_events(std::vector<std::string> lines);
     void note_watch_answer(std::string_view line);
+    // False: the worker was refused.
+    bool note_join_answer(std::string_view line);
+    // False: it is a job that has been handed back.
+    bool note_work_event(std::string_view line);
+    // Waits for no answer, and returns the id. If it fails, the connection has ended.
+    std::uint64_t send(std::string_view members);
     // Keeps what is there. HEARSAY_CLOSED: and nothing more will come.
     hearsay::client::Failure take_in();
     // Of the last message that has come, given out or not.

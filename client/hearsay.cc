@@ -208,14 +208,20 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
 hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, std::size_t count,
                                   const hearsay_job_options* options, std::size_t* accepted) {
+    return hearsay_enqueue_many(handle, nullptr, topic, payloads, count, options, accepted);
+}
+
+hearsay_code hearsay_enqueue_many(hearsay_client* handle, const char* queue, const char* topic,
+                                  const hearsay_bytes* payloads, std::size_t count,
+                                  const hearsay_job_options* options, std::size_t* accepted) {
     return guarded(handle, [&] {
         if (accepted != nullptr) *accepted = 0;
-        const hearsay_job_options job = hearsay::client::whole_job_options(options);
+        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue);
         if (job.job_id != nullptr || job.to_count != 0 || job.sealed != 0)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "job_id, to and sealed are for hearsay_publish_job()");
         const hearsay_code code = publish_all(handle, topic, payloads, count, &job.options,
-                                              hearsay::client::job_members(job), accepted);
+                                              hearsay::client::job_members(job, queue), accepted);
         handle->explain_age(code);
         return code;
     });
@@ -223,6 +229,10 @@ hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
 
 int hearsay_copies(const hearsay_client* handle) {
     return static_cast<int>(json_number(json_member(handle->reply, "copies")).value_or(0));
+}
+
+int hearsay_is_duplicate(const hearsay_client* handle) {
+    return hearsay::flag_at(handle->reply, "duplicate") ? 1 : 0;
 }
 
 const char* hearsay_slowed(const hearsay_client* handle) { return handle->slowed.c_str(); }
@@ -239,7 +249,7 @@ hearsay_code hearsay_subscribe_with(hearsay_client* handle, const char* const* t
     return guarded(handle, [&] {
         if (topics == nullptr || count == 0 || !std::all_of(topics, topics + count, is_safe_topic))
             return refuse_topic(handle);
-        if (handle->is_worker) return refuse_worker(handle);
+        if (handle->work) return refuse_worker(handle);
         const std::string request = topics_request("subscribe", topics, count);
         std::string more;
         if (options != nullptr && !hearsay::client::add_subscribe_options(*options, more))
@@ -273,7 +283,7 @@ hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, s
 
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id) {
     return guarded(handle, [&] {
-        if (handle->is_worker) return hearsay::client::confirm_job(handle, message_id);
+        if (handle->work) return hearsay::client::confirm_job(handle, message_id);
         if (!handle->following.is_on())
             return handle->fail(HEARSAY_BAD_ARGUMENT, "call hearsay_follow() first");
         if (message_id == nullptr) return handle->confirm_all();
@@ -287,7 +297,7 @@ hearsay_code hearsay_unsubscribe(hearsay_client* handle, const char* const* topi
     return guarded(handle, [&] {
         if (topics != nullptr && !std::all_of(topics, topics + count, is_safe_topic))
             return refuse_topic(handle);
-        if (handle->is_worker) return refuse_worker(handle);
+        if (handle->work) return refuse_worker(handle);
         const hearsay_code code =
             handle->ask(topics == nullptr ? R"("op":"unsubscribe")"
                                           : topics_request("unsubscribe", topics, count));

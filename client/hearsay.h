@@ -153,8 +153,18 @@ hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, cons
 hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_job_options* options, size_t* accepted);
+/* These two into one queue, which must have the topic: the job is stored there, or refused with
+ * "no_such_queue", "no_queue" or "busy". `queue` NULL: as above. They need a daemon of 0.5.0. */
+hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const char* topic,
+                             const void* payload, size_t size, const hearsay_job_options* options,
+                             char* message_id);
+hearsay_code hearsay_enqueue_many(hearsay_client* handle, const char* queue, const char* topic,
+                                  const hearsay_bytes* payloads, size_t count,
+                                  const hearsay_job_options* options, size_t* accepted);
 /* Right after any publish that was accepted: how many disks have the job. 0: no queue has it. */
 int hearsay_copies(const hearsay_client* handle);
+/* Likewise: 1 if the job was dropped because its `job_id` had been used, else 0. */
+int hearsay_is_duplicate(const hearsay_client* handle);
 
 /* Of the last publish, accepted or "busy": a sentence that names the host whose bandwidth has
  * slowed it; "": none has. */
@@ -494,16 +504,43 @@ hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
                                 const char* const* topics, size_t count,
                                 const hearsay_group_options* options);
 /* The same for a durable queue, whose jobs stay on disk until they are done. It creates the queue,
- * or adds the topics to it, if need be. A job that has run out of attempts is kept as failed, and
- * none expires unless its publisher says so. All that follows is for both kinds of worker. */
+ * or adds the topics to it, if need be. With `count` 0 it joins an existing queue, and changes
+ * nothing. A job that has run out of attempts is kept as failed, and none expires unless its
+ * publisher says so.
+ *
+ * The worker keeps its jobs over a restart of the daemon: its next call resumes them, which has to
+ * come within `timeout_ms` and within a minute. A confirmation or release that finds no daemon in
+ * time fails, and is sent when the handle has connected again. */
 hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
                                 const char* const* topics, size_t count,
                                 const hearsay_group_options* options);
-/* Changes `limit`. The worker keeps the jobs that it has. */
+
+#define HEARSAY_FOREVER UINT32_MAX
+
+/* Zero it, set `size`, then what you need. docs/QUEUES.md explains the two times. */
+typedef struct hearsay_queue_options {
+    size_t size; /* sizeof(hearsay_queue_options), so that members can be added */
+    hearsay_group_options options;
+    uint32_t grace_ms; /* if this host vanishes, the others leave its jobs alone so long */
+    uint32_t
+        cut_off_wait_ms; /* if it is suddenly alone, it leaves the backlog; or HEARSAY_FOREVER */
+} hearsay_queue_options;
+
+/* hearsay_join_queue() with further options. A daemon before 0.5.0 works without them, and
+ * hearsay_warnings() says so. */
+hearsay_code hearsay_join_queue_with(hearsay_client* handle, const char* queue,
+                                     const char* const* topics, size_t count,
+                                     const hearsay_queue_options* options);
+/* 1: `hearsay queue cancel --stop` has asked to end this job, so stop and release it. 0: it has
+ * not. -1: the call is wrong. It never waits, and the last item stays good, so call it now and then
+ * during long work. hearsay_next() also gives the HEARSAY_EVENT "job_cancelled", with that `id`. */
+int hearsay_is_job_cancelled(hearsay_client* handle, const char* job_id);
+
+/* All that follows is for both kinds of worker. This changes `limit`; it keeps the jobs it has. */
 hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
 /* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt,
  * and without a delay a queue backs off: a second, doubling up to an hour.
- * This and the next two are refused with "no_such_message" if the job is no longer this worker's.
+ * This and the next three are refused with "no_such_message" if the job is no longer this worker's.
  */
 hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
                              int failed);
@@ -511,6 +548,9 @@ hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_
  * first 200 bytes for `hearsay queue show`, where others may read it; a group keeps none. */
 hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
                               const char* error);
+/* The same for a job that no further attempt can help. A daemon before 0.5.0 tries it again. */
+hearsay_code hearsay_fail_job_permanently(hearsay_client* handle, const char* job_id,
+                                          const char* error);
 /* Its time to confirm starts again. Call it now and then during long work. */
 hearsay_code hearsay_extend(hearsay_client* handle, const char* job_id);
 /* No more jobs come, and those that hearsay_next() has not given out go back. Confirm or release

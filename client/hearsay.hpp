@@ -73,23 +73,30 @@ public:
     std::string publish_job(const std::string& topic, std::string_view payload,
                             hearsay_job_options options = {},
                             const std::vector<std::string>& to = {}) {
-        const std::vector<const char*> words = views_of(to);
-        options.size = sizeof options;
-        if (!to.empty()) {
-            options.to = words.data();
-            options.to_count = words.size();
-        }
-        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
-        check(hearsay_publish_job(get(), topic.c_str(), payload.data(), payload.size(), &options,
-                                  id));
-        return id;
+        return store_job(nullptr, topic, payload, options, to);
     }
     std::size_t publish_jobs(const std::string& topic, const std::vector<std::string>& payloads,
                              hearsay_job_options options = {}) {
         options.size = sizeof options;
         return publish_with(hearsay_publish_jobs, topic, payloads, options);
     }
+    // The same two into a named queue: see hearsay_enqueue().
+    std::string enqueue(const std::string& queue, const std::string& topic,
+                        std::string_view payload, const hearsay_job_options& options = {},
+                        const std::vector<std::string>& to = {}) {
+        return store_job(queue.c_str(), topic, payload, options, to);
+    }
+    std::size_t enqueue_many(const std::string& queue, const std::string& topic,
+                             const std::vector<std::string>& payloads,
+                             hearsay_job_options options = {}) {
+        options.size = sizeof options;
+        const auto into_queue = [&queue](hearsay_client* handle, auto... rest) {
+            return hearsay_enqueue_many(handle, queue.c_str(), rest...);
+        };
+        return publish_with(into_queue, topic, payloads, options);
+    }
     int copies() const { return hearsay_copies(handle_.get()); }
+    bool is_duplicate() const { return hearsay_is_duplicate(handle_.get()) != 0; }
     // Which host has slowed the last publish: see hearsay_slowed().
     std::string slowed() const { return hearsay_slowed(handle_.get()); }
     // To some hosts only: see hearsay_publish_to().
@@ -322,15 +329,30 @@ public:
         check(hearsay_join_group(get(), group.c_str(), views.data(), views.size(), &options));
     }
     // Likewise for a durable queue: see hearsay_join_queue().
-    void join_queue(const std::string& queue, const std::vector<std::string>& topics,
+    void join_queue(const std::string& queue, const std::vector<std::string>& topics = {},
                     const hearsay_group_options& options = {}) {
         const std::vector<const char*> views = views_of(topics);
         check(hearsay_join_queue(get(), queue.c_str(), views.data(), views.size(), &options));
     }
+    // See hearsay_join_queue_with(). This sets `options.size`.
+    void join_queue_with(const std::string& queue, const std::vector<std::string>& topics,
+                         hearsay_queue_options options) {
+        const std::vector<const char*> views = views_of(topics);
+        options.size = sizeof options;
+        check(hearsay_join_queue_with(get(), queue.c_str(), views.data(), views.size(), &options));
+    }
+    bool is_job_cancelled(const std::string& job) {
+        const int result = hearsay_is_job_cancelled(get(), job.c_str());
+        if (result < 0) check(HEARSAY_BAD_ARGUMENT);
+        return result != 0;
+    }
     void set_job_limit(std::uint32_t limit) { check(hearsay_set_job_limit(get(), limit)); }
-    // These three return false if the job is no longer this worker's.
+    // These four return false if the job is no longer this worker's.
     bool fail_job(const std::string& job, const std::string& error, std::uint32_t delay_ms = 0) {
         return check_held(hearsay_fail_job(get(), job.c_str(), delay_ms, error.c_str()));
+    }
+    bool fail_job_permanently(const std::string& job, const std::string& error) {
+        return check_held(hearsay_fail_job_permanently(get(), job.c_str(), error.c_str()));
     }
     bool release(const std::string& job, std::uint32_t delay_ms = 0, bool has_failed = false) {
         return check_held(hearsay_release(get(), job.c_str(), delay_ms, has_failed ? 1 : 0));
@@ -364,6 +386,20 @@ private:
         std::vector<const char*> views;
         for (const std::string& text : texts) views.push_back(text.c_str());
         return views;
+    }
+
+    std::string store_job(const char* queue, const std::string& topic, std::string_view payload,
+                          hearsay_job_options options, const std::vector<std::string>& to) {
+        const std::vector<const char*> words = views_of(to);
+        options.size = sizeof options;
+        if (!to.empty()) {
+            options.to = words.data();
+            options.to_count = words.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_enqueue(get(), queue, topic.c_str(), payload.data(), payload.size(), &options,
+                              id));
+        return id;
     }
 
     template <typename Publish, typename Options>

@@ -11,6 +11,19 @@
 
 namespace hearsay::client {
 
+bool is_transient(std::string_view reply) {
+    const std::string_view error = json_member(reply, "error");
+    if (!json_member(error, "retryable").empty()) return flag_at(error, "retryable");
+    const std::string code = text_at(error, "code");  // of a daemon before 0.5.0
+    return code == "busy" || code == "leaving" || code == "too_many_clients" ||
+           code == "no_network" || code == "clock_skewed" || code == "no_responders";
+}
+
+bool is_unknown_key(std::string_view reply) {
+    const std::string message = text_at(json_member(reply, "error"), "message");
+    return message.find("\" is not a key") != std::string::npos;
+}
+
 std::string seconds_text(std::uint32_t milliseconds) {
     const std::string ms = std::to_string(milliseconds % 1000);
     std::string text = std::to_string(milliseconds / 1000);
@@ -29,15 +42,16 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
     return request;
 }
 
-std::string job_members(const hearsay_job_options& options) {
+std::string job_members(const hearsay_job_options& options, const char* queue) {
     std::string members = R"(,"copies":)" + std::to_string(std::max(options.copies, 1U));
     if (options.delay_ms > 0) members += R"(,"delay":)" + seconds_text(options.delay_ms);
     if (options.job_id != nullptr) members += R"(,"job_id":)" + json_of(options.job_id);
+    if (queue != nullptr) members += R"(,"to_queue":)" + json_of(queue);
     return members;
 }
 
-std::string with_limit(const std::string& request, std::uint32_t limit) {
-    return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U));
+std::string job_request(const char* op, const std::string& id) {
+    return R"("op":)" + json_of(op) + R"(,"message":)" + json_of(id);
 }
 
 std::string topics_request(const char* op, const char* const* topics, std::size_t count) {

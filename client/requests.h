@@ -17,20 +17,19 @@ enum class Secrecy : std::uint8_t { plain, sealed };
 // Whether an error code says that this user may not do it, so that a retry is of no use.
 inline bool is_denial(std::string_view code) { return code == "forbidden" || code == "reserved"; }
 
-// Whether an error code says that nothing was done, and that it may succeed after a pause.
-inline bool is_transient(std::string_view code) {
-    return code == "busy" || code == "leaving" || code == "too_many_clients" ||
-           code == "no_network" || code == "clock_skewed" || code == "no_responders";
-}
+// Whether a reply says that nothing was done, and that the request may succeed after a pause.
+bool is_transient(std::string_view reply);
+// Whether a reply says that the daemon does not know a key of the request.
+bool is_unknown_key(std::string_view reply);
 
 // All but its "size" or "sizes".
 std::string publish_request(const char* topic, const hearsay_publish_options* options,
                             Secrecy secrecy = Secrecy::plain);
 // What follows it for a job, with its comma. `copies` is always there: without it a daemon that
 // knows no queues would deliver a delayed job at once.
-std::string job_members(const hearsay_job_options& options);
-// A worker's subscribe request.
-std::string with_limit(const std::string& request, std::uint32_t limit);
+std::string job_members(const hearsay_job_options& options, const char* queue);
+// `op` is "confirm", "extend" or "release".
+std::string job_request(const char* op, const std::string& id);
 // `op` is "subscribe" or "unsubscribe".
 std::string topics_request(const char* op, const char* const* topics, std::size_t count);
 // `name` is "topics", "keys" or "to".

@@ -4,7 +4,7 @@ const { once, setMaxListeners } = require("node:events");
 const net = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
-const { HearsayError } = require("./errors");
+const { HearsayError, refusalOf } = require("./errors");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/API.md. */
 /** @typedef {{line: Line, payload: Buffer}} Frame */
@@ -128,7 +128,7 @@ class Multiplexer {
       const frame = await this.connection.read();
       const { line } = frame;
       // A refusal of the whole connection, such as too_many_clients.
-      if (line.id === undefined && line.error) throw new HearsayError(line.error.code, line.error.message);
+      if (line.id === undefined && line.error) throw refusalOf(line.error);
       if (line.event === "data") this.channels.get(line.channel)?.push(frame.payload);
       if (line.event === "closed") this.channels.get(line.channel)?.push(null);
       this.waiting.get(line.event ? line.question : line.id)?.take(frame);

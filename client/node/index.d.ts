@@ -23,13 +23,13 @@ export interface ConnectOptions extends Abortable {
 }
 
 export class HearsayError extends Error {
-  constructor(code: string, message: string);
+  constructor(code: string, message: string, retryable?: boolean);
   /**
    * A refusal by the daemon (docs/API.md, Errors), or one of:
    * - `unavailable`: no daemon could be reached, and nothing was sent
    * - `disconnected`: the reply never came, and the request may have been carried out
    * - `no_answer`: of askOne(); `answer` says how it ended, and the responder may have started unless it is `retryable`
-   * - `overdue`: the reason of a job's signal after `runMaxMs`
+   * - `overdue`, `cancelled`: the reason of a job's signal after `runMaxMs`, or after queues.cancel() with `stop`
    * - `closed`: close() has been called
    * - `protocol`: the socket does not speak the local API
    */
@@ -37,6 +37,11 @@ export class HearsayError extends Error {
   /** The call did nothing, and may succeed after a pause. */
   readonly retryable: boolean;
   readonly answer?: Answer;
+}
+
+/** Thrown by the handler of a job, it fails the job without another attempt. */
+export class PermanentFailure extends Error {
+  name: string;
 }
 
 /** A string is sent as UTF-8. */
@@ -123,6 +128,14 @@ export interface WorkOptions extends Abortable {
   onGap?: (gap: Gap) => void;
 }
 
+/** Both are off by default. docs/QUEUES.md explains them. */
+export interface QueueWorkOptions extends WorkOptions {
+  /** How long other hosts leave this worker's jobs alone if its host vanishes. */
+  graceMs?: number;
+  /** How long the worker leaves the shared backlog alone if its host is suddenly cut off. It can be Infinity. */
+  cutOffWaitMs?: number;
+}
+
 export interface SetOptions extends Abortable {
   /** By default the value stays until unset(), also over restarts. */
   lifetimeMs?: number;
@@ -158,7 +171,10 @@ export interface Job extends Message {
   attempt: number;
   /** Another worker may have had it. */
   repeat: boolean;
-  /** Aborts after `runMaxMs`, and when the connection ends, since the job then goes to another worker. */
+  /**
+   * Aborts after `runMaxMs`, when the job is cancelled with `stop`, and when it is lost to another worker; in the last
+   * case the result no longer counts. A queue's job outlives a restart of the daemon, and a group's is lost with it.
+   */
   signal: AbortSignal;
   /** Marks it as done before the handler returns, whose result then no longer counts. */
   confirm(): void;
@@ -278,6 +294,9 @@ export interface Queue {
   /** Publishers are refused. */
   full: boolean;
   workers: number;
+  paused?: boolean;
+  /** Jobs that workers are doing. */
+  running?: number;
   /** Up to two seconds old; null if no host that stores the queue is alive. Running jobs count as waiting. */
   counts: { waiting: number; delayed: number; failed: number; done: number; bytes: number } | null;
 }
@@ -294,6 +313,22 @@ export interface QueueOptions extends Abortable {
   sinceMs?: number;
 }
 
+/** What is left out stays as it is. */
+export interface QueueSettings extends Pick<QueueOptions, "maxJobs" | "maxBytes" | "signal"> {
+  /** They replace those that the queue has. */
+  topics?: string | string[];
+  /** It takes the place of the workers' own; 0 lets them decide again. */
+  attempts?: number;
+}
+
+export interface Enqueued {
+  id: string;
+  /** Disks that have it. */
+  copies: number;
+  /** Its `jobId` had been used, so it was dropped. */
+  duplicate: boolean;
+}
+
 export type JobState = "waiting" | "delayed" | "failed";
 
 /** A job that is not done yet. */
@@ -305,6 +340,8 @@ export interface StoredJob {
   /** The label of the host on which it last failed, and the error there. */
   host?: string;
   error?: string;
+  /** While it is running: where, and since which Unix time. */
+  lease?: { host: string; worker: string; since_ms: number };
 }
 
 export interface JobsOptions extends Abortable {
@@ -318,15 +355,23 @@ export interface JobsOptions extends Abortable {
 /** The durable queues of the network, from any host. */
 export interface Queues {
   /**
-   * Works on a durable queue, which keeps each message of the topics on disk until one worker on any host has done it.
-   * It creates the queue if need be. A job is confirmed when its handler returns. What that throws is a warning and a
-   * failed attempt.
+   * Works on an existing queue, which keeps each job on disk until one worker on any host has done it. A job is
+   * confirmed when its handler returns. What that throws is a warning and a failed attempt.
    */
+  work(queue: string, handler: (job: Job) => unknown, options?: QueueWorkOptions): Promise<Worker>;
+  /** With topics, it creates or widens the queue if need be. */
   work(queue: string, topics: string | string[], handler: (job: Job) => unknown,
-    options?: WorkOptions): Promise<Worker>;
+    options?: QueueWorkOptions): Promise<Worker>;
+  /** Like publish(), but the job is stored in this queue or refused. The queue must have the topic. */
+  enqueue(queue: string, topic: string, payload: Payload, options?: PublishOptions): Promise<Enqueued>;
   list(options?: Abortable): Promise<Queue[]>;
   /** Creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics. */
   create(queue: string, topics?: string | string[], options?: QueueOptions): Promise<void>;
+  /** Changes a queue. No worker changes what was set so. */
+  set(queue: string, settings: QueueSettings): Promise<void>;
+  /** Keeps further jobs from starting, also over restarts. Publishing goes on. */
+  pause(queue: string, options?: Abortable): Promise<void>;
+  resume(queue: string, options?: Abortable): Promise<void>;
   /** Deletes a queue that has no workers, with its jobs. */
   delete(queue: string, options?: Abortable): Promise<void>;
   /** With `next`, there are more. */
@@ -334,9 +379,13 @@ export interface Queues {
   /** The payload is null if this user may not read it. */
   job(queue: string, id: string,
     options?: Abortable): Promise<StoredJob & { headers: Record<string, string>; payload: Buffer | null }>;
-  /** Makes 1 to 1,000 jobs due again, or all that have failed. Like the next two, it returns their number. */
-  retry(queue: string, ids?: string[], options?: Abortable): Promise<number>;
-  cancel(queue: string, ids: string[], options?: Abortable): Promise<number>;
+  /**
+   * Makes 1 to 1,000 jobs due again, or all that have failed; with `now` also those that wait for their next attempt.
+   * Like the next two, it returns their number.
+   */
+  retry(queue: string, ids?: string[], options?: Abortable & { now?: boolean }): Promise<number>;
+  /** Those that are running run on, unless `stop` cancels their handlers or commands. */
+  cancel(queue: string, ids: string[], options?: Abortable & { stop?: boolean }): Promise<number>;
   /** Removes the jobs in a state, or all. */
   purge(queue: string, state?: JobState, options?: Abortable): Promise<number>;
 }

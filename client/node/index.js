@@ -5,7 +5,7 @@ const { setMaxListeners } = require("node:events");
 const { Asker } = require("./asker");
 const { Connector } = require("./channel");
 const { Connection, Multiplexer, abortable } = require("./connection");
-const { HearsayError } = require("./errors");
+const { HearsayError, PermanentFailure } = require("./errors");
 const { drainOfCaller } = require("./handlers");
 const { bytesOf, checkOptions, headersOf } = require("./options");
 const { queuesOf } = require("./queues");
@@ -56,24 +56,29 @@ class Client {
     const connector = new Connector(this.#context, () => this.#multiplexer("listening"));
     this.#lanes.control.open = new Multiplexer(first);
     this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
-    this.queues = queuesOf(this, this.#context);
+    this.queues = queuesOf(this, this.#context, (...given) => this.#publish(...given));
     setMaxListeners(0, this.#closing.signal);
   }
 
   /** @type {Api["publish"]} */
   async publish(topic, payload, options = {}) {
+    return (await this.#publish({ topic }, payload, options)).message;
+  }
+
+  /** @type {import("./queues").Publish} */
+  async #publish(keys, payload, options) {
     checkOptions(options, "to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "copies", "signal");
     const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId, signal } = options;
     // A daemon without queues refuses `copies`, but would ignore a delay.
     const { copies = delayMs === undefined && jobId === undefined ? undefined : 1 } = options;
     const bytes = bytesOf(payload);
     const request = {
-      op: sealed ? "publish.sealed" : "publish", topic, size: bytes.length, headers: headersOf(headers),
+      op: sealed ? "publish.sealed" : "publish", ...keys, size: bytes.length, headers: headersOf(headers),
       lifetime: seconds(lifetimeMs), wait, delay: seconds(delayMs), job_id: jobId, copies, ...selection(to, sealed),
     };
     const reply = await this.#call("publishing", request, bytes, signal);
     if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
-    return reply.message;
+    return reply;
   }
 
   /** @type {Api["subscribe"]} */
@@ -307,4 +312,4 @@ function selection(to, sealed) {
   return keys;
 }
 
-module.exports = { connect, HearsayError };
+module.exports = { connect, HearsayError, PermanentFailure };

@@ -7,12 +7,13 @@ const PAYLOAD_MAX = 1 << 20;
 
 /** @type {Record<string, string>} The type of each option, whichever call takes it. */
 const TYPES = {
-  after: "string", attempts: "number", concurrency: "number", config: "string", copies: "number", delayMs: "number",
-  headers: "object or array", heartbeatInterval: "number", heartbeatTimeout: "number", holders: "array",
-  hosts: "number", jobId: "string", lifetimeMs: "number", limit: "number", maxBytes: "number", maxJobs: "number",
-  name: "string", onGap: "function", onWarning: "function", ordered: "boolean", restartWaitMs: "number",
-  retry: "boolean", retryDelayMs: "number", runMaxMs: "number", sealed: "boolean", signal: "object", sinceMs: "number",
-  socket: "string", startWaitMs: "number", state: "string", timeoutMs: "number", to: "string or array", topic: "string",
+  after: "string", attempts: "number", concurrency: "number", config: "string", copies: "number",
+  cutOffWaitMs: "number", delayMs: "number", graceMs: "number", headers: "object or array", heartbeatInterval: "number",
+  heartbeatTimeout: "number", holders: "array", hosts: "number", jobId: "string", lifetimeMs: "number", limit: "number",
+  maxBytes: "number", maxJobs: "number", name: "string", now: "boolean", onGap: "function", onWarning: "function",
+  ordered: "boolean", restartWaitMs: "number", retry: "boolean", retryDelayMs: "number", runMaxMs: "number",
+  sealed: "boolean", signal: "object", sinceMs: "number", socket: "string", startWaitMs: "number", state: "string",
+  stop: "boolean", timeoutMs: "number", to: "string or array", topic: "string", topics: "string or array",
   wait: "boolean",
 };
 

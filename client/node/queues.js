@@ -5,18 +5,30 @@ const { seconds } = require("./stream");
 const { Worker } = require("./worker");
 
 /** @typedef {import("./connection").Line} Line */
+/**
+ * @typedef {(keys: Line, payload: import("./index").Payload, options: import("./index").PublishOptions)
+ *   => Promise<Line>} Publish
+ */
 
 /**
  * The operations on durable queues.
- * @param {import("./index").Client} client @param {import("./stream").Context} context
+ * @param {import("./index").Client} client @param {import("./stream").Context} context @param {Publish} publish
  * @returns {import("./index").Queues}
  */
-function queuesOf(client, context) {
+function queuesOf(client, context, publish) {
   /** @param {string} op @param {Line} keys @param {import("./index").Abortable} [options] */
   const count = async (op, keys, options) => (await client.call(op, keys, options)).count;
   return {
-    async work(queue, topics, handler, options = {}) {
+    /** @param {string} queue @param {any[]} rest */
+    async work(queue, ...rest) {
+      const [topics, handler, options = {}] = typeof rest[0] === "function" ? [[], ...rest] : rest;
       return new Worker(context, "queue", queue, [topics].flat(), handler, options).start();
+    },
+    async enqueue(queue, topic, payload, options = {}) {
+      // Without a name, the daemon would take it for a plain publish.
+      if (typeof queue !== "string") throw new TypeError("enqueue() takes a queue's name, a topic and a payload");
+      const { message, copies, duplicate = false } = await publish({ topic, to_queue: queue }, payload, options);
+      return { id: message, copies, duplicate };
     },
     list: async (options) => (await client.call("queues", {}, options)).queues,
     async create(queue, topics, options = {}) {
@@ -25,6 +37,14 @@ function queuesOf(client, context) {
       const keys = { max_jobs: maxJobs, max_bytes: maxBytes, holders, since: seconds(sinceMs) };
       await client.call("queue.create", { queue, topics: topics && [topics].flat(), ...keys }, { signal });
     },
+    async set(queue, settings) {
+      checkOptions(settings, "topics", "attempts", "maxJobs", "maxBytes", "signal");
+      const { topics, attempts, maxJobs, maxBytes, signal } = settings;
+      const keys = { topics: topics && [topics].flat(), attempts, max_jobs: maxJobs, max_bytes: maxBytes };
+      await client.call("queue.set", { queue, ...keys }, { signal });
+    },
+    pause: async (queue, options) => void await client.call("queue.pause", { queue }, options),
+    resume: async (queue, options) => void await client.call("queue.resume", { queue }, options),
     delete: async (queue, options) => void await client.call("queue.delete", { queue }, options),
     async jobs(queue, options = {}) {
       checkOptions(options, "state", "limit", "after", "signal");
@@ -37,8 +57,14 @@ function queuesOf(client, context) {
       const { payload_base64: base64, ...job } = jobs[0];
       return { headers: {}, ...job, payload: typeof base64 === "string" ? Buffer.from(base64, "base64") : null };
     },
-    retry: (queue, messages, options) => count("queue.retry", { queue, messages }, options),
-    cancel: (queue, messages, options) => count("queue.cancel", { queue, messages }, options),
+    async retry(queue, messages, options = {}) {
+      checkOptions(options, "now", "signal");
+      return count("queue.retry", { queue, messages, now: options.now || undefined }, { signal: options.signal });
+    },
+    async cancel(queue, messages, options = {}) {
+      checkOptions(options, "stop", "signal");
+      return count("queue.cancel", { queue, messages, stop: options.stop || undefined }, { signal: options.signal });
+    },
     purge: (queue, state, options) => count("queue.purge", { queue, state }, options),
   };
 }

@@ -3,7 +3,7 @@
 const { once } = require("node:events");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { RETRY_PAUSE_MS, onAbort } = require("./connection");
-const { HearsayError, mayPass } = require("./errors");
+const { HearsayError, mayPass, refusalOf } = require("./errors");
 
 /** @typedef {import("./connection").Connection} Connection */
 /** @typedef {import("./connection").Line} Line */
@@ -19,11 +19,6 @@ const { HearsayError, mayPass } = require("./errors");
  * @property {number} lossWarnedAt when it last warned of a lost connection, which thousands of streams notice
  */
 
-// How a daemon before 0.4.0 refuses the keys and operations of durable queues.
-const LACKS_QUEUES =
-  /^"(queue|copies|job_id)" is not a key|^"queue(s|\.(create|delete|jobs|retry|cancel|purge))" is not an op/;
-const UPGRADE = "this hearsayd has no durable queues: upgrade it to 0.4.0 or later";
-
 /**
  * Reports the warnings of a reply, and throws its refusal.
  * @param {Context} context @param {Line} reply
@@ -32,7 +27,7 @@ function check(context, reply) {
   for (const warning of reply.warnings ?? []) context.warn(warning);
   if (reply.uncovered?.length) context.warn(`this host is a leaf, and flood.topics does not cover ${reply.uncovered}`);
   if (reply.ok) return reply;
-  throw new HearsayError(reply.error.code, LACKS_QUEUES.test(reply.error.message) ? UPGRADE : reply.error.message);
+  throw refusalOf(reply.error);
 }
 
 /** @param {number} [milliseconds] */
@@ -46,9 +41,9 @@ class Stream {
    * @param {Context} context
    * @param {() => Line} request is called for each connection
    * @param {AbortSignal} [signal]
-   * @param {string} [optional] a key of the request that is left out for a daemon that refuses it
+   * @param {string[]} optional keys of the request that are left out for a daemon that refuses it
    */
-  constructor(context, request, signal, optional) {
+  constructor(context, request, signal, ...optional) {
     this.context = context;
     this.request = request;
     this.signal = signal;
@@ -76,8 +71,8 @@ class Stream {
     const request = this.request();
     this.connection.send(request);
     let reply = await this.read();
-    if (this.optional && reply.line.error?.code === "bad_request") {
-      this.connection.send({ ...request, [this.optional]: undefined });
+    if (this.optional.length > 0 && reply.line.error?.code === "bad_request") {
+      this.connection.send({ ...request, ...Object.fromEntries(this.optional.map((key) => [key, undefined])) });
       reply = await this.read();
     }
     check(this.context, reply.line);

@@ -2,13 +2,13 @@
 
 const { inspect } = require("node:util");
 const { onAbort } = require("./connection");
-const { HearsayError } = require("./errors");
+const { HearsayError, PermanentFailure } = require("./errors");
 const { Handlers } = require("./handlers");
+const { HeldJobs } = require("./held-jobs");
 const { checkOptions } = require("./options");
 const { Stream, seconds } = require("./stream");
 const { messageOf } = require("./subscription");
 
-/** @typedef {import("./connection").Connection} Connection */
 /** @typedef {import("./connection").Line} Line */
 /** @typedef {import("./index").Job} Job */
 /** @typedef {import("./index").Worker} Api */
@@ -16,6 +16,7 @@ const { messageOf } = require("./subscription");
 const DELAY_MAX_MS = 30 * 24 * 3600 * 1000; // the daemon's
 const JOBS_MAX = 8192; // likewise, of one worker
 const TIMEOUT_DEFAULT_MS = 30000; // likewise
+const PARKING_MAX_MS = 60000; // likewise, for which jobs wait for a restart without a grace
 const ERROR_KEPT = 200; // likewise, in bytes
 const RUN_MAX_DEFAULT_MS = 3600 * 1000; // a guess
 const TIMER_MAX_MS = 2 ** 31 - 1; // a longer one would fire at once
@@ -36,20 +37,26 @@ class Worker {
   #limit; // the concurrency
   #told = 0; // what the daemon was last told of it
   #places = 0; // a lower limit applies here only with the daemon's reply, since jobs on their way must not wait
-  // These two are about the current connection.
-  #unsettled = 0; // jobs whose confirmation or release has no reply yet
-  #hasLeft = false;
+  #request;
+  #held = new HeldJobs((request) => this.#send(request));
+  #starting = Promise.resolve(); // the jobs that wait for a place, in order
+  #waiting = 0; // their number
+  #isJoined = false; // there is a connection, and it has resumed the jobs
+  #hasLeft = false; // on that connection
+  #hasLeases = false; // the last daemon keeps jobs over its restart
+  /** @type {NodeJS.Timeout | undefined} While it does that. */
+  #parking;
 
   /**
    * @param {import("./stream").Context} context @param {"queue" | "group"} kind @param {string} name
-   * @param {string[]} topics @param {(job: Job) => unknown} handler @param {import("./index").WorkOptions} options
+   * @param {string[]} topics @param {(job: Job) => unknown} handler @param {import("./index").QueueWorkOptions} options
    */
   constructor(context, kind, name, topics, handler, options) {
     checkOptions(options, "concurrency", "timeoutMs", "runMaxMs", "attempts", "retryDelayMs", "sinceMs", "onGap",
-      "signal");
+      "signal", ...kind === "queue" ? ["graceMs", "cutOffWaitMs"] : []);
     const { concurrency = 1, timeoutMs = TIMEOUT_DEFAULT_MS, attempts, sinceMs, onGap, signal } = options;
     const defaults = kind === "queue" ? { runMaxMs: Math.max(RUN_MAX_DEFAULT_MS, timeoutMs) } : { retryDelayMs: 1000 };
-    const { runMaxMs = defaults.runMaxMs, retryDelayMs = defaults.retryDelayMs } = options;
+    const { runMaxMs = defaults.runMaxMs, retryDelayMs = defaults.retryDelayMs, graceMs, cutOffWaitMs } = options;
     // Without a name, the daemon would take the request for a plain subscription.
     if (typeof name !== "string" || typeof handler !== "function") {
       throw new TypeError(`a worker takes a ${kind}'s name, topics and a function`);
@@ -61,20 +68,28 @@ class Worker {
     if (runMaxMs !== undefined && (runMaxMs <= 0 || runMaxMs > DELAY_MAX_MS)) {
       throw new HearsayError("bad_request", "`runMaxMs` is more than 0 and at most 30 days");
     }
+    const isForever = cutOffWaitMs === Infinity;
+    if ([graceMs, isForever ? 0 : cutOffWaitMs].some((ms = 0) => ms < 0 || ms > DELAY_MAX_MS)) {
+      throw new HearsayError("bad_request", "`graceMs` and `cutOffWaitMs` are from 0 to 30 days");
+    }
+    const leases = { grace: seconds(graceMs), cut_off_wait: isForever ? "forever" : seconds(cutOffWaitMs) };
     // The time to confirm also runs while a job waits here, so take no more than can run.
-    this.#stream = new Stream(context, () => ({
-      op: "subscribe", topics, [kind]: name, limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts,
-      since: seconds(sinceMs),
-    }), signal);
+    this.#request = (withLeases = this.#hasLeases) => ({
+      op: "subscribe", topics: topics.length > 0 || kind === "group" ? topics : undefined, [kind]: name,
+      limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts, since: seconds(sinceMs),
+      ...withLeases && { ...leases, resume: this.#held.toResume().map((job) => job.id) },
+    });
+    this.#stream = new Stream(context, () => this.#request(kind === "queue"), signal, "resume", ...Object.keys(leases));
     this.#kind = kind;
     this.#title = `the ${kind} ${name}`;
     this.#handler = handler;
     this.#limit = concurrency;
-    this.#options = { timeoutMs, runMaxMs, retryDelayMs, onGap };
+    this.#options = { timeoutMs, runMaxMs, retryDelayMs, onGap, graceMs, cutOffWaitMs };
   }
 
   async start() {
     this.closed = this.#stream.serve(await this.#stream.start(), (frame) => this.#handle(frame));
+    onAbort(this.#stream.life.signal, () => this.#endParking());
     this.closed.catch((error) => this.#warn(`a worker of ${this.#title} has ended: ${error.message}`));
     return this;
   }
@@ -91,7 +106,9 @@ class Worker {
   async drain() {
     this.#isLeaving = true;
     this.#handlers.noteChange();
-    await this.#handlers.drain(this.#stream.leave({ op: "unsubscribe", id: "leave" }));
+    if (this.#isJoined) this.#send({ op: "unsubscribe", id: "leave" });
+    this.#endIfDrained();
+    await this.#handlers.drain(new Promise((resolve) => onAbort(this.#stream.life.signal, resolve)));
   }
 
   async close() {
@@ -101,8 +118,19 @@ class Worker {
   #tellLimit() {
     this.#places = Math.max(this.#places, this.#limit);
     this.#handlers.noteChange();
-    if (this.#told === this.#limit || this.#isLeaving) return;
-    this.#stream.connection?.send({ ...this.#stream.request(), id: "limit" });
+    if (!this.#isJoined || this.#told === this.#limit || this.#isLeaving) return;
+    this.#send({ ...this.#request(), id: "limit" });
+  }
+
+  /** @param {Line} request */
+  #send(request) {
+    this.#stream.connection?.send(request);
+  }
+
+  #endIfDrained() {
+    const isSettled = this.#held.size === 0;
+    if (!this.#isLeaving) return;
+    if (this.#isJoined ? this.#hasLeft && isSettled : isSettled || !this.#parking) this.#stream.close();
   }
 
   /** @param {import("./connection").Frame} frame */
@@ -110,74 +138,121 @@ class Worker {
     if (line.event === "message") await this.#take(line, payload);
     else if (line.event) this.#noteEvent(line);
     else this.#noteReply(line);
-    if (this.#hasLeft && this.#unsettled === 0) this.#stream.close();
+    this.#endIfDrained();
   }
 
   /** @param {Line} line */
-  #noteReply({ id, error }) {
-    if (id === undefined) this.#unsettled = 0; // a new connection
-    if (id === undefined || id === "limit") this.#places = this.#told;
-    if (id === "settle") this.#unsettled--;
-    if (id === "leave") this.#hasLeft = true;
+  #noteReply(line) {
+    const { id, error, resumed } = line;
+    if (this.#held.noteAnswer(line)) return;
     if (error) this.#warn(`a job of ${this.#title} may be repeated: ${error.message}`);
+    const isNewConnection = id === undefined && !error;
+    if (isNewConnection) {
+      this.#hasLeases = resumed !== undefined;
+      onAbort(this.#stream.connection?.life.signal, () => this.#noteLoss());
+      if (!resumed && (this.#options.graceMs || this.#options.cutOffWaitMs)) {
+        this.#warn("hearsayd is older than 0.5.0, and ignores `graceMs` and `cutOffWaitMs`");
+      }
+    }
+    if (isNewConnection || id === "limit") this.#places = this.#told;
+    if (isNewConnection || id === "resume") this.#resume(resumed ?? []);
+    if (id === "leave") this.#hasLeft = true;
+  }
+
+  /** @param {string[]} ids */
+  #resume(ids) {
+    if (this.#held.resume(ids)) return this.#send({ ...this.#request(), id: "resume" });
+    this.#isJoined = true;
+    this.#endParking();
+    if (this.#isLeaving) this.#send({ op: "unsubscribe", id: "leave" });
+    this.#tellLimit();
+  }
+
+  /** The handlers run on for as long as a daemon that stops keeps their jobs from others. */
+  #noteLoss() {
+    this.#isJoined = this.#hasLeft = false;
+    this.#held.suspend();
+    if (!this.#hasLeases || this.#stream.life.signal.aborted) return this.#endParking();
+    const { timeoutMs, graceMs = 0 } = this.#options;
+    const waitMs = Math.max(Math.min(timeoutMs, PARKING_MAX_MS), graceMs);
+    this.#parking ??= setTimeout(() => this.#endParking(), Math.min(waitMs, TIMER_MAX_MS)).unref();
+    this.#endIfDrained();
+  }
+
+  #endParking() {
+    clearTimeout(this.#parking);
+    this.#parking = undefined;
+    this.#held.loseSuspended();
+    this.#endIfDrained();
   }
 
   /** @param {Line} line */
-  #noteEvent({ event, reason, messages, message, text, count = 1 }) {
+  #noteEvent({ event, id, reason, messages, message, text, count = 1 }) {
     const { onGap } = this.#options;
     if (event === "gap" && onGap) {
       onGap({ reason, messages });
     } else if (event === "gap") {
       this.#warn(`jobs of ${this.#title} may be missing (${reason})`);
+    } else if (event === "job_cancelled") {
+      this.#held.cancel(id);
     } else if (event === "job_failed" || event === "job_expired") {
       this.#warn(`${event}: ${this.#title} has not done ${count} job(s), such as ${message} of ${text}`);
     }
   }
 
-  /** @param {Line} line @param {Buffer} payload */
+  /**
+   * It reads on while up to a limit's worth of jobs wait, so that these keep no other from being resumed.
+   * @param {Line} line @param {Buffer} payload
+   */
   async #take(line, payload) {
-    const connection = /** @type {Connection} */ (this.#stream.connection);
-    let isSettled = false;
-    /** @param {Line} request */
-    function send(request, id = "settle") {
-      if (!isSettled) connection.send({ ...request, id, message: line.id });
-      isSettled ||= id === "settle";
-    }
+    const held = this.#held.add(line.id);
+    const endsWithConnection = this.#kind === "group" && this.#options.runMaxMs === undefined;
+    const { signal } = endsWithConnection && this.#stream.connection?.life || held.cancel;
     /** @type {Job} */
     const job = {
-      ...messageOf(line, payload), attempt: line.attempt, signal: connection.life.signal,
-      confirm: () => send({ op: "confirm" }),
-      extend: () => send({ op: "extend" }, "extend"),
-      release: (delayMs) => send({ op: "release", failed: false, delay: seconds(delayMs) }),
+      ...messageOf(line, payload), attempt: line.attempt, signal,
+      confirm: () => this.#held.settle(held, { op: "confirm" }),
+      extend: () => this.#held.extend(held),
+      release: (delayMs) => this.#held.settle(held, { op: "release", failed: false, delay: seconds(delayMs) }),
     };
-    this.#unsettled++;
-    // This waits only if a handler still runs whose job has timed out or was settled early.
-    await this.#handlers.until(() => this.#isLeaving || this.#handlers.running.size < this.#places);
-    if (this.#isLeaving || job.signal.aborted) return job.release();
-    this.#handlers.start(async () => {
-      const stopExtending = this.#keep(job);
-      try {
-        await this.#handler(job);
-        send({ op: "confirm" });
-      } catch (error) {
-        this.#warn(`attempt ${line.attempt} at the job ${line.id} of ${line.topic} has failed: ${inspect(error)}`);
-        const cause = this.#kind === "queue" ? textOf(job.signal.reason ?? error) : undefined;
-        send({ op: "release", failed: true, delay: seconds(this.#options.retryDelayMs), error: cause });
-      } finally {
-        stopExtending();
-      }
+    this.#starting = this.#starting.then(async () => {
+      // This waits only if a handler still runs whose job has timed out, is lost or was settled early.
+      await this.#handlers.until(() => this.#isLeaving || this.#handlers.running.size < this.#places);
+      this.#waiting--;
+      if (this.#isLeaving || job.signal.aborted) job.release();
+      else this.#handlers.start(() => this.#run(job, held));
     });
+    if (++this.#waiting > this.#limit) await this.#starting;
+  }
+
+  /** @param {Job} job @param {import("./held-jobs").HeldJob} held */
+  async #run(job, held) {
+    const stopExtending = this.#keep(job, held.cancel);
+    // A handler may run on after it has settled its job.
+    const stopListening = onAbort(this.#stream.life.signal, () => held.outcome && held.cancel.abort());
+    try {
+      await this.#handler(job);
+      job.confirm();
+    } catch (error) {
+      this.#warn(`attempt ${job.attempt} at the job ${job.id} of ${job.topic} has failed: ${inspect(error)}`);
+      this.#held.settle(held, {
+        op: "release", failed: true, delay: seconds(this.#options.retryDelayMs),
+        error: this.#kind === "queue" ? textOf(job.signal.reason ?? error) : undefined,
+        final: error instanceof PermanentFailure || undefined,
+      });
+    } finally {
+      stopExtending();
+      stopListening();
+    }
   }
 
   /**
-   * Extends the job until `runMaxMs` is over, and gives it a signal that aborts then. Returns what stops both.
-   * @param {Job} job
+   * Extends the job until `runMaxMs` is over, and then aborts its signal. Returns what stops both.
+   * @param {Job} job @param {AbortController} cancel
    */
-  #keep(job) {
+  #keep(job, cancel) {
     const { runMaxMs, timeoutMs } = this.#options;
     if (runMaxMs === undefined) return () => {};
-    const cancel = new AbortController();
-    const stopListening = onAbort(job.signal, () => cancel.abort());
     const deadline = performance.now() + runMaxMs;
     const pauseMs = Math.min(timeoutMs / 3, TIMER_MAX_MS); // so that one extension may be late
     let timer = setTimeout(extend, Math.min(pauseMs, runMaxMs)).unref();
@@ -188,8 +263,7 @@ class Worker {
       job.extend();
       timer = setTimeout(extend, Math.min(pauseMs, leftMs)).unref();
     }
-    job.signal = cancel.signal;
-    return () => (clearTimeout(timer), stopListening());
+    return () => clearTimeout(timer);
   }
 
   /** @param {string} text */

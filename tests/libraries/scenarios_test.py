@@ -1,7 +1,8 @@
 """One list of scenarios for the libraries of all languages, against real daemons.
 
-Usage: scenarios_test.py c|python|asyncio|go|node. The language's program in drivers/ uses its library with default
-options, and answers each of these lines with one: `ok`, `refused CODE`, `cancelled`, or `TOPIC SIZE` of a message.
+Usage: scenarios_test.py c|python|asyncio|go|node|page|./PROGRAM. The language's program in drivers/ uses its library
+with default options, and answers each of these lines with one: `ok`, `refused CODE`, `cancelled`, or `TOPIC SIZE` of a
+message.
 
     subscribe PATTERN [NAME]    NAME makes it durable
     publish TOPIC SIZE
@@ -29,6 +30,14 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     retry NAME, purge NAME      the number of jobs
     revoke NAME                 cancels the first job, likewise
     jobs NAME, queues           their topics or names; - for none
+    join NAME [MS]              works on a queue by its name alone; with that grace, and a cut-off wait without end
+    state                       `running` while the last job is this worker's, else `cancelled`
+    doom                        fails that job for good
+    wind                        begins to drain, and does not wait
+    put NAME TOPIC              publishes into that queue, with the topic as job id: `ok` or `duplicate`
+    set NAME PATTERN ATTEMPTS, pause NAME, resume NAME
+    now NAME, stop NAME ID      retries at once; cancels a job and its handler: the number of jobs
+    retryable TOPIC             publishes, and says whether the refusal is retryable: 1 or 0
     crowd COUNT                 so many subscriptions, to u/0, u/1 and so on
     hear N                      waits for a message of one of them: its topic
     hold KEY VALUE, watch KEY
@@ -106,6 +115,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
     """Stands before a host's daemon, and makes it refuse `cancel`, `limit`, channels and queues as 0.2.0 does."""
     daemon_threads = True
     request_queue_size = 128
+    unknown = rb"cancel|limit|channel(?:.open)?|queues?|copies"
 
     def __init__(self, host):
         self.target, self.path, self.connections = host.path, host.path + ".old", set()
@@ -119,12 +129,32 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
             while ready := select.select([program, daemon], [], [])[0]:
                 if not (data := ready[0].recv(1 << 16)):
                     break
-                if ready[0] is program:
-                    data = re.sub(rb'"(cancel|limit|channel(?:.open)?|queues?|copies)"', rb'"\1_"', data)
-                else:
-                    data = re.sub(rb'_(\\" is not)', rb"\1", data)
+                data = self.request(data) if ready[0] is program else self.reply(data)
                 (daemon if ready[0] is program else program).sendall(data)
         self.connections.remove(program)
+
+    def request(self, data):
+        return re.sub(rb'"(%b)"' % self.unknown, rb'"\1_"', data)
+
+    def reply(self, data):
+        return re.sub(rb'_(\\" is not)', rb"\1", re.sub(rb',"retryable":\w+(?=}})', b"", data))
+
+
+class DaemonWithoutLeases(OldDaemon):
+    """As 0.4.0."""
+    unknown = rb"resume|grace|cut_off_wait|final|to_queue|now|stop"
+
+
+class LaterDaemon(OldDaemon):
+    """It has a retryable error that no library knows, and records the requests."""
+    requests = b""
+
+    def request(self, data):
+        self.requests += data
+        return data
+
+    def reply(self, data):
+        return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
 
 
 def setUpModule():
@@ -150,8 +180,8 @@ class Hosts(unittest.TestCase):
         self.assertEqual([program(line) for line in lines], ["ok"] * len(lines))
         return program
 
-    def old_daemon(self):
-        old = self.enterContext(OldDaemon(self.host))
+    def old_daemon(self, kind=OldDaemon):
+        old = self.enterContext(kind(self.host))
         self.addCleanup(old.shutdown)
         return old
 
@@ -573,6 +603,175 @@ class Queues(Hosts):
         for line, answer in (("queues", "q"), ("retry q", "0"), ("purge q", "2"), ("jobs q", "-"), ("delete q", "ok"),
                              ("queues", "-"), ("delete q", "refused no_such_queue")):
             self.assertEqual(program(line), answer, line)
+
+
+class WithQueue(Hosts):
+    stored = Queues.stored
+
+    def call(self, op, **keys):
+        with Api(self.host.path, timeout=PATIENCE) as api:
+            return api.call(op, **keys)
+
+    def create_queue(self):
+        self.start_hosts(1)
+        self.call("queue.create", queue="q", topics=["t/*"])
+
+    def busy_worker(self):
+        self.create_queue()
+        worker = self.obeying(self.host, "join q", "publish t/1 1")
+        self.assertEqual(worker("job"), "t/1 1 0 -")
+        return worker
+
+    def restart(self):
+        self.host.stop()
+        self.host.start()
+
+    def assert_done_once(self, worker):
+        eventually(lambda: not self.stored(), "the job to be done")
+        self.publish("t/last")
+        self.assertRegex(worker("job"), "^t/last 1 ")
+
+
+class Outcomes(WithQueue):
+    """What the simplest worker does, which looks at its connection only between jobs."""
+
+    def test_success_counts_after_a_restart(self):
+        worker = self.busy_worker()
+        self.restart()
+        self.assertEqual(worker("done"), "ok")
+        self.assert_done_once(worker)
+
+    def test_success_counts_while_the_daemon_is_away(self):
+        worker = self.busy_worker()
+        self.host.stop()
+        worker.tell("done")
+        worker.has_answer(0.2)  # some libraries wait for the daemon
+        self.host.start()
+        self.assertEqual(worker.answer(), "ok")
+        self.assert_done_once(worker)
+
+    def test_failure_counts_after_a_restart(self):
+        worker = self.busy_worker()
+        self.restart()
+        self.assertEqual(worker("fail"), "ok")
+        self.assertRegex(worker("job"), "^t/1 2 ")
+        self.assertIn("as told", self.stored()[0]["error"])
+
+
+class Leases(WithQueue):
+    def await_workers(self, count):
+        eventually(lambda: self.call("queues")["queues"][0]["workers"] == count, f"{count} workers")
+
+    def test_running_job_outlives_restarts(self):
+        worker = self.busy_worker()
+        other = self.obeying(self.host, "join q")
+        other.tell("job")
+        for _ in range(3):
+            self.restart()
+            self.assertEqual(worker("state"), "running")
+            self.await_workers(2)
+        self.assertEqual([worker("state"), worker("done"), worker("drain")], ["running", "ok", "ok"])
+        eventually(lambda: not self.stored(), "the job to be done")
+        self.assertFalse(other.has_answer())
+
+    def test_more_jobs_are_resumed_than_one_request_can_name(self):
+        self.create_queue()
+        worker = self.obeying(self.host, "join q", "limit 2100")
+        self.publisher.publish_many("t/1", [b""] * 2100)
+        self.assertEqual({worker("job") for _ in range(2100)}, {"t/1 1 0 -"})
+        self.restart()
+        self.assertEqual(worker("state"), "running")
+        self.await_workers(1)
+        other = self.obeying(self.host, "join q", "publish t/last 1")
+        self.assertRegex(other("job"), "^t/last 1 ")
+        self.assertEqual(worker("state"), "running")
+
+    def test_draining_worker_finishes_its_job_after_a_restart_and_takes_no_other(self):
+        worker = self.busy_worker()
+        self.assertEqual([worker("limit 2"), worker("wind")], ["ok", "ok"])
+        self.await_workers(0)
+        self.publish("t/2")
+        self.restart()
+        self.assertEqual([worker("state"), worker("done"), worker("drain")], ["running", "ok", "ok"])
+        worker.kill()
+        eventually(lambda: [job["topic"] for job in self.stored()] == ["t/2"], "the first job to be done")
+        self.assertRegex(self.obeying(self.host, "join q")("job"), "^t/2 1 ")
+
+    @unittest.skipUnless(LANGUAGE in ("go", "node"), "only these cancel the handler of a lost job")
+    def test_handler_is_cancelled_if_the_daemon_stays_away_and_its_return_confirms_nothing(self):
+        self.create_queue()
+        worker = self.obeying(self.host, f"extend queue q {HOUR_MS}", "publish t/1 1")
+        self.assertEqual(worker("job"), "t/1 1 0 -")
+        self.host.stop()
+        eventually(lambda: worker("state") == "cancelled", "the handler to be cancelled")
+        self.assertEqual(worker("done"), "ok")
+        self.host.start()
+        self.assertRegex(worker("job"), "^t/1 . 1 ")
+
+    def test_cancellation_ends_the_handler(self):
+        worker = self.busy_worker()
+        job = self.stored()[0]["id"]
+        if LANGUAGE == "c":
+            self.call("queue.cancel", queue="q", messages=[job], stop=True)
+        else:
+            self.assertEqual(worker(f"stop q {job}"), "1")
+        self.assertEqual(worker("overdue"), "ok")
+        self.assert_done_once(worker)
+
+    def test_permanent_failure_is_the_last_attempt(self):
+        self.assertEqual(self.busy_worker()("doom"), "ok")
+        eventually(lambda: self.stored()[0]["state"] == "failed", "the job to fail")
+        self.assertRegex("{attempts} {error}".format_map(self.stored()[0]), "^1 .*as told")
+
+    def test_name_alone_creates_and_widens_nothing(self):
+        self.create_queue()
+        worker = Program(self, self.host)
+        self.assertEqual([worker("join qq"), worker("join q")], ["refused no_such_queue", "ok"])
+        self.assertEqual([(one["name"], one["topics"]) for one in self.call("queues")["queues"]], [("q", ["t/*"])])
+
+    def test_grace_and_cut_off_wait_are_sent(self):
+        self.create_queue()
+        daemon = self.old_daemon(LaterDaemon)
+        self.obeying(daemon, "join q 1500")
+        (request,) = (json.loads(line) for line in daemon.requests.splitlines() if b'"subscribe"' in line)
+        self.assertEqual((request["grace"], request["cut_off_wait"]), (1.5, "forever"))
+
+    def test_job_goes_into_its_queue_or_is_refused(self):
+        self.create_queue()
+        program = Program(self, self.host)
+        self.assertEqual([program(f"put {words}") for words in ("q t/1", "q t/1", "qq t/2", "q other")],
+                         ["ok", "duplicate", "refused no_such_queue", "refused no_queue"])
+        self.assertEqual(Program(self, self.old_daemon(DaemonWithoutLeases))("put q t/3"), "refused bad_request")
+        self.assertEqual([job["topic"] for job in self.stored()], ["t/1"])
+
+    @unittest.skipIf(LANGUAGE == "c", "it manages queues with hearsay_request()")
+    def test_set_pause_resume_and_retry_now(self):
+        self.create_queue()
+        program = self.obeying(self.host, "set q u/* 7", "pause q", "publish u/1 1")
+        (queue,) = self.call("queues")["queues"]
+        self.assertEqual((queue["topics"], queue["attempts"], queue["paused"]), (["u/*"], 7, True))
+        self.assertEqual(program("resume q"), "ok")
+        with Api(self.host.path, timeout=PATIENCE) as api:
+            api.call("subscribe", queue="q")
+            api.call("release", message=api.next_event("message")[0]["id"], failed=True, delay=3600)
+        eventually(lambda: self.stored()[0]["state"] == "delayed", "the pause")
+        self.assertEqual([program("retry q"), program("now q")], ["0", "1"])
+
+    def test_daemon_without_leases_repeats_what_it_cannot_keep_or_fail_for_good(self):
+        self.create_queue()
+        worker = self.obeying(self.old_daemon(DaemonWithoutLeases), "queue t/* q", "publish t/1 1")
+        self.assertEqual([worker("job"), worker("doom")], ["t/1 1 0 -", "ok"])
+        self.assertRegex(worker("job"), "^t/1 2 ")
+        self.assertEqual(worker("limit 2"), "ok")
+        self.restart()
+        self.assertRegex(worker("job"), "^t/1 . 1 ")
+        self.assertEqual(worker("done"), "ok")
+        self.assert_done_once(worker)
+
+    def test_daemon_says_what_is_retryable(self):
+        self.start_hosts(1)
+        daemons = (self.host, self.old_daemon(LaterDaemon))
+        self.assertEqual([Program(self, daemon)("retryable \x01") for daemon in daemons], ["0", "1"])
 
 
 class Requests(unittest.TestCase):

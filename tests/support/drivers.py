@@ -16,9 +16,9 @@ DRIVERS = ROOT / "tests/libraries/drivers"
 
 
 def build_driver(language):
-    """Call it in setUpModule(). Each Program is then of this language."""
+    """Call it in setUpModule(). Each Program is then of this language, which can also be the path of a driver."""
     folder = unittest.enterModuleContext(tempfile.TemporaryDirectory())
-    program = f"{folder}/driver"
+    program = language if "/" in language else f"{folder}/driver"
     if language == "c":
         library = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
         subprocess.run(["gcc", "-o", program, f"-I{ROOT}/client", DRIVERS / "driver.c", library,
@@ -28,14 +28,16 @@ def build_driver(language):
                        env={**os.environ, "GOCACHE": GO_CACHE, "GOPATH": f"{folder}/go", "GOPROXY": "off"})
     Program.command = {"python": [sys.executable, DRIVERS / "driver.py"],
                        "asyncio": [sys.executable, DRIVERS / "driver_asyncio.py"],
+                       "page": [sys.executable, DRIVERS / "driver_page.py"],
                        "node": ["node", DRIVERS / "driver.js"]}.get(language, [program])
+    return Program.command
 
 
 class Program:
-    def __init__(self, case, host):
+    def __init__(self, case, host, command=None):
         self.errors = case.enterContext(tempfile.TemporaryFile("a+"))
         self.process = case.enterContext(subprocess.Popen(
-            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, text=True,
+            command or self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, text=True,
             env={**os.environ, "HEARSAY_SOCKET": host.path, "PYTHONPATH": str(ROOT / "client/python")}))
         case.addCleanup(self.process.kill)
 

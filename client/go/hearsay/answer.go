@@ -67,7 +67,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler,
 		r.running = make(chan struct{}, limit)
 	}
 	topics = append([]string{}, topics...)
-	r.stream = stream{client: c, handle: r.handle, optional: "limit", request: func() request {
+	r.stream = stream{client: c, handle: r.handle, optional: []string{"limit"}, request: func() request {
 		return request{"op": "answer", "topics": topics, "limit": limit}
 	}}
 	if err := r.stream.start(ctx); err != nil {
@@ -153,7 +153,7 @@ func (r *Responder) noteReply(on *conn, f *frame) {
 	case id == string(leaveID):
 		r.hasLeft = true
 	case isRefused && r.open[id] != nil:
-		go fail(on, id, f.Error) // or the asker would wait until its timeout
+		go fail(on, id, f.Error.err()) // or the asker would wait until its timeout
 	default:
 		delete(r.open, strings.TrimPrefix(id, failurePrefix))
 	}

@@ -121,8 +121,12 @@ type PublishOptions struct {
 // Publish returns the id of the message once the daemon has accepted it, and so blocks under
 // backpressure. If ctx ends first, the message may still be sent.
 func (c *Client) Publish(ctx context.Context, topic string, payload []byte, options *PublishOptions) (string, error) {
-	o := orZero(options)
-	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
+	sent, err := c.publish(ctx, request{"topic": topic}, payload, orZero(options))
+	return sent.ID, err
+}
+
+func (c *Client) publish(ctx context.Context, r request, payload []byte, o PublishOptions) (Enqueued, error) {
+	r["op"], r["size"], r["wait"] = "publish", len(payload), !o.NoWait
 	r.setSeconds("lifetime", o.Lifetime)
 	r.setHeaders(o.Headers)
 	r.setSeconds("delay", o.Delay)
@@ -132,17 +136,17 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 	}
 	setNonZero(r, "copies", o.Copies)
 	if err := r.setRecipients(o.To, o.Sealed); err != nil {
-		return "", err
+		return Enqueued{}, err
 	}
 	var reply struct {
-		Message string
-		TooOld  []string `json:"too_old"`
+		Enqueued
+		TooOld []string `json:"too_old"`
 	}
 	err := c.call(ctx, c.publishing, r, payload, &reply)
 	if len(reply.TooOld) > 0 {
 		c.logf("too old for this message, and left out: %s", strings.Join(reply.TooOld, ", "))
 	}
-	return reply.Message, err
+	return reply.Enqueued, err
 }
 
 // Host identifies a member of the network.
@@ -245,7 +249,7 @@ func (c *Client) check(reply *frame) error {
 		c.logf("%s", warning)
 	}
 	if reply.Error != nil {
-		return adviseUpgrade(reply.Error)
+		return reply.Error.err()
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ type frame struct {
 	Event    string          // empty in a reply
 	Question string
 	Channel  int
-	Error    *Error
+	Error    *errorReply
 	Warnings []string
 	Size     int
 	line     []byte

@@ -13,6 +13,9 @@ var (
 	ErrDisconnected = errors.New("hearsay: the daemon has closed the connection")
 	// ErrClosed means that Close has been called.
 	ErrClosed = errors.New("hearsay: closed")
+	// ErrPermanentFailure, from a JobHandler, fails the job without another attempt. Wrap it to give
+	// the cause: fmt.Errorf("%w: no such user", hearsay.ErrPermanentFailure).
+	ErrPermanentFailure = errors.New("permanent failure")
 )
 
 // Error is a refusal by the daemon. Code is stable, and listed in docs/API.md under Errors.
@@ -23,9 +26,31 @@ type Error struct {
 
 func (e *Error) Error() string { return "hearsay: " + e.Message + " (" + e.Code + ")" }
 
+// errorReply is an Error as the daemon sends it. Error itself takes no further field, which would break
+// the literals of programs.
+type errorReply struct {
+	Code, Message string
+	Retryable     *bool // nil from a daemon before 0.5.0
+}
+
+func (r *errorReply) Error() string { return r.Unwrap().Error() }
+func (r *errorReply) Unwrap() error { return adviseUpgrade(&Error{r.Code, r.Message}) }
+
+// err is a bare *Error wherever that says the same, as programs may assert that type.
+func (r *errorReply) err() error {
+	if bare := r.Unwrap(); r.Retryable == nil || *r.Retryable == Retryable(bare) {
+		return bare
+	}
+	return r
+}
+
 // Retryable reports whether the failed call did nothing and may succeed after a pause. It is
 // false for ErrDisconnected: repeat that call only if doing it twice is harmless.
 func Retryable(err error) bool {
+	var sent *errorReply
+	if errors.As(err, &sent) {
+		return *sent.Retryable
+	}
 	switch codeOf(err) {
 	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders":
 		return true
@@ -38,9 +63,16 @@ func Retryable(err error) bool {
 var lacksQueues = regexp.MustCompile(
 	`^"(queue|copies|job_id)" is not a key|^"queue(s|\.(create|delete|jobs|retry|cancel|purge))" is not an op`)
 
+// lacksLeases is the same for what 0.5.0 has added to them.
+var lacksLeases = regexp.MustCompile(
+	`^"(to_queue|now|stop|expires)" is not a key|^"queue\.(set|pause|resume)" is not an op|^subscribe needs "topics"`)
+
 func adviseUpgrade(refusal *Error) *Error {
 	if lacksQueues.MatchString(refusal.Message) {
 		return &Error{refusal.Code, "this hearsayd has no durable queues: upgrade it to 0.4.0 or later"}
+	}
+	if lacksLeases.MatchString(refusal.Message) {
+		return &Error{refusal.Code, refusal.Message + ": for that, a queue needs hearsayd 0.5.0 or later"}
 	}
 	return refusal
 }

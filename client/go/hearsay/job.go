@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -14,35 +13,43 @@ type Job struct {
 	Message     // Repeat means that another worker may have had it
 	Attempt int // 1, 2 and so on
 
-	on        *conn
-	mutex     sync.Mutex
-	isSettled bool
+	held   *heldJobs
+	key    requestID       // of its outcome
+	life   context.Context // the worker's: once that is closed, no result counts
+	ctx    context.Context
+	cancel context.CancelFunc
+	// The mutex of held guards these.
+	outcome request // its confirmation or release
+	isAway  bool    // the present connection has yet to resume it
 }
 
-// JobHandler does a job. Nil confirms it. An error is logged and counts as a failed attempt. The
-// context ends at RunMax, and when the connection does, since the job then goes to another worker.
+// JobHandler does a job. Nil confirms it. An error is logged and counts as a failed attempt, or with
+// ErrPermanentFailure as the last. The context ends at RunMax, after StopJobs, and when the job is lost
+// to another worker; in the last case the result no longer counts. A queue's job outlives a restart
+// of the daemon, and a group's is lost with the connection.
 type JobHandler func(context.Context, *Job) error
 
 // Extend starts the job's time to confirm again. With a RunMax the worker does that by itself.
-func (j *Job) Extend() { j.send(request{"op": "extend"}, extendID) }
+func (j *Job) Extend() { <-j.held.extend(j) }
 
 // Release hands the job back, to be offered again after the delay. That is no failed attempt, and
 // the handler's result no longer counts.
 func (j *Job) Release(delay time.Duration) {
 	r := request{"op": "release", "failed": false}
 	r.setSeconds("delay", delay)
-	j.send(r, settleID)
+	<-j.held.settle(j, r)
 }
 
 // Confirm marks the job as done before its handler returns, whose result then no longer counts.
-func (j *Job) Confirm() { j.send(request{"op": "confirm"}, settleID) }
+func (j *Job) Confirm() { <-j.held.settle(j, request{"op": "confirm"}) }
 
 // fail ends a failed attempt. A queue keeps 200 bytes of the cause; a group takes none.
-func (j *Job) fail(delay time.Duration, cause string) {
+func (j *Job) fail(delay time.Duration, cause string, isFinal bool) {
 	r := request{"op": "release", "failed": true}
+	setNonZero(r, "final", isFinal)
 	r.setSeconds("delay", delay)
 	setNonZero(r, "error", strings.ToValidUTF8(fmt.Sprintf("%.200s", cause), "?"))
-	j.send(r, settleID)
+	<-j.held.settle(j, r)
 }
 
 // keep extends the job until ctx ends.
@@ -56,16 +63,5 @@ func (j *Job) keep(ctx context.Context, timeout time.Duration) {
 		case <-ctx.Done():
 			return
 		}
-	}
-}
-
-// send fails only when the connection has ended. The stream logs that, and the job is repeated.
-func (j *Job) send(r request, id requestID) {
-	j.mutex.Lock()
-	defer j.mutex.Unlock()
-	if !j.isSettled {
-		j.isSettled = id == settleID
-		r["id"], r["message"] = id, j.ID
-		_ = j.on.send(j.on.ctx, r, nil)
 	}
 }

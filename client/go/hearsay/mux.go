@@ -55,7 +55,7 @@ func (m *mux) dispatch() error {
 		}
 		// A refusal of the whole connection, such as too_many_clients.
 		if f.ID == nil && f.Error != nil && f.Error.Code != "no_such_channel" {
-			return f.Error
+			return f.Error.err()
 		}
 		m.route(f)
 	}

@@ -11,6 +11,8 @@ type Queue struct {
 	Topics  []string
 	Full    bool // publishers are refused
 	Workers int
+	Paused  bool
+	Running int          // jobs that workers are doing
 	Counts  *QueueCounts // up to two seconds old; nil if no host that stores the queue is alive
 }
 
@@ -44,6 +46,47 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 	return c.Call(ctx, "queue.create", r, nil)
 }
 
+// QueueSettings configures SetQueue. What is left out stays as it is.
+type QueueSettings struct {
+	Topics []string // replace those that the queue has
+	// Attempts takes the place of the workers' own. A negative number lets them decide again.
+	Attempts          int
+	MaxJobs, MaxBytes int64
+}
+
+// SetQueue changes a queue. No worker changes what was set so.
+func (c *Client) SetQueue(ctx context.Context, queue string, settings QueueSettings) error {
+	r := request{"queue": queue, "topics": settings.Topics}
+	if setNonZero(r, "attempts", settings.Attempts); settings.Attempts < 0 {
+		r["attempts"] = 0
+	}
+	setNonZero(r, "max_jobs", settings.MaxJobs)
+	setNonZero(r, "max_bytes", settings.MaxBytes)
+	return c.Call(ctx, "queue.set", r, nil)
+}
+
+// PauseQueue keeps further jobs from starting, also over restarts. Publishing goes on.
+func (c *Client) PauseQueue(ctx context.Context, queue string) error {
+	return c.Call(ctx, "queue.pause", request{"queue": queue}, nil)
+}
+
+// ResumeQueue ends a pause.
+func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
+	return c.Call(ctx, "queue.resume", request{"queue": queue}, nil)
+}
+
+// Enqueued describes a job that a queue has accepted.
+type Enqueued struct {
+	ID        string `json:"message"`
+	Copies    int    // disks that have it
+	Duplicate bool   // its JobID had been used, so it was dropped
+}
+
+// Enqueue is like Publish, but the job is stored in this queue or refused. The queue must have the topic.
+func (c *Client) Enqueue(ctx context.Context, queue, topic string, payload []byte, options *PublishOptions) (Enqueued, error) {
+	return c.publish(ctx, request{"topic": topic, "to_queue": queue}, payload, orZero(options))
+}
+
 // DeleteQueue deletes a queue that has no workers, with its jobs.
 func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
 	return c.Call(ctx, "queue.delete", request{"queue": queue}, nil)
@@ -56,9 +99,16 @@ type StoredJob struct {
 	Attempts  int
 	Host      string // the label of the host on which it last failed
 	Error     string // of that attempt
+	Lease     *Lease // nil unless it is running
 	// Only Client.Job fills these.
 	Headers Headers
 	Payload []byte `json:"payload_base64"`
+}
+
+// Lease says where a job is running.
+type Lease struct {
+	Host, Worker string
+	SinceMs      int64 `json:"since_ms"` // Unix time
 }
 
 // JobsOptions configures Jobs.
@@ -94,9 +144,19 @@ func (c *Client) RetryJobs(ctx context.Context, queue string, ids []string) (int
 	return c.count(ctx, "queue.retry", request{"queue": queue, "messages": ids})
 }
 
-// CancelJobs removes 1 to 1,000 jobs, and returns their number.
+// RetryJobsNow is like RetryJobs, and also runs the jobs that wait for their next attempt.
+func (c *Client) RetryJobsNow(ctx context.Context, queue string, ids []string) (int, error) {
+	return c.count(ctx, "queue.retry", request{"queue": queue, "messages": ids, "now": true})
+}
+
+// CancelJobs removes 1 to 1,000 jobs, and returns their number. Those that are running run on.
 func (c *Client) CancelJobs(ctx context.Context, queue string, ids []string) (int, error) {
 	return c.count(ctx, "queue.cancel", request{"queue": queue, "messages": ids})
+}
+
+// StopJobs is like CancelJobs, and also cancels the handlers or commands of those that are running.
+func (c *Client) StopJobs(ctx context.Context, queue string, ids []string) (int, error) {
+	return c.count(ctx, "queue.cancel", request{"queue": queue, "messages": ids, "stop": true})
 }
 
 // PurgeQueue removes the jobs in a state, or with "" all, and returns their number.

@@ -11,14 +11,16 @@ import (
 var errResume = errors.New("hearsay: resume")
 
 // stream keeps one request in force on a socket or channel of its own, and repeats it on the next
-// connection when that one ends. Its two functions are never called concurrently.
+// connection when that one ends. Its functions are never called concurrently.
 type stream struct {
 	client  *Client
 	request func() request
-	// optional is a key of the request that is left out for a daemon that refuses it.
-	optional string
+	// optional are keys of the request that are left out for a daemon that refuses it.
+	optional []string
 	// handle gets the reply and then each event. While it blocks, nothing more is read.
 	handle func(*conn, *frame) error
+	// onLoss, unless it is nil, is called when a connection has ended.
+	onLoss func()
 
 	ctx     context.Context // ends with the stream
 	cancel  context.CancelFunc
@@ -79,8 +81,10 @@ func (s *stream) connect() (*conn, *frame, error) {
 	}
 	r := s.request()
 	reply, err := s.client.begin(c, r)
-	if s.optional != "" && codeOf(err) == "bad_request" {
-		delete(r, s.optional)
+	if s.optional != nil && codeOf(err) == "bad_request" {
+		for _, key := range s.optional {
+			delete(r, key)
+		}
 		reply, err = s.client.begin(c, r)
 	}
 	if err != nil {
@@ -101,6 +105,9 @@ func (s *stream) reconnect() (*conn, *frame, error) {
 }
 
 func (s *stream) pump(c *conn, reply *frame) error {
+	if s.onLoss != nil {
+		defer s.onLoss()
+	}
 	defer c.close()
 	for f := reply; ; {
 		err := s.handle(c, f)

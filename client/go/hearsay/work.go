@@ -2,8 +2,9 @@ package hearsay
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"sync"
+	"math"
 	"time"
 )
 
@@ -11,14 +12,18 @@ const (
 	delayMax           = 30 * 24 * time.Hour // the daemon's
 	jobsMax            = 8192                // likewise, of one worker
 	confirmTimeDefault = 30 * time.Second    // likewise
+	parkingMax         = time.Minute         // likewise, for which jobs wait for a restart without a grace
 	runMaxDefault      = time.Hour           // a guess
 )
 
-// requestID says what a reply on a worker's connection answers.
+// Forever is a CutOffWait that never ends by itself.
+const Forever time.Duration = math.MaxInt64
+
+// requestID says what a reply on a worker's connection answers. The outcome of a job has a number.
 type requestID string
 
 const (
-	settleID requestID = "settle"
+	resumeID requestID = "resume"
 	extendID requestID = "extend"
 	limitID  requestID = "limit"
 	leaveID  requestID = "leave"
@@ -44,6 +49,13 @@ type WorkOptions struct {
 	Since time.Duration
 	// OnGap must not block. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
+
+	// These two are for queues, and off by default. docs/QUEUES.md explains them.
+
+	// Grace is how long other hosts leave this worker's jobs alone if its host vanishes.
+	Grace time.Duration
+	// CutOffWait is how long the worker leaves the shared backlog alone if its host is suddenly cut off.
+	CutOffWait time.Duration
 }
 
 // Worker does jobs of a queue or a queue group. It joins again after a restart of the daemon, and
@@ -57,18 +69,21 @@ type Worker struct {
 	places     places
 	leaving    context.Context
 	leave      context.CancelFunc
+	arrived    chan *Job // these wait for a place
+	held       *heldJobs
 
-	mutex       sync.Mutex // guards these two, and keeps a change of them from following `unsubscribe`
-	limit, told int        // the concurrency, and what the daemon was last told of it
-
-	// These are about the current connection, and belong to the goroutine that reads it.
-	unsettled int // jobs whose confirmation or release has no reply yet
-	hasLeft   bool
+	// The mutex of held guards these, and keeps a change of the limit from following `unsubscribe`.
+	limit, told int         // the concurrency, and what the daemon was last told of it
+	isJoined    bool        // there is a connection, and it has resumed the jobs
+	hasLeft     bool        // on that connection
+	hasLeases   bool        // the last daemon keeps jobs over its restart
+	parking     *time.Timer // while it does that
 }
 
 // WorkQueue works on a durable queue, which keeps each message of the topics on disk until one
-// worker on any host has done it. It creates the queue if need be, returns once the daemon has
-// registered the worker, and calls the handler in new goroutines.
+// worker on any host has done it. Without topics it joins an existing queue; with them it creates or
+// widens the queue if need be. It returns once the daemon has registered the worker,
+// and calls the handler in new goroutines.
 func (c *Client) WorkQueue(ctx context.Context, queue string, topics []string, handler JobHandler,
 	options *WorkOptions) (*Worker, error) {
 	o := orZero(options)
@@ -98,6 +113,15 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 	if o.Concurrency < 0 || o.RunMax < 0 {
 		return nil, &Error{"bad_request", "Concurrency and RunMax must not be negative"}
 	}
+	if o.Grace < 0 || o.Grace > delayMax || o.CutOffWait < 0 || o.CutOffWait > delayMax && o.CutOffWait != Forever {
+		return nil, &Error{"bad_request", "Grace and CutOffWait are from 0 to 30 days"}
+	}
+	if w.kind == "group" && (o.Grace != 0 || o.CutOffWait != 0) {
+		return nil, &Error{"bad_request", "Grace and CutOffWait are for queues"}
+	}
+	if o.Concurrency > jobsMax {
+		return nil, &Error{"bad_request", "the concurrency is from 1 to 8,192"}
+	}
 	if o.Timeout == 0 {
 		o.Timeout = confirmTimeDefault
 	}
@@ -106,25 +130,37 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 	}
 	w.topics = append([]string{}, topics...)
 	w.leaving, w.leave = context.WithCancel(context.Background())
-	w.stream = stream{client: c, handle: w.handle, request: func() request {
-		w.mutex.Lock()
-		defer w.mutex.Unlock()
-		return w.request()
-	}}
+	w.held, w.arrived = newHeldJobs(), make(chan *Job, w.limit)
+	w.stream = stream{client: c, handle: w.handle, onLoss: w.noteLoss, request: func() request {
+		w.held.mutex.Lock()
+		defer w.held.mutex.Unlock()
+		return w.request(w.kind == "queue")
+	}, optional: []string{"resume", "grace", "cut_off_wait"}}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}
+	go w.startJobs()
 	return w, nil
 }
 
 // request needs the mutex. The time to confirm also runs while a job waits here, so the worker takes
 // no more than can run.
-func (w *Worker) request() request {
+func (w *Worker) request(withLeases bool) request {
 	w.told = w.limit
-	r := request{"op": "subscribe", "topics": w.topics, w.kind: w.name, "limit": w.limit}
+	r := request{"op": "subscribe", w.kind: w.name, "limit": w.limit}
+	if len(w.topics) > 0 || w.kind == "group" {
+		r["topics"] = w.topics
+	}
 	r.setSeconds("timeout", w.options.Timeout)
 	r.setSeconds("since", w.options.Since)
 	setNonZero(r, "attempts", w.options.Attempts)
+	if withLeases {
+		r["resume"] = w.held.toResume()
+		r.setSeconds("grace", w.options.Grace)
+		if r.setSeconds("cut_off_wait", w.options.CutOffWait); w.options.CutOffWait == Forever {
+			r["cut_off_wait"] = "forever"
+		}
+	}
 	return r
 }
 
@@ -133,8 +169,8 @@ func (w *Worker) SetConcurrency(jobs int) error {
 	if jobs < 1 || jobs > jobsMax {
 		return &Error{"bad_request", "the concurrency is from 1 to 8,192"}
 	}
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
+	w.held.mutex.Lock()
+	defer w.held.mutex.Unlock()
 	w.limit = jobs
 	w.tellLimit()
 	return nil
@@ -144,12 +180,8 @@ func (w *Worker) SetConcurrency(jobs int) error {
 // that are on their way must not wait.
 func (w *Worker) tellLimit() {
 	w.places.grow(w.limit)
-	if w.told != w.limit && w.leaving.Err() == nil {
-		r, on := w.request(), w.stream.current.Load()
-		r["id"] = limitID
-		if on.send(on.ctx, r, nil) != nil {
-			w.told = 0 // for the next connection, which may have been asked for already
-		}
+	if w.isJoined && w.told != w.limit && w.leaving.Err() == nil {
+		w.held.send(w.request(w.hasLeases), limitID)
 	}
 }
 
@@ -160,17 +192,32 @@ func (w *Worker) Wait(ctx context.Context) error {
 }
 
 // Drain leaves without repeating a job: it takes no new ones, and waits for the running handlers and
-// their confirmations. If ctx ends first, it does what Close does. Like http.Server.Shutdown, it
-// needs a goroutine and a context of its own if a handler calls it.
+// their confirmations, in a queue also over a restart of the daemon. If ctx ends first, it does what
+// Close does. Like http.Server.Shutdown, it needs a goroutine and a context of its own if a handler
+// calls it.
 func (w *Worker) Drain(ctx context.Context) error {
-	w.mutex.Lock()
-	w.leave()
-	w.mutex.Unlock()
-	if err := w.stream.leave(ctx, request{"op": "unsubscribe", "id": leaveID}); err != nil {
-		return err
+	w.held.mutex.Lock()
+	if w.leave(); w.isJoined {
+		w.held.send(request{"op": "unsubscribe"}, leaveID)
+	}
+	w.endIfDrained()
+	w.held.mutex.Unlock()
+	select {
+	case <-w.stream.done:
+	case <-ctx.Done():
+		w.stream.stop()
+		return ctx.Err()
 	}
 	// Handlers outlast their job if they have settled it early, or the daemon has gone.
 	return w.places.awaitIdle(ctx)
+}
+
+// endIfDrained needs the mutex.
+func (w *Worker) endIfDrained() {
+	isSettled := len(w.held.jobs) == 0
+	if w.hasLeft && isSettled || !w.isJoined && w.leaving.Err() != nil && (isSettled || w.parking == nil) {
+		w.stream.cancel()
+	}
 }
 
 // Close ends the worker at once. The jobs that it holds go to others, flagged as repeats.
@@ -183,14 +230,25 @@ func (w *Worker) handle(on *conn, f *frame) error {
 	client := w.stream.client
 	switch f.Event {
 	case "":
-		w.noteReply(f)
+		return w.noteReply(on, f)
 	case "message":
-		job := &Job{Message: Message{Payload: f.payload}, on: on}
+		job := &Job{Message: Message{Payload: f.payload}, life: w.stream.ctx}
 		if err := f.decode(job); err != nil {
 			return err
 		}
-		w.unsettled++
-		return w.start(job)
+		job.ctx, job.cancel = context.WithCancel(w.stream.ctx)
+		w.held.mutex.Lock()
+		w.held.add(job)
+		w.held.mutex.Unlock()
+		return offer(&w.stream, w.arrived, job)
+	case "job_cancelled":
+		var event struct{ ID string }
+		if err := f.decode(&event); err != nil {
+			return err
+		}
+		w.held.mutex.Lock()
+		w.held.cancel(event.ID)
+		w.held.mutex.Unlock()
 	case "gap":
 		var gap Gap
 		if err := f.decode(&gap); err != nil {
@@ -208,57 +266,128 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		client.logf("%s: the %s %s has not done %d job(s), such as %s of %q",
 			f.Event, w.kind, w.name, report.Count, report.Message, report.Text)
 	}
-	if w.hasLeft && w.unsettled == 0 {
-		w.stream.cancel()
+	return nil
+}
+
+func (w *Worker) noteReply(on *conn, f *frame) error {
+	var reply struct {
+		ID      requestID
+		Resumed []string
+	}
+	if err := f.decode(&reply); err != nil {
+		return err
+	}
+	client := w.stream.client
+	w.held.mutex.Lock()
+	defer w.held.mutex.Unlock()
+	defer w.endIfDrained()
+	if job := w.held.jobs[reply.ID]; job != nil && w.held.noteAnswer(job, f.Error) {
+		return nil
+	}
+	if f.Error != nil {
+		client.logf("a job of the %s %s may be repeated: %s", w.kind, w.name, f.Error.Message)
+	}
+	switch {
+	case reply.ID == "" && f.Error == nil: // of a new connection
+		client.warnOfUncovered(f)
+		w.held.on, w.hasLeases = on, reply.Resumed != nil
+		if !w.hasLeases && (w.options.Grace != 0 || w.options.CutOffWait != 0) {
+			client.logf("hearsayd is older than 0.5.0, and ignores Grace and CutOffWait")
+		}
+		fallthrough
+	case reply.ID == resumeID:
+		w.resume(reply.Resumed)
+		fallthrough
+	case reply.ID == limitID:
+		w.places.resize(w.told)
+		w.tellLimit()
+	case reply.ID == leaveID:
+		w.hasLeft = true
 	}
 	return nil
 }
 
-func (w *Worker) noteReply(f *frame) {
-	var reply struct{ ID requestID }
-	_ = f.decode(&reply) // the line has been parsed before, and all ids here are strings
-	switch reply.ID {
-	case settleID:
-		w.unsettled--
-	case leaveID:
-		w.hasLeft = true
-	case "": // of a new connection
-		w.unsettled, w.hasLeft = 0, false
-		w.stream.client.warnOfUncovered(f)
-		fallthrough
-	case limitID:
-		w.mutex.Lock()
-		w.places.resize(w.told)
-		w.tellLimit()
-		w.mutex.Unlock()
+// resume needs the mutex.
+func (w *Worker) resume(ids []string) {
+	if w.held.resume(ids); len(w.held.resuming) > 0 {
+		w.held.send(w.request(w.hasLeases), resumeID)
+		return
 	}
-	if f.Error != nil {
-		w.stream.client.logf("a job of the %s %s may be repeated: %s", w.kind, w.name, f.Error.Message)
+	w.isJoined = true
+	if w.parking != nil {
+		w.parking.Stop()
+		w.parking = nil
+	}
+	if w.leaving.Err() != nil {
+		w.held.send(request{"op": "unsubscribe"}, leaveID)
 	}
 }
 
-// start has to wait only if a handler still runs whose job has timed out or was settled early.
-func (w *Worker) start(job *Job) error {
-	for w.leaving.Err() == nil {
+// noteLoss lets the handlers run on for as long as a daemon that stops keeps their jobs from others.
+func (w *Worker) noteLoss() {
+	w.held.mutex.Lock()
+	defer w.held.mutex.Unlock()
+	defer w.endIfDrained()
+	w.isJoined, w.hasLeft = false, false
+	if w.held.suspend(); !w.hasLeases {
+		w.held.loseSuspended()
+	}
+	if !w.hasLeases || w.parking != nil || len(w.held.jobs) == 0 {
+		return
+	}
+	wait := w.options.Timeout
+	if wait > parkingMax {
+		wait = parkingMax
+	}
+	if wait < w.options.Grace {
+		wait = w.options.Grace
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(wait, func() {
+		w.held.mutex.Lock()
+		defer w.held.mutex.Unlock()
+		if w.parking == timer {
+			w.parking = nil
+			w.held.loseSuspended()
+			w.endIfDrained()
+		}
+	})
+	w.parking = timer
+}
+
+// startJobs has its own goroutine, so that a job which waits keeps no other from being resumed.
+func (w *Worker) startJobs() {
+	for {
+		job, err := take(w.stream.ctx, &w.stream, w.arrived)
+		if err != nil {
+			return
+		}
+		w.start(job)
+	}
+}
+
+// start has to wait only if a handler still runs whose job has timed out, is lost or was settled early.
+func (w *Worker) start(job *Job) {
+	for w.leaving.Err() == nil && job.ctx.Err() == nil {
 		changed := w.places.take()
 		if changed == nil {
 			go w.run(job)
-			return nil
+			return
 		}
 		select {
 		case <-changed:
-		case <-w.stream.ctx.Done():
-			return ErrClosed
+		case <-job.ctx.Done():
 		case <-w.leaving.Done():
 		}
 	}
+	job.cancel()
 	go job.Release(0)
-	return nil
 }
 
 func (w *Worker) run(job *Job) {
 	defer w.places.free()
-	ctx := job.on.ctx
+	defer job.cancel()
+	ctx := job.ctx
 	if w.options.RunMax > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.options.RunMax)
@@ -278,5 +407,5 @@ func (w *Worker) run(job *Job) {
 	if w.kind == "queue" {
 		cause = err.Error()
 	}
-	job.fail(w.options.RetryDelay, cause)
+	job.fail(w.options.RetryDelay, cause, errors.Is(err, ErrPermanentFailure))
 }

@@ -1,9 +1,20 @@
 #include "daemon/api/output/reply.h"
 
+#include <algorithm>
+#include <array>
+
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 
 namespace hearsay::host {
+namespace {
+
+// After these nothing was done, and the same request may succeed after a pause.
+// tests/e2e/error_codes_test.py fails until docs/API.md has a new code in one of its two tables.
+constexpr auto kRetryableCodes = std::to_array<std::string_view>(
+    {"busy", "clock_skewed", "leaving", "no_network", "no_responders", "too_many_clients"});
+
+}  // namespace
 
 ApiReply::ApiReply(std::string& out, std::string_view id, bool is_ok) : out_(out), json_(out) {
     if (id.empty())
@@ -16,6 +27,7 @@ ApiReply::ApiReply(std::string& out, std::string_view id, bool is_ok) : out_(out
 void ApiReply::error(std::string_view code, std::string_view message) {
     json_.key("error").begin_object();
     json_.key("code").text(code).key("message").text(message);
+    json_.key("retryable").flag(std::ranges::count(kRetryableCodes, code) > 0);
     json_.end_object();
 }
 

@@ -254,6 +254,45 @@ static void revoke_first(hearsay_client* client, const char* queue) {
     manage(client, "queue.cancel", queue, "messages", text, "\"count\":");
 }
 
+static hearsay_code join(const char* queue, const char* grace_ms) {
+    const hearsay_queue_options options = {.size = sizeof options,
+                                           .grace_ms = grace_ms ? strtoul(grace_ms, NULL, 10) : 0,
+                                           .cut_off_wait_ms = grace_ms ? HEARSAY_FOREVER : 0};
+    return hearsay_join_queue_with(reader, queue, NULL, 0, &options);
+}
+
+static void put(hearsay_client* client, const char* queue, const char* topic) {
+    const hearsay_job_options options = {.size = sizeof options, .job_id = topic};
+    const hearsay_code code = hearsay_enqueue(client, queue, topic, "", 0, &options, NULL);
+    if (code == HEARSAY_OK && hearsay_is_duplicate(client))
+        puts("duplicate");
+    else
+        report(client, code);
+}
+
+/* 0: it is no such command. */
+static int obey_leases(hearsay_client* client, const char* verb, const char* first,
+                       const char* second) {
+    if (strcmp(verb, "join") == 0) {
+        report(reader, join(first, second));
+    } else if (strcmp(verb, "doom") == 0) {
+        report(reader, hearsay_fail_job_permanently(reader, job, "as told"));
+    } else if (strcmp(verb, "overdue") == 0) {
+        while (hearsay_is_job_cancelled(reader, job) == 0) usleep(10000);
+        report(reader, hearsay_release(reader, job, 0, 0));
+    } else if (strcmp(verb, "state") == 0) {
+        puts(hearsay_extend(reader, job) == HEARSAY_OK ? "running" : "cancelled");
+    } else if (strcmp(verb, "put") == 0) {
+        put(client, first, second);
+    } else if (strcmp(verb, "retryable") == 0) {
+        printf("%d\n", hearsay_publish(client, first, "", 0, NULL, NULL) != HEARSAY_OK &&
+                           hearsay_is_retryable(client));
+    } else {
+        return 0;
+    }
+    return 1;
+}
+
 // NOLINTEND(clang-analyzer-security.insecureAPI.*)
 
 static void watch(const char* pattern) {
@@ -310,7 +349,7 @@ static int obey_queues_and_values(hearsay_client* client, const char* verb, cons
     else if (strcmp(verb, "spawn") == 0)
         spawn();
     else
-        return 0;
+        return obey_leases(client, verb, first, second);
     return 1;
 }
 
@@ -344,7 +383,7 @@ int main(void) {
             report(reader, hearsay_confirm(reader, job));
         } else if (strcmp(verb, "fail") == 0) {
             report(reader, hearsay_fail_job(reader, job, 0, "as told"));
-        } else if (strcmp(verb, "drain") == 0) {
+        } else if (strcmp(verb, "drain") == 0 || strcmp(verb, "wind") == 0) {
             report(reader, hearsay_leave_group(reader));
         } else if (strcmp(verb, "request") == 0) {
             request(client, topic, word);

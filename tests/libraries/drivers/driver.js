@@ -6,7 +6,7 @@ const { once } = require("node:events");
 const readline = require("node:readline");
 const { PassThrough } = require("node:stream");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { connect } = require("../../../client/node");
+const { PermanentFailure, connect } = require("../../../client/node");
 
 async function main() {
   const client = await connect();
@@ -55,6 +55,19 @@ async function main() {
       const jobId = id === "-" ? undefined : id;
       await client.publish(topic, "", { delayMs: Number(delayMs) || undefined, jobId, copies: +copies || undefined });
     },
+    async join(name, grace) {
+      worker = await queues.work(name, handler, grace && { graceMs: Number(grace), cutOffWaitMs: Infinity });
+    },
+    doom: () => atHand.fail(new PermanentFailure("as told")),
+    state: () => (atHand.job.signal.aborted ? "cancelled" : "running"),
+    wind: () => void worker.drain(),
+    put: async (name, id) => ((await queues.enqueue(name, id, "", { jobId: id })).duplicate ? "duplicate" : "ok"),
+    retryable: (topic) => client.publish(topic, "").catch((error) => Number(error.retryable)),
+    set: (name, topics, attempts) => queues.set(name, { topics, attempts: Number(attempts) }),
+    pause: queues.pause,
+    resume: queues.resume,
+    now: (name) => queues.retry(name, undefined, { now: true }),
+    stop: (name, id) => queues.cancel(name, [id], { stop: true }),
     create: queues.create,
     delete: queues.delete,
     retry: queues.retry,

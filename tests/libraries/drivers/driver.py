@@ -8,7 +8,7 @@ import threading
 import time
 
 import hearsay
-from operations import OPERATIONS, described
+from operations import OPERATIONS, described, lease_options, refusal
 
 
 def handle(question):
@@ -58,6 +58,14 @@ for line in sys.stdin:
             jobs = hearsay.jobs(words[0], queue=words[1])
         elif verb == "extend":
             jobs = hearsay.jobs("t/*", **{words[0]: words[1]}, timeout=3, run_max=int(words[2]) / 1000)
+        elif verb == "join":
+            jobs = hearsay.jobs(queue=words[0], **lease_options(*words[1:]))
+        elif verb == "doom":
+            at_hand.pop().release(failed=True, final=True, error="as told")
+        elif verb == "state":
+            said = "cancelled" if at_hand[-1].cancelled else "running"
+        elif verb == "wind":
+            jobs.drain()
         elif verb == "limit":
             jobs.set_limit(int(words[0]))
         elif verb == "job":
@@ -116,5 +124,5 @@ for line in sys.stdin:
             message = next(messages, None)
             said = f"{message.topic} {len(message.payload)}" if message else "cancelled"
     except hearsay.Error as error:
-        said = f"refused {getattr(error, 'code', 'disconnected')}"
+        said = refusal(verb, error)
     print(said, flush=True)

@@ -8,7 +8,7 @@ import sys
 import time
 
 import hearsay
-from operations import OPERATIONS, described
+from operations import OPERATIONS, described, lease_options, refusal
 
 
 class Driver:
@@ -52,6 +52,8 @@ class Driver:
         try:
             if await order == "fail":
                 raise RuntimeError("as told")
+            if order.result() == "doom":
+                raise hearsay.PermanentFailure("as told")
             if order.result() == "last":
                 await self.worker.drain()
         finally:
@@ -70,6 +72,18 @@ class Driver:
     async def extend(self, kind, name, milliseconds):
         self.worker = await self.client.work("t/*", self.do_job, **{kind: name}, timeout=3,
                                              run_max=int(milliseconds) / 1000)
+
+    async def join(self, name, grace=None):
+        self.worker = await self.client.work([], self.do_job, queue=name, **lease_options(grace))
+
+    async def doom(self):
+        await self.done("doom")
+
+    async def state(self):
+        return "cancelled" if self.at_hand[-1][0].cancelled else "running"
+
+    async def wind(self):
+        self.draining = asyncio.create_task(self.worker.drain())
 
     async def limit(self, count):
         self.worker.set_limit(int(count))
@@ -164,7 +178,7 @@ async def main():
             try:
                 said = await driver.obey(*line.decode().split())
             except hearsay.Error as error:
-                said = f"refused {getattr(error, 'code', 'disconnected')}"
+                said = refusal(line.decode().split()[0], error)
             print(said, flush=True)
 
 

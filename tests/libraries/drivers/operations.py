@@ -1,4 +1,5 @@
 """What driver.py and driver_asyncio.py share."""
+import math
 
 
 def described(job):
@@ -8,6 +9,14 @@ def described(job):
 def enqueue(client, topic, delay, job_id, copies):
     return client.publish(topic, "", delay=int(delay) / 1000, job_id=None if job_id == "-" else job_id,
                           copies=int(copies) or None)
+
+
+def lease_options(grace=None):
+    return {"grace": int(grace) / 1000, "cut_off_wait": math.inf} if grace else {}
+
+
+def refusal(verb, error):
+    return int(error.retryable) if verb == "retryable" else f"refused {getattr(error, 'code', 'disconnected')}"
 
 
 def ok(_):
@@ -25,6 +34,14 @@ OPERATIONS = {
     "create": (lambda client, queue, pattern: client.create_queue(queue, pattern), ok),
     "delete": (lambda client, queue: client.delete_queue(queue), ok),
     "retry": (lambda client, queue: client.retry_jobs(queue), str),
+    "now": (lambda client, queue: client.retry_jobs(queue, now=True), str),
+    "stop": (lambda client, queue, job: client.cancel_jobs(queue, job, stop=True), str),
+    "set": (lambda client, queue, pattern, attempts: client.set_queue(queue, pattern, attempts=int(attempts)), ok),
+    "pause": (lambda client, queue: client.pause_queue(queue), ok),
+    "resume": (lambda client, queue: client.resume_queue(queue), ok),
+    "put": (lambda client, queue, topic: client.enqueue(queue, topic, "", job_id=topic),
+            lambda job: "duplicate" if job.duplicate else "ok"),
+    "retryable": (lambda client, topic: client.publish(topic, ""), ok),
     "purge": (lambda client, queue: client.purge_queue(queue), str),
     "jobs": (lambda client, queue: client.queue_jobs(queue), listed("topic")),
     "queues": (lambda client: client.queues(), listed("name")),

@@ -32,6 +32,7 @@ type driver struct {
 // running is a handler, which returns the result of the function that it is sent.
 type running struct {
 	job  *hearsay.Job
+	ctx  context.Context
 	then chan func(context.Context) error
 }
 
@@ -90,7 +91,7 @@ func milliseconds(word string) time.Duration {
 }
 
 func (d *driver) work(ctx context.Context, job *hearsay.Job) error {
-	r := &running{job, make(chan func(context.Context) error)}
+	r := &running{job, ctx, make(chan func(context.Context) error)}
 	d.jobs <- r
 	return (<-r.then)(ctx)
 }
@@ -128,6 +129,14 @@ func (d *driver) manage(ctx context.Context, verb, queue, pattern string) (strin
 		return "ok", d.client.DeleteQueue(ctx, queue)
 	case "retry":
 		return counted(d.client.RetryJobs(ctx, queue, nil))
+	case "now":
+		return counted(d.client.RetryJobsNow(ctx, queue, nil))
+	case "stop":
+		return counted(d.client.StopJobs(ctx, queue, []string{pattern}))
+	case "pause":
+		return "ok", d.client.PauseQueue(ctx, queue)
+	case "resume":
+		return "ok", d.client.ResumeQueue(ctx, queue)
 	case "purge":
 		return counted(d.client.PurgeQueue(ctx, queue, ""))
 	case "queues":
@@ -195,12 +204,32 @@ func (d *driver) obey(words []string) (said string, err error) {
 		}
 		options := &hearsay.WorkOptions{Timeout: 3 * time.Second, RunMax: milliseconds(last)}
 		d.worker, err = work(ctx, word, []string{"t/*"}, d.work, options)
+	case "join":
+		options := &hearsay.WorkOptions{Grace: milliseconds(word)}
+		if word != "" {
+			options.CutOffWait = hearsay.Forever
+		}
+		d.worker, err = d.client.WorkQueue(ctx, topic, nil, d.work, options)
+	case "doom":
+		d.atHand.then <- func(context.Context) error { return fmt.Errorf("%w: as told", hearsay.ErrPermanentFailure) }
+	case "state":
+		return map[bool]string{true: "running", false: "cancelled"}[d.atHand.ctx.Err() == nil], nil
+	case "wind":
+		go d.worker.Drain(context.Background())
+	case "put":
+		job, err := d.client.Enqueue(ctx, topic, word, nil, &hearsay.PublishOptions{JobID: word})
+		return map[bool]string{true: "duplicate", false: "ok"}[job.Duplicate], err
+	case "retryable":
+		_, err = d.client.Publish(ctx, topic, nil, nil)
+		return map[bool]string{true: "1", false: "0"}[hearsay.Retryable(err)], nil
+	case "set":
+		err = d.client.SetQueue(ctx, topic, hearsay.QueueSettings{Topics: []string{word}, Attempts: number(last)})
 	case "limit":
 		err = d.worker.SetConcurrency(number(topic))
 	case "enqueue":
 		options := &hearsay.PublishOptions{Delay: milliseconds(word), JobID: strings.Trim(last, "-"), Copies: number(words[4])}
 		_, err = d.client.Publish(ctx, topic, nil, options)
-	case "create", "delete", "retry", "purge", "revoke", "jobs", "queues":
+	case "create", "delete", "retry", "purge", "revoke", "jobs", "queues", "now", "stop", "pause", "resume":
 		return d.manage(ctx, verb, topic, word)
 	case "crowd":
 		d.crowd = make([]*hearsay.Subscription, number(topic))
