@@ -4,6 +4,7 @@
 #include <climits>
 #include <cstdio>
 #include <optional>
+#include <thread>
 
 #include "addons/duties/duty.h"
 #include "api/json/reader.h"
@@ -16,6 +17,7 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "client/handle.h"
+#include "config/handlers/handlers.h"
 #include "os/process/program.h"
 #include "os/signals.h"
 #include "platform/fields.h"
@@ -50,11 +52,14 @@ struct SubscribeOptions {
     std::optional<std::string> exec;
     std::size_t exec_jobs = 4;
     std::string exec_timeout;  // empty: the default
-    std::string once;  // as `follow`
+    std::string once;          // as `follow`
     std::optional<std::string> group;
     std::optional<std::string> queue;
-    std::uint32_t attempts = 0;  // 0: the daemon's default
+    std::uint32_t attempts = 0;   // 0: the daemon's default
     std::string confirm_timeout;  // empty: the default
+    std::string grace;
+    std::string cut_off_wait;
+    int final_exit_code = 0;
 
     bool is_worker() const { return group || queue; }
 };
@@ -127,6 +132,7 @@ void print_event(const hearsay_item& item, const SubscribeOptions& options, cons
 // only for commands that hang.
 ExecOptions exec_options(const SubscribeOptions& options) {
     ExecOptions chosen{split_words("--exec", *options.exec), options.exec_jobs};
+    chosen.final_exit_code = options.final_exit_code;
     if (!options.exec_timeout.empty())
         chosen.timeout = duration_argument("--exec-timeout", options.exec_timeout);
     else if (options.queue)
@@ -200,11 +206,13 @@ void flush_confirmations(Client& client) {
     }
 }
 
+std::optional<Clock::time_point> end_of_timeout(const SubscribeOptions& options) {
+    if (options.timeout.empty()) return std::nullopt;
+    return Clock::now() + duration_argument("--timeout", options.timeout);
+}
+
 void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
-    std::optional<Clock::time_point> end;
-    if (!options.timeout.empty())
-        end = Clock::now() + duration_argument("--timeout", options.timeout);
-    const ListenLimits limits{options.count, end, options.timeout};
+    const ListenLimits limits{options.count, end_of_timeout(options), options.timeout};
     if (options.is_worker() && options.exec)
         return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options));
     if (options.is_worker())
@@ -300,6 +308,36 @@ hearsay_group_options group_options(const SubscribeOptions& options) {
             how.since_ms};
 }
 
+std::uint32_t lease_argument(const char* option, const std::string& text) {
+    if (text.empty()) return 0;
+    const Milliseconds time = duration_argument(option, text);
+    if (time > config::kLeaseTimeMax)
+        throw CLI::ValidationError(option, printable(text) + " is out of range; at most 30d");
+    return static_cast<std::uint32_t>(time.count());
+}
+
+hearsay_queue_options worker_options(const SubscribeOptions& options) {
+    const std::string& wait = options.cut_off_wait;
+    return {0, group_options(options), lease_argument("--grace", options.grace),
+            config::is_forever(wait) ? HEARSAY_FOREVER : lease_argument("--cut-off-wait", wait)};
+}
+
+// A host that has just started is `busy` until it can tell whether the queue exists.
+void join_when_known(Client& client, const std::vector<std::string>& topics,
+                     const SubscribeOptions& options) {
+    const hearsay_queue_options chosen = worker_options(options);
+    const auto end = end_of_timeout(options);
+    for (bool is_first = true;; is_first = false) {
+        try {
+            return client.join_queue_with(*options.queue, topics, chosen);
+        } catch (const Error& error) {
+            if (!topics.empty() || error.name() != "busy" || wait_ms(end) == 0) throw;
+            if (is_first) std::fprintf(stderr, "hearsay: waiting: %s\n", error.what());
+            std::this_thread::sleep_for(Milliseconds(Reconnect::kPauseMs));
+        }
+    }
+}
+
 void add_group_options(CLI::App& verb, SubscribeOptions& options) {
     const auto add_kind = [&](const char* name, auto& value, const char* help) {
         return verb.add_option(name, value, help)
@@ -321,6 +359,18 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
         ->type_name("N");
     add_duration(verb, "--confirm-timeout", options.confirm_timeout,
                  "Redeliver the jobs of a hung worker after this time (30s)");
+    add_duration(verb, "--grace", options.grace,
+                 "If this host vanishes, its jobs start elsewhere only after this time (0s)")
+        ->needs("--queue");
+    add_duration(verb, "--cut-off-wait", options.cut_off_wait,
+                 "If this host is suddenly alone, leave the shared backlog for this time (0s)")
+        ->type_name("DURATION|forever")
+        ->needs("--queue");
+    verb.add_option("--final-exit-code", options.final_exit_code,
+                    "A job whose command exits with this code fails without another attempt")
+        ->check(CLI::Range(1, 255))
+        ->type_name("N")
+        ->needs("--exec");
 }
 
 void check(const SubscribeOptions& options) {
@@ -328,7 +378,9 @@ void check(const SubscribeOptions& options) {
     if (!options.once.empty() && !duties::is_duty_name(options.once))
         throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
     if (options.is_worker())
-        group_options(options);
+        worker_options(options);
+    else if (options.final_exit_code != 0)
+        throw CLI::RequiresError("--final-exit-code", "--group or --queue");
     else if (options.attempts != 0 || !options.confirm_timeout.empty())
         throw CLI::RequiresError(options.attempts != 0 ? "--attempts" : "--confirm-timeout",
                                  "--group or --queue");
@@ -346,9 +398,9 @@ void check(const SubscribeOptions& options) {
 void add_subscribe(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SubscribeOptions>();
     CLI::App& verb = *app.add_subcommand("subscribe", "Print messages as they arrive");
-    verb.add_option("TOPIC", options->topics,
-                    "Topics; * matches any characters, ? matches one (quote them)")
-        ->required();
+    verb.add_option(
+        "TOPIC", options->topics,
+        "Topics; * matches any characters, ? matches one (quote them); optional with --queue");
     add_stream_options(verb, *options);
     CLI::Option* const raw =
         verb.add_flag("--raw", options->is_raw, "Print only the payloads, unchanged");
@@ -366,6 +418,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
                   "a restart of this command");
     add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
+        if (chosen.topics.empty() && !chosen.queue) throw CLI::RequiredError("TOPIC");
         check(chosen);
         const hearsay_subscribe_options how = subscribe_options(chosen);
         Visit visit(globals);
@@ -374,7 +427,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
         visit.use([&](Client& client) {
             if (chosen.queue)
-                client.join_queue(*chosen.queue, topics, group_options(chosen));
+                join_when_known(client, topics, chosen);
             else if (chosen.group)
                 client.join_group(*chosen.group, topics, group_options(chosen));
             else if (chosen.follows())

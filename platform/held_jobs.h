@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "client/hearsay.hpp"
@@ -15,33 +16,42 @@ class HeldJobs {
 public:
     using Clock = std::chrono::steady_clock;
     using Warn = std::function<void(const std::string&)>;
-    enum class Outcome { done, failed, not_started };
+    enum class Outcome { done, failed, failed_permanently, not_started };
 
     // `timeout` is the worker's time to confirm.
     HeldJobs(client::Client& client, std::chrono::milliseconds timeout, Warn warn)
-        : client_(client), interval_(timeout / 3), warn_(std::move(warn)) {}
+        : client_(client), timeout_(timeout), warn_(std::move(warn)) {}
 
-    // False: it is held already, and has come again, as after a restart of the daemon.
+    // False: it is held already, and has come again, as after a crash of the daemon.
     bool add(const hearsay_item& job);
+    // Of an item that is no job: notes a cancellation, and warns of anything else.
+    void take_report(const hearsay_item& item);
+    // Whether its command is to be stopped.
+    bool is_cancelled(const std::string& id) const { return cancelled_.contains(id); }
     // `error` says why one has failed. Whoever may look at the queue can read it.
     void end(const std::string& id, Outcome outcome, const std::string& error = "");
     void advance();
     // Until advance() has to be called; -1: no limit.
     int wait_ms() const;
-    bool empty() const { return retry_delays_ms_.empty(); }
+    // A job that has ended while the daemon is away counts until that is back, or for `timeout`.
+    bool empty() const;
 
 private:
+    bool owes_outcomes() const;
+
     client::Client& client_;
-    std::chrono::milliseconds interval_;
+    std::chrono::milliseconds timeout_;
     Warn warn_;
     std::map<std::string, std::uint32_t> retry_delays_ms_;  // by id
     Clock::time_point extend_at_{};
+    std::set<std::string> cancelled_;
+    std::optional<Clock::time_point> give_up_at_;  // on outcomes that no daemon has answered
 };
 
 // The cause of a failed job: how its command has ended, and the last line that it printed.
 std::string job_error_text(const std::string& failure, const std::string& last_line);
 
-// For people: a worker's gap, or the event job_failed or job_expired.
+// For people: a worker's gap, or the event job_failed, job_expired or job_cancelled.
 std::string job_report_text(const hearsay_item& item);
 
 }  // namespace hearsay::platform

@@ -20,7 +20,8 @@ public:
 
     // Joins and leaves as the rules say, and gives each job that has come to `take`.
     void advance(std::list<Rule>& rules, bool may_take, const Take& take);
-    void leave_all();
+    // Whether all have left, and the daemon has heard how their jobs ended.
+    bool empty() const { return workers_.empty(); }
     void add_descriptors(std::vector<pollfd>& descriptors) const;
     int wait_ms() const;
 
@@ -28,10 +29,8 @@ private:
     struct Worker {
         explicit Worker(Rule& its_rule);
 
-        Rule* rule;  // null: it has left, and stays until its job has ended
-        std::string group;
-        std::string queue;  // one of the two is empty
-        std::string topic;
+        Rule* rule;               // null: it has left, and stays until its job has ended
+        config::Handler handler;  // as it was when the worker joined
         client::Client client;
         platform::HeldJobs held;
         std::optional<Clock::time_point> join_at = Clock::now();  // none: it has joined

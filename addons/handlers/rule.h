@@ -28,6 +28,7 @@ struct Event {
 
     bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
     bool is_journalled() const { return !is_question && held_by == nullptr; }
+    bool is_cancelled_job() const { return held_by != nullptr && held_by->is_cancelled(id); }
     // From now, for what must not run twice though this host's clock is days off.
     std::uint64_t remembered_ms() const;
     // The topic on which its sender has published it.
@@ -40,20 +41,20 @@ struct Event {
     std::string publisher;  // its key
     std::string name;       // what that host calls itself
     std::string label;
-    std::string user;  // on that host, by its own account: never a ground for permission
-    std::string file;  // its name, if this says that a shared file is whole
+    std::string user;          // on that host, by its own account: never a ground for permission
+    std::string file;          // its name, if this says that a shared file is whole
     std::uint64_t created_ms;  // Unix time, by its publisher's clock
     std::uint64_t lifetime_ms;
     bool is_own;  // this host has published it
     bool is_question;
     bool is_sealed;
     Clock::time_point arrived = Clock::now();
-    os::Job job;                     // what each command for it is given: `input` is the payload
-    std::set<const Rule*> owed;      // where it waits or runs
-    bool is_open_order = false;      // likewise for an order, which may move between rules
+    os::Job job;                 // what each command for it is given: `input` is the payload
+    std::set<const Rule*> owed;  // where it waits or runs
+    bool is_open_order = false;  // likewise for an order, which may move between rules
     bool is_cancelled = false;   // a question, by its asker
-    bool is_echo = false;            // see LoopWatch
-    bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
+    bool is_echo = false;        // see LoopWatch
+    bool is_followed = false;    // the daemon sends it again unless it hears that it is finished
     // Of a job, which is for one handler. It has failed unless this says otherwise.
     platform::HeldJobs* held_by = nullptr;
     platform::HeldJobs::Outcome outcome = platform::HeldJobs::Outcome::failed;
@@ -95,12 +96,12 @@ struct Rule {
     std::size_t orders_running = 0;  // of `hearsay run`, which run side by side
     std::uint64_t runs = 0;
     std::uint64_t failed = 0;
-    std::uint64_t dropped = 0;  // there was no room for them
-    std::uint64_t cut_off = 0;  // by an end of this program or of the host
+    std::uint64_t dropped = 0;                    // there was no room for them
+    std::uint64_t cut_off = 0;                    // by an end of this program or of the host
     std::optional<Clock::time_point> dropped_at;  // the last time for lack of room
     std::uint64_t denied = 0;
     std::string last_denial;
-    std::string unavailable;  // why permission for the next one cannot be checked; empty: it can
+    std::string unavailable;    // why permission for the next one cannot be checked; empty: it can
     std::string group_problem;  // why it is not in its group or queue; empty: it is
     LastRun last;
     std::set<std::string> warned_words;  // of `from`, for being ambiguous

@@ -514,6 +514,10 @@ void Runner::start(Rule& rule) {
         retry_in(0ms);  // it may be over at once
         return orders_.begin_kept(*event, rule, [this, event] { finish_order(*event); });
     }
+    if (event->is_cancelled_job()) {
+        retry_in(0ms);  // the next one may have come with the daemon's reply
+        return finish(*event, &rule);
+    }
     rule.is_running = true;
     if (event->is_journalled() && event->is_kept())
         journal_.begin_surely(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
@@ -528,14 +532,28 @@ void Runner::start(Rule& rule) {
         if (run->output.is_too_long()) answer(*run, "");
         return true;
     };
-    job.on_end = [this, run](const os::JobEnd& how) { end(*run, how); };
+    if (event->held_by != nullptr) {
+        job.about += " of " + run->name;  // other handlers may run for the same message
+        running_jobs_[job.about] = event;
+    }
+    job.on_end = [this, run, about = job.about](const os::JobEnd& how) {
+        running_jobs_.erase(about);
+        end(*run, how);
+    };
     pool_.start(std::move(job), child_for(rule.handler, rule.handler.run), rule.handler.timeout);
 }
 
 void Runner::end(Run& run, const os::JobEnd& how) {
-    const std::string failure =
-        run.event->is_cancelled && how.is_stopped ? "was cancelled by its asker" : how.failure;
-    if (is_ending_ && how.is_stopped) return;  // the next process finds it cut off
+    std::string failure = how.failure;
+    if (how.is_stopped && run.event->is_cancelled) failure = "was cancelled by its asker";
+    if (how.is_stopped && run.event->is_cancelled_job()) failure = "was cancelled";
+    if (how.is_stopped && is_ending_) {
+        // The next process finds it cut off. A job goes to another worker when this one has gone.
+        if (run.event->held_by == nullptr) return;
+        if (is_hurried_)
+            return os::log_warning(run.name + ": stopped before it had done the job " +
+                                   run.event->job.about);
+    }
     Rule& rule = run.rule;
     system_.note_end(false, run.schedule_before, Clock::now());
     run.output.finish();
@@ -551,6 +569,8 @@ void Runner::end(Run& run, const os::JobEnd& how) {
     if (run.event->is_journalled()) journal_.end(run.event->id, run.name);
     if (failure.empty()) run.event->outcome = platform::HeldJobs::Outcome::done;
     if (!failure.empty()) {
+        if (how.has_exited_with(rule.handler.final_exit_code))
+            run.event->outcome = platform::HeldJobs::Outcome::failed_permanently;
         ++rule.failed;
         run.event->error = platform::job_error_text(failure, run.output.last_line());
         os::log_warning(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
@@ -608,9 +628,7 @@ void Runner::advance(bool may_start) {
     has_news_ |= std::exchange(shown_distrust_, distrust()) != distrust();
     denials_.advance(Clock::now());
     decide_undecided();
-    workers_.advance(rules_, may_start, [this](const std::shared_ptr<Event>& job, Rule& rule) {
-        offer({job, &rule});
-    });
+    advance_workers(may_start);
     orders_.advance();
     has_news_ |= orders_.take_news();
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
@@ -620,6 +638,14 @@ void Runner::advance(bool may_start) {
     if (!may_start) return start_questions();
     for (Rule& rule : rules_)
         if (is_ready(rule) && pool_.has_room()) try_start(rule);
+}
+
+void Runner::advance_workers(bool may_take) {
+    workers_.advance(rules_, may_take, [this](const std::shared_ptr<Event>& job, Rule& rule) {
+        offer({job, &rule});
+    });
+    for (const auto& [about, job] : running_jobs_)
+        if (job->is_cancelled_job()) pool_.stop(about);
 }
 
 // They overtake the messages, which the next process gets again.
@@ -636,49 +662,61 @@ void Runner::start_questions() {
     }
 }
 
-// False: another signal has come.
-bool Runner::drain() try {
+void Runner::drain() {
     responders_.advance(rules_, false);
-    while (responders_.is_draining()) {
+    while (responders_.is_draining() && !is_hurried_) {
         decide_undecided();
         start_questions();
         wait_for_pool();
         responders_.advance(rules_, false);
     }
-    return true;
-} catch (const os::JobPool::Terminated&) {
-    return false;
 }
 
 void Runner::shut_down() {
-    workers_.leave_all();
+    advance_workers(false);
     const bool is_stopping =
         !pool_.is_idle() && (system_.is_stopping_now() || system_.is_going_down(Clock::now()));
     const auto grace_until = Clock::now() + kShutdownGrace;
     if (is_stopping) orders_.note_shutdown();
-    const bool is_patient = drain();
+    drain();
     if (is_stopping) {
-        if (is_patient) wait_for_commands(grace_until);
+        while (!other_commands().empty() && !is_hurried_ && Clock::now() < grace_until)
+            wait_for_pool();
         orders_.note_shutdown();
     }
     is_ending_ = true;
     orders_.set_ending(is_stopping ? "shutdown" : "interrupted");
-    pool_.stop_all();
-    while (!pool_.is_idle()) {
-        wait_for_commands(Clock::time_point::max());
-        pool_.stop_all();
-    }
+    if (is_hurried_) pool_.stop_all();
+    for (const std::string& about : other_commands()) pool_.stop(about);
+    while (!other_commands().empty()) wait_for_pool();
     orders_.advance();
 }
 
-// Or until another signal comes.
-void Runner::wait_for_commands(Clock::time_point until) try {
-    while (!pool_.is_idle() && Clock::now() < until) wait_for_pool();
-} catch (const os::JobPool::Terminated&) {
-    return;
+std::vector<std::string> Runner::other_commands() const {
+    std::vector<std::string> all = pool_.list();
+    std::erase_if(all, [this](const std::string& about) { return running_jobs_.contains(about); });
+    return all;
 }
 
-void Runner::wait_for_pool() {
+void Runner::finish_jobs(Clock::time_point until, const std::function<void()>& meanwhile) {
+    for (Rule& rule : rules_) {
+        rule.bids.reset();
+        rule.is_removed = true;
+        if (rule.handler.is_worker()) weed(rule);  // hands back the job that it has not begun
+    }
+    advance_workers(false);
+    if (!running_jobs_.empty() && !is_hurried_)
+        os::log_info("finishing the running jobs; a second signal stops them");
+    while (!workers_.empty() && !is_hurried_ && Clock::now() < until) {
+        meanwhile();
+        wait_for_pool();
+    }
+    if (!std::exchange(is_hurried_, true)) pool_.stop_all();
+    while (!pool_.is_idle()) wait_for_pool();
+}
+
+// While this program ends. Each further signal takes the commands a step further.
+void Runner::wait_for_pool() try {
     std::vector<pollfd> descriptors;
     pool_.add_descriptors(descriptors);
     const int most_ms = static_cast<int>(kRetryPause.count());
@@ -686,7 +724,11 @@ void Runner::wait_for_pool() {
     poll(descriptors.data(), descriptors.size(),
          pool_ms < 0 ? most_ms : std::min(pool_ms, most_ms));
     pool_.advance();
+    advance_workers(false);
     orders_.advance();
+} catch (const os::JobPool::Terminated&) {
+    is_hurried_ = true;
+    if (is_ending_) pool_.stop_all();
 }
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {

@@ -67,9 +67,11 @@ public:
     // starts only the questions that it has. Throws os::JobPool::Terminated when this program is
     // told to end.
     void advance(bool may_start);
-    // After that: drains, ends all commands, and reports the runs among them as far as the daemon
-    // is there.
+    // After that: drains, ends all commands but those of jobs, and reports the runs among them as
+    // far as the daemon is there.
     void shut_down();
+    // The last call. Running jobs may finish until then, or until another signal comes.
+    void finish_jobs(Clock::time_point until, const std::function<void()>& meanwhile);
 
     void add_descriptors(std::vector<pollfd>& descriptors) const;
     int wait_ms() const;
@@ -129,8 +131,10 @@ private:
     bool waits_for_boot(const Rule& rule, const Event& event);
     void start_questions();
     void cancel(Event& question);
-    bool drain();
-    void wait_for_commands(Clock::time_point until);
+    void advance_workers(bool may_take);
+    void drain();
+    // Of the commands that are not for jobs.
+    std::vector<std::string> other_commands() const;
     void wait_for_pool();
     void retry_in(std::chrono::milliseconds pause);
     void start(Rule& rule);
@@ -147,6 +151,7 @@ private:
     // The messages that are not finished, by id: one may come twice, on two connections.
     std::map<std::string, std::shared_ptr<Event>> open_;
     GroupWorkers workers_;
+    std::map<std::string, std::shared_ptr<Event>> running_jobs_;  // by their `about` in the pool
     Responders responders_;
     Undecided undecided_;
     RefusalLog denials_;
@@ -158,6 +163,7 @@ private:
     Clock::time_point told_drops_{};
     bool has_news_ = true;
     bool is_ending_ = false;
+    bool is_hurried_ = false;  // by a second signal, or the stop timeout
 };
 
 }  // namespace hearsay::handlers

@@ -19,9 +19,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kLookInterval = 2s;     // at files that may have changed
+constexpr auto kLookInterval = 2s;        // at files that may have changed
 constexpr auto kFileLookInterval = 1min;  // for shared files whose notice was lost
-constexpr auto kNewsInterval = 250ms;  // between two writes of the status
+constexpr auto kNewsInterval = 250ms;     // between two writes of the status
 constexpr const char* kReaderName = "handlers";
 
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
@@ -86,8 +86,17 @@ Service::Service(const Places& places, platform::HealthReport& health)
       system_(places.system_root, places.state),
       runner_(client_, journal_, system_, places.state, places.run, places.socket) {}
 
-void Service::run() try { serve(); } catch (const os::JobPool::Terminated&) {
-    runner_.shut_down();
+void Service::run(Duration stop_timeout) {
+    bool is_told_to_end = false;
+    try {
+        serve();
+    } catch (const os::JobPool::Terminated&) {
+        is_told_to_end = true;
+    }
+    const auto until = Clock::now() + stop_timeout;
+    if (is_told_to_end) runner_.shut_down();
+    hearsay_close(client_.get());  // so that `hearsay run` does not wait for this host
+    runner_.finish_jobs(until, [this] { health_.advance(); });
 }
 
 void Service::serve() {

@@ -15,7 +15,7 @@ struct Places {
     std::string handlers;
     std::string state;
     std::string run;
-    std::string socket;  // of the daemon; "": the usual one
+    std::string socket;       // of the daemon; "": the usual one
     std::string system_root;  // see SystemState
 };
 
@@ -28,8 +28,9 @@ class Service {
 public:
     Service(const Places& places, platform::HealthReport& health);
 
-    // Until the program is to be started anew, or is told to end.
-    void run();
+    // Until the program is to be started anew, or is told to end. Running jobs then have
+    // `stop_timeout` to finish.
+    void run(Duration stop_timeout);
 
 private:
     void serve();

@@ -100,22 +100,22 @@ bool ExecPool::add(os::Job job) {
     return true;
 }
 
-void ExecPool::cancel(const std::string& question) {
-    const std::string suffix = " " + question;
+void ExecPool::cancel(const std::string& id, const std::string& failure) {
+    const std::string suffix = " " + id;
     for (os::Job& job : waiting_)
         if (job.about.ends_with(suffix)) job.until = Clock::now();
-    for (auto& [about, is_cancelled] : is_cancelled_) {
+    for (auto& [about, cancellation] : cancellations_) {
         if (!about.ends_with(suffix)) continue;
-        is_cancelled = true;
+        cancellation = failure;
         pool_.stop(about);
     }
 }
 
 void ExecPool::start(os::Job job) {
-    is_cancelled_[job.about] = false;
+    cancellations_[job.about] = "";
     job.on_end = [this, on_end = std::move(job.on_end), about = job.about](os::JobEnd end) {
-        if (is_cancelled_[about] && end.is_stopped) end.failure = "was cancelled by its asker";
-        is_cancelled_.erase(about);
+        if (!cancellations_[about].empty() && end.is_stopped) end.failure = cancellations_[about];
+        cancellations_.erase(about);
         const int error = end.exit ? end.exit->exec_error : 0;
         // Without on_end, which would confirm a message that nothing has run for.
         if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR) {

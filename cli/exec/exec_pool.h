@@ -20,6 +20,7 @@ struct ExecOptions {
     std::vector<std::string> words;
     std::size_t jobs = 4;  // at most so many run at once
     std::chrono::milliseconds timeout{30'000};
+    int final_exit_code = 0;  // by which a worker's command fails its job for good; 0: none
 };
 
 // Promise: add() and advance() never wait, whatever the commands do. What waits is bounded by
@@ -37,8 +38,8 @@ public:
 
     // False: it was dropped. One that still waits at its `until` ends without having run.
     bool add(os::Job job);
-    // Ends the job for the question with this id, as its `until` would.
-    void cancel(const std::string& question);
+    // Ends the job for the question or message with this id, as its `until` would.
+    void cancel(const std::string& id, const std::string& failure = "was cancelled by its asker");
     // Takes leave of what has ended or taken too long, and starts what waits. Throws Stop when this
     // command is told to end, or the program cannot be started at all.
     void advance();
@@ -67,7 +68,7 @@ private:
     int fatal_error_ = 0;  // of exec, if trying again will not help
     std::deque<os::Job> waiting_;
     std::size_t waiting_bytes_ = 0;
-    std::map<std::string, bool> is_cancelled_;  // of those that run, by their `about`
+    std::map<std::string, std::string> cancellations_;  // by `about` of all that run; empty: none
     std::size_t dropped_ = 0;
     std::size_t dropped_told_ = 0;
     std::size_t failed_ = 0;

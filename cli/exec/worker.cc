@@ -26,13 +26,8 @@ bool is_reached(const ListenLimits& limits, std::uint64_t seen) {
     return (limits.count != 0 && seen >= limits.count) || wait_ms(limits.end) == 0;
 }
 
-// The next job that is there. Reports before it are printed.
-std::optional<hearsay_item> next_job(Visit& visit) {
-    while (const auto item = visit.use([](Client& client) { return client.next(0); })) {
-        if (item->kind == HEARSAY_MESSAGE) return item;
-        tell_of_job(platform::job_report_text(*item));
-    }
-    return std::nullopt;
+std::optional<hearsay_item> next_item(Visit& visit) {
+    return visit.use([](Client& client) { return client.next(0); });
 }
 
 void leave_group(Visit& visit) {
@@ -64,7 +59,7 @@ private:
 
 // A queue keeps why a job has failed. What a command says of a sealed job may repeat its text, and
 // stays on this host.
-os::Job command_for(const hearsay_item& item, HeldJobs& held) {
+os::Job command_for(const hearsay_item& item, HeldJobs& held, int final_exit_code) {
     os::Job job = platform::job_for_message(item);
     const auto said = std::make_shared<LastLine>();
     if (!text_at(item.line, "queue").empty() && !flag_at(item.line, "sealed"))
@@ -73,9 +68,10 @@ os::Job command_for(const hearsay_item& item, HeldJobs& held) {
             said->take(text);
             return true;
         };
-    job.on_end = [&held, id = std::string(item.id), said](const os::JobEnd& end) {
+    job.on_end = [&held, id = std::string(item.id), said, final_exit_code](const os::JobEnd& end) {
         using enum HeldJobs::Outcome;
-        held.end(id, end.failure.empty() ? done : failed,
+        const auto failure = end.has_exited_with(final_exit_code) ? failed_permanently : failed;
+        held.end(id, end.failure.empty() ? done : failure,
                  platform::job_error_text(end.failure, printable(said->text())));
     };
     return job;
@@ -87,6 +83,7 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
                   std::chrono::milliseconds confirm_timeout) {
     Client& client = visit.client();
     HeldJobs held(client, confirm_timeout, tell_of_job);
+    const int final_exit_code = options.final_exit_code;
     ExecPool pool(std::move(options));
     std::uint64_t seen = 0;
     bool has_left = false;
@@ -102,16 +99,19 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
         }
         if ((is_signalled || is_reached(limits, seen)) && !std::exchange(has_left, true))
             leave_group(visit);
-        if (has_left && pool.is_idle()) break;
         held.advance();
-        if (const auto item = next_job(visit)) {
-            if (!held.add(*item)) continue;
+        const auto item = next_item(visit);
+        if (!item) {
+            if (has_left && pool.is_idle() && held.empty()) break;
+            wait_beside(pool, client, earlier(held.wait_ms(), has_left ? -1 : wait_ms(limits.end)));
+        } else if (const std::string id = item->id; item->kind != HEARSAY_MESSAGE) {
+            held.take_report(*item);
+            if (held.is_cancelled(id)) pool.cancel(id, "was cancelled");
+        } else if (held.add(*item)) {
             ++seen;
-            const std::string id = item->id;
-            if (!pool.add(command_for(*item, held))) held.end(id, HeldJobs::Outcome::not_started);
-            continue;
+            if (!pool.add(command_for(*item, held, final_exit_code)))
+                held.end(id, HeldJobs::Outcome::not_started);
         }
-        wait_beside(pool, client, earlier(held.wait_ms(), has_left ? -1 : wait_ms(limits.end)));
     }
     pool.finish();
     if (is_signalled) return;
@@ -132,9 +132,13 @@ void show_jobs(Visit& visit, const ListenLimits& limits,
         if (const auto id = std::exchange(shown, std::nullopt))
             visit.use([&](Client& client) { client.confirm(*id); });
         if (is_over) break;
-        const auto item = next_job(visit);
+        const auto item = next_item(visit);
         if (!item) {
             wait_for_daemon(visit.client(), earlier(wait_ms(limits.end), kSignalLookMs));
+            continue;
+        }
+        if (item->kind != HEARSAY_MESSAGE) {
+            tell_of_job(platform::job_report_text(*item));
             continue;
         }
         show(*item);

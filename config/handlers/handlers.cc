@@ -21,9 +21,9 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 12> kHandlerKeys{"topic",   "from",   "run",   "user",
-                                                        "timeout", "answer", "again", "once",
-                                                        "file",    "sealed", "group", "queue"};
+constexpr std::array<std::string_view, 15> kHandlerKeys{
+    "topic", "from",   "run",   "user",  "timeout", "answer",       "again",          "once",
+    "file",  "sealed", "group", "queue", "grace",   "cut_off_wait", "final_exit_code"};
 constexpr std::size_t kTopicMax = 255;
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
 
@@ -172,12 +172,20 @@ private:
                        " cannot be combined with file, answer or once");
         if (!handler.group.empty() && !handler.queue.empty())
             report(table.line, table.column, "on", "queue cannot be combined with group");
+        for (const Value& value : table.items) {
+            if (handler.queue.empty() && (value.name == "grace" || value.name == "cut_off_wait"))
+                refuse(value, "this needs queue");
+            if (!handler.is_worker() && value.name == "final_exit_code")
+                refuse(value, "this needs queue or group");
+        }
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
                 report(table.line, table.column, "on",
                        "file cannot be combined with topic, answer or once");
             handler.topic = api::kWholeFileTopic;
         }
+        handler.names_only_queue = !handler.queue.empty() && handler.topic.empty();
+        if (handler.names_only_queue) handler.topic = "*";
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;
         const std::pair<std::string_view, bool> needed[] = {{"topic", handler.topic.empty()},
@@ -231,7 +239,16 @@ private:
             if (!handler.run.empty() && !handler.run[0].starts_with('/'))
                 refuse(value, path_hint(handler.run[0]));
         } else if (key == "timeout") {
-            take_timeout(value, handler.timeout);
+            take_duration(value, handler.timeout, std::chrono::seconds(1), kTimeoutMax);
+        } else if (key == "cut_off_wait" && is_forever(value.text)) {
+            handler.cut_off_wait = Duration::max();
+        } else if (key == "grace" || key == "cut_off_wait") {
+            take_duration(value, key == "grace" ? handler.grace : handler.cut_off_wait, {},
+                          kLeaseTimeMax);
+        } else if (key == "final_exit_code") {
+            if (value.type != ValueType::integer || value.integer < 1 || value.integer > 255)
+                return refuse(value, "expected 1 to 255 without quotes, found " + describe(value));
+            handler.final_exit_code = static_cast<int>(value.integer);
         } else if (key == "answer") {
             take_flag(value, handler.answer);
         } else if (key == "again") {
@@ -278,16 +295,17 @@ private:
             flag = value.flag;
     }
 
-    void take_timeout(const Value& value, Duration& timeout) {
+    void take_duration(const Value& value, Duration& duration, Duration least, Duration most) {
         const auto parsed = parse_duration(value.text);
         if (value.type != ValueType::string || !parsed)
             return refuse(value, "expected a duration in quotes, as \"30s\" or \"5min\"");
-        if (*parsed < std::chrono::seconds(1) || *parsed > kTimeoutMax)
-            return refuse(value, in_quotes(value.text) + " is out of range; 1s to 1d");
-        timeout = *parsed;
+        if (*parsed < least || *parsed > most)
+            return refuse(value, in_quotes(value.text) + " is out of range; " +
+                                     format_duration(least) + " to " + format_duration(most));
+        duration = *parsed;
         if (const std::string doubt = duration_doubt(value.text); !doubt.empty())
             result_.doubts.push_back(
-                {result_.file, value.line, value.column, table_ + ".timeout", doubt});
+                {result_.file, value.line, value.column, table_ + "." + value.name, doubt});
     }
 
     void note_dead(const Value& value, std::string what) {
@@ -308,6 +326,8 @@ private:
 };
 
 }  // namespace
+
+bool is_forever(std::string_view text) { return small_letters(trimmed(text)) == "forever"; }
 
 bool is_key_word(std::string_view word) {
     return word.size() >= 16 && word.size() <= 52 &&

@@ -28,6 +28,10 @@ struct Handler {
     bool sealed = false;        // it refuses what was sent in plain text
     std::string group = {};     // it is a worker of this queue group
     std::string queue = {};     // or of this durable queue
+    bool names_only_queue = false;  // it takes the queue as it is, and its `topic` is "*"
+    Duration grace = {};
+    Duration cut_off_wait = {};  // Duration::max(): for ever
+    int final_exit_code = 0;     // by which its command fails a job for good; 0: none
 
     bool is_worker() const { return !group.empty() || !queue.empty(); }
     bool operator==(const Handler&) const = default;
@@ -46,6 +50,10 @@ struct HandlerFile {
     // Both kinds.
     std::vector<Problem> mistakes() const;
 };
+
+// The daemon's most for a worker's grace and cut-off wait. The latter can also be "forever".
+inline constexpr Duration kLeaseTimeMax = std::chrono::days(30);
+bool is_forever(std::string_view text);
 
 // Whether it can be the key of a host, or as much of one as `hearsay members` shows, or more.
 bool is_key_word(std::string_view word);

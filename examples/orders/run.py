@@ -46,6 +46,9 @@ def main(stack: contextlib.ExitStack, seconds: float) -> None:
     signal.signal(signal.SIGALRM, lambda *_: sys.exit("the example has not finished within a minute"))
     signal.alarm(60)
     for host, command in zip(hosts, (["node", "worker.js"], [sys.executable, "worker.py"], [service])):
+        with hearsay.Client(host.path) as client:
+            while host is not hosts[0] and not client.queues():  # until it has heard of the queue of worker.js
+                time.sleep(0.01)
         environment = {**os.environ, "HEARSAY_SOCKET": host.path, "PYTHONPATH": MODULE}
         program = stack.enter_context(subprocess.Popen(command, cwd=HERE, env=environment, stdout=writing))
         stack.callback(program.terminate)

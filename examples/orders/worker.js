@@ -20,7 +20,8 @@ async function ship(job) {
 async function main() {
   const client = await connect();
   const responder = await client.answer("price", price);
-  const worker = await client.queues.work("shipping", "orders/*", ship);
+  await client.queues.create("shipping", "orders/*"); // harmless if it exists
+  const worker = await client.queues.work("shipping", ship);
   process.once("SIGTERM", () => Promise.all([responder.drain(), worker.drain()]).then(() => client.close()));
   console.log("node is ready");
 }

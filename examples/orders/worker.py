@@ -14,7 +14,7 @@ def ship(job: hearsay.Job) -> None:
     print(line, end="", flush=True)
 
 
-with hearsay.jobs("orders/*", queue="shipping") as jobs:
+with hearsay.jobs(queue="shipping") as jobs:
     signal.signal(signal.SIGTERM, lambda *_: jobs.drain())
     print("python is ready", flush=True)
     jobs.run(ship)

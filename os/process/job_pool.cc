@@ -85,6 +85,12 @@ void JobPool::stop(const std::string& about) {
         if (running.about == about && !running.is_stopped) escalate(running);
 }
 
+std::vector<std::string> JobPool::list() const {
+    std::vector<std::string> all;
+    for (const Running& running : running_) all.push_back(running.about);
+    return all;
+}
+
 std::vector<Descendant> JobPool::processes_of(const std::string& about) const {
     const auto found = std::ranges::find(running_, about, &Running::about);
     return found == running_.end() ? std::vector<Descendant>() : found->child->processes();

@@ -15,6 +15,8 @@ struct JobEnd {
     std::string failure;                 // for people; empty: it succeeded
     std::optional<ChildExit> exit = {};  // none: it was stopped, or never started
     bool is_stopped = false;             // by its time limit or by stop()
+
+    bool has_exited_with(int code) const { return exit && exit->signal == 0 && exit->code == code; }
 };
 
 struct Job {
@@ -60,6 +62,8 @@ public:
     // The caller checks has_room().
     void start(Job job, ChildOptions options, Clock::duration timeout);
     void stop(const std::string& about);
+    // The `about` of each that runs.
+    std::vector<std::string> list() const;
     std::vector<Descendant> processes_of(const std::string& about) const;
     // A second call kills them.
     void stop_all();

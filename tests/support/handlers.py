@@ -59,11 +59,11 @@ class Handlers:
         new.write_text(text)
         new.replace(self.files / f"{name}.toml")
 
-    def begin(self):
+    def begin(self, *options):
         with (self.daemon.folder / "handlers.log").open("a") as log:
             self.process = subprocess.Popen(
                 [PROGRAM, "--handlers", str(self.files), "--state", str(self.daemon.folder / "runs"),
-                 "--run", str(self.daemon.folder / "run"), "--socket", self.socket],
+                 "--run", str(self.daemon.folder / "run"), "--socket", self.socket, *options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env={**os.environ, "HEARSAY_SYSTEM_ROOT": str(self.system)})
 
