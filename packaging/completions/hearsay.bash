@@ -30,7 +30,7 @@ _hearsay()
             return
             ;;
         --timeout | --interval | --exec-timeout | --confirm-timeout | --drain-timeout | --since | --for | \
-            --pause | --wait-timeout | --delay)
+            --pause | --wait-timeout | --grace | --cut-off-wait | --delay)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -52,7 +52,7 @@ _hearsay()
             ;;
         --create | --tag | --allow-run | --allow-files) return ;;
         --at-once | --max-failures | --wait-healthy | --chdir | --env | --needs | --results | --stop) return ;;
-        --count | --members | --exec-jobs | --group | --attempts | --header)
+        --count | --members | --exec-jobs | --group | --attempts | --final-exit-code | --header)
             return
             ;;
         --job-id | --copies | --limit | --max-jobs | --max-bytes) return ;;
@@ -126,6 +126,7 @@ _hearsay()
             ;;
         subscribe)
             choices="$streams --raw --lines --since --ordered --follow --queue --group --attempts --confirm-timeout
+                --final-exit-code --grace --cut-off-wait
                 $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             [[ $prev != --queue ]] || choices=$(hearsay complete queues "${socket[@]}" 2>/dev/null)
             ;;

@@ -150,6 +150,9 @@ complete -c hearsay -n '__hearsay_verb_is subscribe' -l follow -d 'Outlive the d
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l queue -x -a '(__hearsay_ask queues)' -d 'Work on this durable queue'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l group -x -d 'Each message goes to one worker of this queue group'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l attempts -x -d 'Give up on a job after this many attempts'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l final-exit-code -x -d 'A job whose command exits so gets no other attempt'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l grace -x -a '30s 5min' -d 'If this host vanishes, its jobs start elsewhere only then'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l cut-off-wait -x -a '5min forever' -d 'If this host is suddenly alone, leave the backlog so long'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l confirm-timeout -x -a '5s 30s 5min' -d 'The jobs of a worker that hangs go to others then'
 for verb in publish ask answer
     complete -c hearsay -n "__hearsay_verb_is $verb" -l header -x -d 'Send this NAME=VALUE with it'

@@ -160,10 +160,12 @@ class Verbs(HandlersCase):
 class Readme(Typed):
     def test_its_first_commands_lose_no_job_that_waits_beyond_the_lifetime_of_messages(self):
         a, b = self.network_of("a", "b", config='[flood]\nlifetime = "1s"\n')
-        work, publish = next(text for language, text in blocks("README.md", "hearsay") if language == "sh").splitlines()
+        lines = next(text for language, text in blocks("README.md", "hearsay") if language == "sh")
+        create, work, publish = lines.splitlines()
         script = b.folder / "resize"
         script.write_text("#!/bin/sh\nsleep 0.5; echo $HEARSAY_ID >> done\n")
         script.chmod(0o755)
+        self.finish(b, self.type(b, create), create)
         self.type(b, work)
         eventually(lambda: queue_of(a).get("workers") == 1, "the worker")
         self.finish(a, self.type(a, f"set -e; for n in $(seq 24); do\n{publish}\ndone"), publish)
