@@ -21,10 +21,24 @@ struct QueueRecord {
     std::uint64_t term = 0;    // rises with every change of the holders
     bool is_named = false;
     Texts holders = {};  // how their keys begin
-    // Holders that were all replaced at once, so that their jobs are out of reach.
+    // Hosts with jobs that the other holders lack: holders that were all replaced at once, or the
+    // last living one until it has filled another.
     Texts stranded = {};
 
+    // Hosts that run 0.4.0 drop the rest, so in each part the default loses every merge.
+    std::uint64_t topics_version = 0;  // 0: they were never set, so workers may add patterns
+    // Patterns that were removed. A publisher may have accepted jobs before it heard of that.
+    Texts former_topics = {};
+    std::uint64_t attempts_version = 0;
+    std::uint64_t attempts = 0;  // 0: each worker has its own limit
+    std::uint64_t expiry_version = 0;
+    Duration expires{};         // 0: never
+    std::uint64_t expired = 0;  // equal to `deleted` if no operator has asked for that deletion
+    std::uint64_t pauses = 0;   // counts pauses and resumptions
+    std::uint64_t cancelled = 0;
+
     bool exists() const { return created > deleted; }
+    bool is_paused() const { return pauses % 2 == 1; }
     bool operator==(const QueueRecord&) const = default;
 
     static void fields(auto& field, auto& self) {
@@ -39,6 +53,15 @@ struct QueueRecord {
         field.sparse("named", self.is_named);
         field.sparse("holders", self.holders);
         field.sparse("stranded", self.stranded);
+        field.sparse("set", self.topics_version);
+        field.sparse("former", self.former_topics);
+        field.sparse("retries", self.attempts_version);
+        field.sparse("attempts", self.attempts);
+        field.sparse("expiry", self.expiry_version);
+        field.sparse("expires", self.expires);
+        field.sparse("expired", self.expired);
+        field.sparse("pauses", self.pauses);
+        field.sparse("cancelled", self.cancelled);
     }
 };
 
@@ -58,18 +81,31 @@ struct QueueValue {
     }
 };
 
-// A holder's value under that key and kStateSuffix.
+// Behind the key of a queue: the value in which a host names the banned hosts whose jobs may run.
+inline constexpr std::string_view kReleasedSuffix = "/released";
+
+// A holder's value under the key of its queue and kStateSuffix.
 struct HolderState {
     QueueCounts counts;
     bool is_filling = false;
     bool is_failing = false;  // it stores nothing new
     std::string problem = {};
+    bool is_stalled = false;  // it is failing, as a transaction does not end
+    bool is_broken = false;   // it is failing, and cannot be read either
+    std::uint64_t running = 0;
+    std::uint64_t refused_size = 0;                // of the last job that the queue had no room for
+    std::optional<std::uint64_t> open_bytes = {};  // without the done jobs in its batches
 
     static void fields(auto& field, auto& self) {
         field.required("counts", self.counts);
         field.sparse("filling", self.is_filling);
         field.sparse("failing", self.is_failing);
         field.sparse("problem", self.problem);
+        field.sparse("stalled", self.is_stalled);
+        field.sparse("broken", self.is_broken);
+        field.sparse("running", self.running);
+        field.sparse("refused", self.refused_size);
+        field.sparse("open_bytes", self.open_bytes);
     }
 };
 

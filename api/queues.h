@@ -65,6 +65,17 @@ struct Queue {
     std::string problem = {};  // of this host's database, whether or not it is a holder
     // Workers of this host that fail every job while others succeed.
     std::uint64_t broken_here = 0;
+    std::uint64_t running = 0;    // these are among the waiting or delayed jobs of `counts`
+    std::uint64_t cancelled = 0;  // and these among the done ones
+    // The living holders that have all jobs, and how many there should be.
+    std::uint64_t copies = 0;
+    std::uint64_t copies_wanted = 0;
+    bool is_paused = false;
+    bool has_fixed_topics = false;  // they were set, so no worker adds any
+    std::uint64_t attempts = 0;     // 0: each worker has its own limit
+    Duration expires{};             // 0: never
+    // Why the workers of this host leave the backlog alone for now.
+    std::string withheld_here = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -82,6 +93,15 @@ struct Queue {
         field.required("only_here", self.only_here);
         field.sparse("problem", self.problem);
         field.sparse("broken_here", self.broken_here);
+        field.defaulted("running", self.running);
+        field.defaulted("cancelled", self.cancelled);
+        field.defaulted("copies", self.copies);
+        field.defaulted("copies_wanted", self.copies_wanted);
+        field.sparse("paused", self.is_paused);
+        field.sparse("fixed_topics", self.has_fixed_topics);
+        field.sparse("attempts", self.attempts);
+        field.sparse("expires", self.expires);
+        field.sparse("withheld_here", self.withheld_here);
         field.source(self.json);
     }
 };
@@ -89,8 +109,8 @@ struct Queue {
 struct Queues {
     static constexpr const char* kOperation = "queues";
 
-    std::vector<Queue> queues;  // by name
-    bool is_retired = false;    // this host: see `queue.retire`
+    std::vector<Queue> queues;             // by name
+    bool is_retired = false;               // this host: see `queue.retire`
     std::optional<bool> is_complete = {};  // none: the daemon is too old to say
     std::string json = {};
 
@@ -99,6 +119,20 @@ struct Queues {
         field.sparse("complete", self.is_complete);
         field.required("retired", self.is_retired);
         field.source(self.json);
+    }
+};
+
+// Who is running a job.
+struct QueueLease {
+    std::string host;  // its label
+    // A host that runs 0.4.0 tells neither of these.
+    std::string worker;
+    std::uint64_t since_ms = 0;
+
+    static void fields(auto& field, auto& self) {
+        field.required("host", self.host);
+        field.required("worker", self.worker);
+        field.required("since_ms", self.since_ms);
     }
 };
 
@@ -115,6 +149,7 @@ struct QueueJob {
     // Only if one job was asked for. The payload is null if this user or host may not read it.
     Entries<std::string> headers = {};
     Base64 payload_base64 = {};
+    std::optional<QueueLease> lease = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -129,6 +164,7 @@ struct QueueJob {
         field.sparse("error", self.error);
         field.sparse("headers", self.headers);
         field.sparse("payload_base64", self.payload_base64);
+        field.sparse("lease", self.lease);
         field.source(self.json);
     }
 };

@@ -5,6 +5,7 @@
 
 #include "api/status.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
@@ -14,6 +15,7 @@ namespace {
 
 struct CheckOptions {
     int members = 0;
+    bool needs_copies = false;
     bool is_json = false;
 };
 
@@ -48,6 +50,17 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
     return {Verdict::ok, std::to_string(alive) +
                              (alive == 1 ? " member alive, " : " members alive, ") +
                              std::to_string(links) + (links == 1 ? " link" : " links")};
+}
+
+// What is unknown does not pass, as somebody is about to switch a host off.
+std::optional<Conclusion> judge_copies(const api::Status& status) {
+    if (!status.sync) return Conclusion{Verdict::unknown, "the daemon is too old for --copies"};
+    if (!status.is_synced()) return Conclusion{Verdict::unknown, kNotSynced};
+    for (const api::Queue& queue : status.queues)
+        if (queue.copies < queue.copies_wanted)
+            return Conclusion{Verdict::warning,
+                              "the queue " + printable(queue.name) + " has too few copies"};
+    return std::nullopt;
 }
 
 // A sentence for each finding that does not change the verdict.
@@ -105,7 +118,10 @@ void check_host(const Globals& globals, const CheckOptions& options) {
         conclude({is_down ? Verdict::critical : Verdict::unknown, sentence_of(stop)}, nullptr,
                  options.is_json);
     }
-    conclude(conclusion_of(status, options.members), &status, options.is_json);
+    Conclusion found = conclusion_of(status, options.members);
+    if (options.needs_copies && found.verdict == Verdict::ok)
+        found = judge_copies(status).value_or(found);
+    conclude(found, &status, options.is_json);
 }
 
 }  // namespace
@@ -125,6 +141,8 @@ void add_check(CLI::App& app, Globals& globals) {
     verb.add_option("--members", options->members, "Critical if fewer members than this are alive")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
+    verb.add_flag("--copies", options->needs_copies,
+                  "Warning if the jobs of a queue have fewer copies than wanted");
     add_json_flag(verb, options->is_json);
     verb.footer("");  // the exit codes of the other verbs are not this one's
     on_run(verb, options, [&globals](const CheckOptions& chosen) { check_host(globals, chosen); });

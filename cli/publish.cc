@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "api/json/reader.h"
+#include "api/status.h"
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/lines.h"
@@ -40,6 +41,7 @@ struct PublishOptions {
     std::string lifetime;
     std::string delay;
     std::optional<std::string> job_id;
+    std::optional<std::string> queue;
     std::uint32_t copies = 0;
     bool is_sealed = false;
     bool is_lines = false;
@@ -112,6 +114,13 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
         sent["queues"] = texts_in(json_member(client.get()->reply, "queues"));
         sent["copies"] = client.copies();
     }
+    if (is_job && client.is_duplicate()) {
+        sent["duplicate"] = true;
+        if (!options.is_json)
+            advise(
+                "hearsay: dropped as a duplicate: a job with this id is open, has failed or was "
+                "done lately\n");
+    }
     const bool is_kept = is_to_be_kept(options) && !is_job;
     if (options.to.empty() && !is_kept) return;
     const Reach reach = reach_of(client);
@@ -130,6 +139,8 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
 // Returns the id of the message.
 std::string publish_alone(Client& client, const PublishOptions& options, const std::string& topic,
                           std::string_view payload) {
+    if (options.queue)
+        return client.enqueue(*options.queue, topic, payload, job_options(options), options.to);
     if (options.needs_queue())
         return client.publish_job(topic, payload, job_options(options), options.to);
     if (options.to.empty()) return client.publish(topic, payload, publish_options(options));
@@ -157,6 +168,17 @@ bool is_worth_retry(const Client& client, const PublishOptions& options) {
     return !options.is_no_wait && client.last_code() == "busy" && !client.slowed().empty();
 }
 
+// A host that has just started or joined may be about to hear of the queue. The daemon bounds that.
+void await_queue(Visit& visit, const PublishOptions& options) {
+    if (!options.queue || options.is_no_wait) return;
+    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs))) {
+        const auto status = visit.ask<api::Status>();
+        if (!status.sync || status.sync->values >= api::SyncStage::isolated ||
+            std::ranges::count(status.queues, *options.queue, &api::Queue::name) > 0)
+            return;
+    }
+}
+
 void publish_one(const Globals& globals, const PublishOptions& options) {
     const std::string payload = payload_of(options);
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
@@ -165,6 +187,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     set_headers(visit, options.headers);
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
+    await_queue(visit, options);
     Json sent{{"schema", 1}};
     sent["message"] = visit.use([&](Client& client) {
         const std::string topic = typed_text(options.topic);
@@ -205,6 +228,8 @@ private:
 // Returns how many were accepted.
 std::size_t publish_together(Client& client, const PublishOptions& options,
                              const std::vector<std::string>& lines) {
+    if (options.to.empty() && options.queue)
+        return client.enqueue_many(*options.queue, options.topic, lines, job_options(options));
     if (options.to.empty() && options.needs_queue())
         return client.publish_jobs(options.topic, lines, job_options(options));
     if (options.to.empty())
@@ -257,7 +282,8 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
 bool ends_lines(const std::string& code) {
     return code == "no_network" || code == "no_such_member" || code == "kept_share_full" ||
            code == "kept_full" || code == "bad_recipient" || code == "unknown_op" ||
-           code == "bad_headers" || code == "no_queue" || is_denial(code);
+           code == "bad_headers" || code == "no_queue" || code == "no_such_queue" ||
+           is_denial(code);
 }
 
 // Lines go out as they come, those that came together in one request.
@@ -268,6 +294,7 @@ void publish_lines(const Globals& globals, PublishOptions options) {
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     // A host that gets the role while the stream runs is no recipient.
     if (options.is_sealed) options.to = keys_of(recipients);
+    await_queue(visit, options);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;
@@ -330,6 +357,8 @@ void add_publish(CLI::App& app, Globals& globals) {
     add_header_option(verb, options->headers);
     add_duration(verb, "--lifetime", options->lifetime,
                  "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
+    verb.add_option("--queue", options->queue, "Fail unless this durable queue stores the job")
+        ->type_name("NAME");
     add_duration(verb, "--delay", options->delay,
                  "For a durable queue: no worker gets the job before this time has passed");
     verb.add_option("--job-id", options->job_id,

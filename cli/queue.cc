@@ -25,6 +25,11 @@ struct QueueOptions : QueueView {
     std::string since;
     std::uint64_t max_jobs = 0;
     std::optional<std::string> max_bytes;
+    std::optional<std::uint64_t> attempts;
+    std::string expires;
+    std::string publisher;
+    bool is_now = false;
+    bool stops = false;
     bool is_sure = false;
     bool is_undo = false;
     std::string timeout;
@@ -34,16 +39,48 @@ std::string jobs_text(std::uint64_t count) {
     return std::to_string(count) + (count == 1 ? " job" : " jobs");
 }
 
-void tell_count(const QueueOptions& options, std::uint64_t count, const char* done) {
-    if (options.is_json) return print_json({{"count", count}});
-    std::printf("%s %s.\n", done, jobs_text(count).c_str());
+struct ChangedJobs {
+    std::uint64_t count = 0;
+    std::uint64_t running = 0;  // among them
+    std::uint64_t delayed = 0;  // that a retry has left alone
+
+    void add(const Json& reply) {
+        count += reply.value("count", std::uint64_t{0});
+        running += reply.value("running", std::uint64_t{0});
+        delayed += reply.value("delayed", std::uint64_t{0});
+    }
+};
+
+// Scripts read standard output, so it keeps its one line.
+void tell_changed(const QueueOptions& options, const ChangedJobs& changed, const char* done) {
+    if (options.is_json) {
+        Json told{{"count", changed.count}};
+        if (changed.running > 0) told["running"] = changed.running;
+        if (changed.delayed > 0) told["delayed"] = changed.delayed;
+        return print_json(told);
+    }
+    std::printf("%s %s.\n", done, jobs_text(changed.count).c_str());
+    std::fflush(stdout);
+    const std::string name = printable(options.queue);
+    if (changed.running > 0)
+        advise(jobs_text(changed.running) + " had started, and " +
+               (options.stops
+                    ? "the workers are told to stop.\n"
+                    : "will run on; `hearsay queue cancel " + name + " --stop ID` ends that.\n"));
+    if (changed.delayed > 0)
+        advise(jobs_text(changed.delayed) +
+               " will be tried again after a pause; `hearsay queue retry " + name +
+               " --now` skips it.\n");
 }
 
-void create_queue(const Globals& globals, const QueueOptions& options) {
+Json settings_of(const QueueOptions& options) {
     Json request{{"queue", options.queue}};
     if (!options.topics.empty()) request["topics"] = options.topics;
-    if (!options.since.empty())
-        request["since"] = seconds_in(ago_argument("--since", options.since));
+    if (options.attempts) request["attempts"] = *options.attempts;
+    if (!options.expires.empty())
+        request["expires"] = seconds_in(options.expires == "never"
+                                            ? Milliseconds{}
+                                            : duration_argument("--expires", options.expires));
     if (options.max_jobs != 0) request["max_jobs"] = options.max_jobs;
     if (options.max_bytes) {
         const auto bytes = config::parse_size(*options.max_bytes);
@@ -52,10 +89,49 @@ void create_queue(const Globals& globals, const QueueOptions& options) {
                 "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
         request["max_bytes"] = *bytes;
     }
+    return request;
+}
+
+void create_queue(const Globals& globals, const QueueOptions& options) {
+    Json request = settings_of(options);
+    if (!options.since.empty())
+        request["since"] = seconds_in(ago_argument("--since", options.since));
     if (!options.holders.empty() || options.has_automatic_holders)
         request["holders"] = options.holders;
     const Json reply = Visit(globals).ask("queue.create", request);
     if (options.is_json) print_json(reply);
+}
+
+void set_queue(const Globals& globals, const QueueOptions& options) {
+    const Json request = settings_of(options);
+    if (request.size() == 1)
+        throw Stop{
+            kExitUsage,
+            "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes or --expires"};
+    const Json reply = Visit(globals).ask("queue.set", request);
+    if (options.is_json) print_json(reply);
+}
+
+void pause_queue(const Globals& globals, const QueueOptions& options) {
+    Visit(globals).ask("queue.pause", {{"queue", options.queue}});
+    if (options.is_json) return print_json({{"paused", true}});
+    std::puts("Paused. Running jobs finish, and new ones wait.");
+}
+
+void resume_queue(const Globals& globals, const QueueOptions& options) {
+    Visit(globals).ask("queue.resume", {{"queue", options.queue}});
+    if (options.is_json) return print_json({{"paused", false}});
+    std::puts("Resumed.");
+}
+
+void release_jobs(const Globals& globals, const QueueOptions& options) {
+    const Json reply = Visit(globals).ask(
+        "queue.release", {{"queue", options.queue}, {"member", options.publisher}});
+    if (options.is_json) return print_json(reply);
+    std::printf(
+        "Its jobs will run when they are due. For those that have failed already: `hearsay queue "
+        "retry %s`.\n",
+        printable(options.queue).c_str());
 }
 
 // A holder is asked, as the counts of `queues` are up to two seconds old. If none answers, nobody
@@ -89,18 +165,24 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     Visit visit(globals);
     Json request{{"queue", options.queue}};
-    std::uint64_t count = 0;
+    if (options.is_now) request["now"] = true;
+    if (options.stops) request["stop"] = true;
+    ChangedJobs changed;
     auto next = ids.begin();
     do {
         const auto first = next;
         next += std::min<std::ptrdiff_t>(kJobIdsPerRequest, ids.end() - next);
         if (!ids.empty()) request["messages"] = std::vector(first, next);
-        count += visit.ask(op, request).value("count", std::uint64_t{0});
+        changed.add(visit.ask(op, request));
     } while (next != ids.end());
-    tell_count(options, count, done);
-    if (count < ids.size())
-        throw Stop{kExitRefused, "nothing was changed for " + jobs_text(ids.size() - count) +
-                                     "; see `hearsay queue show " + printable(options.queue) + "`"};
+    tell_changed(options, changed, done);
+    if (changed.count >= ids.size()) return;
+    const std::string rest = jobs_text(ids.size() - changed.count);
+    if (options.stops)
+        return advise("Not in the queue: " + rest +
+                      ". A worker that still runs one is told to stop.\n");
+    throw Stop{kExitRefused, "nothing was changed for " + rest + "; see `hearsay queue show " +
+                                 printable(options.queue) + "`"};
 }
 
 void retry_jobs(const Globals& globals, const QueueOptions& options) {
@@ -119,8 +201,9 @@ void purge_queue(const Globals& globals, const QueueOptions& options) {
                                      " for good; to confirm, run it again with --yes"};
     Json request{{"queue", options.queue}};
     if (!options.state.empty()) request["state"] = options.state;
-    tell_count(options, Visit(globals).ask("queue.purge", request).value("count", std::uint64_t{0}),
-               "Deleted");
+    ChangedJobs changed;
+    changed.add(Visit(globals).ask("queue.purge", request));
+    tell_changed(options, changed, "Deleted");
 }
 
 void retire_host(const Globals& globals, const QueueOptions& options) {
@@ -195,17 +278,35 @@ void add_show_options(const QueueVerb& verb) {
         ->excludes("--json");
 }
 
+void add_limit_options(const QueueVerb& verb) {
+    auto& [app, options] = verb;
+    app.add_option("--max-jobs", options.max_jobs, "Refuse publishers at so many jobs (10000000)")
+        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
+        ->type_name("N");
+    app.add_option("--max-bytes", options.max_bytes, "Refuse publishers at this size (10GiB)")
+        ->type_name("SIZE");
+    add_duration(app, "--expires", options.expires,
+                 "Delete the queue once it has been empty and unused for so long (never)");
+}
+
+void add_set_options(const QueueVerb& verb) {
+    auto& [app, options] = verb;
+    app.add_option("TOPIC", options.topics, "All its patterns; * matches any characters (quote it)")
+        ->transform(typed_text);
+    app.add_option("--attempts", options.attempts,
+                   "Keep a job as failed after so many; 0: each worker decides")
+        ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
+        ->type_name("N");
+    add_limit_options(verb);
+}
+
 void add_create_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
     app.add_option("TOPIC", options.topics, "Patterns to add; * matches any characters (quote it)")
         ->transform(typed_text);
     add_duration(app, "--since", options.since, "A new queue also takes stored messages since then")
         ->type_name("DURATION|TIME");
-    app.add_option("--max-jobs", options.max_jobs, "Refuse publishers at so many jobs (10000000)")
-        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
-        ->type_name("N");
-    app.add_option("--max-bytes", options.max_bytes, "Refuse publishers at this size (10GiB)")
-        ->type_name("SIZE");
+    add_limit_options(verb);
     app.add_option("--holder", options.holders,
                    "Store the jobs on this host; give it up to 5 times")
         ->type_name("HOST")
@@ -232,13 +333,25 @@ void add_queue(CLI::App& app, Globals& globals) {
     add_create_options(
         add("create", "Create a queue, or change its topics, limits or holders", create_queue)
             .named());
+    add_set_options(add("set", "Replace a queue's topics, attempts or limits", set_queue).named());
+    add("pause", "Start no more jobs; publishing goes on", pause_queue).named();
+    add("resume", "Start jobs again", resume_queue).named();
     const QueueVerb deleting = add("delete", "Delete a queue on all hosts", delete_queue).named();
     deleting.app.add_flag("--yes", deleting.options.is_sure, "Confirm deleting its jobs too");
     const QueueVerb retrying = add("retry", "Run failed jobs again", retry_jobs).named();
     retrying.add_ids(retrying.options.jobs, "Only these jobs; by default all that have failed");
+    retrying.app.add_flag("--now", retrying.options.is_now,
+                          "Also run the jobs that wait for their next attempt");
+    const QueueVerb releasing =
+        add("release", "Let the jobs of a banned host run", release_jobs).named();
+    releasing.app
+        .add_option("HOST", releasing.options.publisher, "The host that has published them")
+        ->required();
     const QueueVerb cancelling = add("cancel", "Delete jobs by id", cancel_jobs).named();
     cancelling.add_ids(cancelling.options.jobs, "The ids that `hearsay queue show` lists")
         ->required();
+    cancelling.app.add_flag("--stop", cancelling.options.stops,
+                            "Also end their commands or handlers, if they are running");
     const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();
     purging.add_state("Only the jobs in this state");
     purging.app.add_flag("--yes", purging.options.is_sure, "Confirm deleting them");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include "api/queues.h"
 #include "cli/shared/incomplete.h"
@@ -37,14 +38,27 @@ std::string workers_text(const api::Queue& queue) {
     return hosts.empty() ? "none" : some_of(hosts);
 }
 
+std::string job_state_text(const api::QueueJob& job) {
+    return job.lease ? "running" : printable(job.state);
+}
+
+std::string lease_text(const api::QueueLease& lease) {
+    return "on " + printable(lease.host) +
+           (lease.worker.empty() ? "" : " (" + printable(lease.worker) + ")") +
+           (lease.since_ms == 0 ? "" : " since " + job_time_text(lease.since_ms));
+}
+
 void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts) {
     print_detail(
         "Waiting",
         std::to_string(counts.waiting) +
             (queue.oldest_age ? ", the oldest for " + age_text(*queue.oldest_age) : std::string()));
+    if (queue.running > 0) print_detail("Running", std::to_string(queue.running) + " of those");
     print_detail("Delayed", std::to_string(counts.delayed));
     print_detail("Failed", std::to_string(counts.failed));
     print_detail("Done", std::to_string(counts.done));
+    if (queue.cancelled > 0)
+        print_detail("Cancelled", std::to_string(queue.cancelled) + ", which count as done");
     print_detail("Size", std::to_string(counts.jobs()) + " of " + std::to_string(queue.max_jobs) +
                              " jobs, " + size_text(counts.bytes) + " of " +
                              size_text(queue.max_bytes));
@@ -54,7 +68,13 @@ void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts)
 
 void print_queue(const api::Queue& queue) {
     print_detail("Queue", printable(queue.name));
-    print_detail("Topics", all_of(queue.topics));
+    print_detail("Topics",
+                 all_of(queue.topics) + (queue.has_fixed_topics ? "; workers add none" : ""));
+    if (queue.is_paused) print_detail("Paused", "until `hearsay queue resume`");
+    if (queue.attempts > 0) print_detail("Attempts", std::to_string(queue.attempts));
+    if (queue.expires > Duration{})
+        print_detail("Expires", "when empty and unused for " + age_text(queue.expires));
+    print_detail("Withheld", printable(queue.withheld_here));
     print_detail("Workers", workers_text(queue));
     print_detail("Holders",
                  holders_text(queue) + (queue.has_named_holders ? "; chosen by name" : ""));
@@ -90,10 +110,15 @@ void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
     Table table({"ID", "TOPIC", "STATE", "ATTEMPTS", "PUBLISHED", "LAST ERROR"});
     table.right_align(3);
     for (const api::QueueJob& job : listed.jobs)
-        table.row({printable(job.id), printable(job.topic), printable(job.state),
+        table.row({printable(job.id), printable(job.topic), job_state_text(job),
                    std::to_string(job.attempts), job_time_text(job.created_ms),
                    printable(job.host.empty() ? job.error : job.host + ": " + job.error)});
     if (!table.empty()) std::printf("\n%s", table.text(paint).c_str());
+    const char* gap = "\n";
+    for (const api::QueueJob& job : listed.jobs)
+        if (job.lease)
+            std::printf("%sRunning    %s %s\n", std::exchange(gap, ""), printable(job.id).c_str(),
+                        lease_text(*job.lease).c_str());
     std::fflush(stdout);
     if (!listed.next.empty()) advise("There are more jobs: see --limit and --state.\n");
 }
@@ -104,17 +129,31 @@ void list_queues(const Globals& globals, bool is_json) {
     const auto reply = Visit(globals).ask<api::Queues>();
     if (is_json) return print_json(Json::parse(reply.json));
     tell_if_incomplete(reply.is_complete);
-    Table table(
-        {"QUEUE", "TOPICS", "WORKERS", "WAITING", "DELAYED", "FAILED", "OLDEST", "HOLDERS"});
+    std::vector<std::string> heads{"QUEUE",   "TOPICS", "WORKERS", "WAITING",
+                                   "DELAYED", "FAILED", "OLDEST",  "HOLDERS"};
+    // Scripts count the columns from the left.
+    if (std::ranges::any_of(reply.queues,
+                            [](const api::Queue& one) { return one.running + one.cancelled > 0; }))
+        heads.insert(heads.end(), {"RUNNING", "CANCELLED"});
+    Table table(heads);
     for (std::size_t column = 2; column < 7; ++column) table.right_align(column);
     for (const api::Queue& queue : reply.queues) {
         const auto count = [&](std::uint64_t api::QueueCounts::*which) {
             return queue.counts ? std::to_string(*queue.counts.*which) : "?";
         };
-        table.row({printable(queue.name) + (queue.is_full ? " (full)" : ""), some_of(queue.topics),
-                   std::to_string(queue.workers), count(&api::QueueCounts::waiting),
-                   count(&api::QueueCounts::delayed), count(&api::QueueCounts::failed),
-                   queue.oldest_age ? age_text(*queue.oldest_age) : "-", holders_text(queue)});
+        std::vector<std::string> cells{printable(queue.name) + (queue.is_full ? " (full)" : "") +
+                                           (queue.is_paused ? " (paused)" : ""),
+                                       some_of(queue.topics),
+                                       std::to_string(queue.workers),
+                                       count(&api::QueueCounts::waiting),
+                                       count(&api::QueueCounts::delayed),
+                                       count(&api::QueueCounts::failed),
+                                       queue.oldest_age ? age_text(*queue.oldest_age) : "-",
+                                       holders_text(queue),
+                                       std::to_string(queue.running),
+                                       std::to_string(queue.cancelled)};
+        cells.resize(heads.size());
+        table.row(std::move(cells));
     }
     std::fputs(table.empty() ? "" : table.text(globals.paint).c_str(), stdout);
     std::fflush(stdout);
@@ -167,7 +206,8 @@ void show_job(const Globals& globals, const QueueView& view) {
     print_detail("Job", printable(job.id));
     print_detail("Topic", printable(job.topic));
     print_detail("Published", job_time_text(job.created_ms) + " on " + printable(job.publisher));
-    print_detail("State", printable(job.state));
+    print_detail("State", job_state_text(job));
+    if (job.lease) print_detail("Running", lease_text(*job.lease));
     print_detail("Due", job_time_text(job.due_ms));
     print_detail("Attempts", std::to_string(job.attempts));
     print_detail("Failed on", printable(job.host));

@@ -73,7 +73,6 @@ void Service::stop(const char* signal) {
     notify_.stopping();
     see_to_unsent();
     on_stop_();
-    node_.stop();
 }
 
 void Service::tell_status() {

@@ -14,7 +14,7 @@ namespace hearsay::host {
 // a loop that hangs is noticed.
 class Service {
 public:
-    // `on_stop` is called once, when the node has been told to stop.
+    // `on_stop` is called once, and has to stop the node.
     Service(Loop& loop, Node& node, os::SdNotify notify, std::function<void()> on_stop);
 
     // To be called once everything is bound.

@@ -41,6 +41,7 @@ ApiChannel::Awaited ApiChannel::awaited() {
     if (const WorkerConnection* const worker = hub_.workers().worker_of(program_)) {
         jobs = worker->topics.texts();
         if (!jobs.empty()) groups = {worker->group().key()};
+        if (worker->takes_all) jobs.clear();  // each job is checked as it is handed out
     }
     return {{ApiRight::read, jobs},
             {ApiRight::answer, groups},

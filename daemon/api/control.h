@@ -35,6 +35,8 @@ public:
     // The daemon says goodbye: it takes no connections and requests any more, as if it had ended.
     // Subscribers still get what comes, as it counts as delivered.
     void take_no_more();
+    // Stops the node, as soon as other holders have the jobs of this host's queues.
+    void stop_node();
 
     // Writes what can be written at once, closes every connection, removes the socket.
     void stop();

@@ -102,6 +102,7 @@ ApiContext ApiHub::context() {
         if (of_groups.empty()) return std::string(of_queues);
         return of_groups + kQueueHint + (of_queues.empty() ? "" : "; ") + of_queues;
     };
+    use.warn_of_decision = [this](const auto& banned) { return queues().warn_of_decision(banned); };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         SubscriberConnection& subscriber = *client.subscriber;

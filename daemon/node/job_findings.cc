@@ -46,10 +46,16 @@ public:
             note("queue_broken_worker",
                  "a worker on this host fails every job, while other workers succeed",
                  {"hearsay queue show " + queue.name + " --state delayed"});
+        if (queue.is_paused)
+            advise("queue_paused", "it is paused", {"hearsay queue resume " + queue.name});
+        if (!queue.withheld_here.empty())
+            advise("queue_withheld",
+                   "workers here leave the backlog alone, as " + queue.withheld_here,
+                   {"hearsay queue resume " + queue.name + "   # if no other host works on it"});
         judge_copies(queue);
         judge_disks(queue);
         if (!queue.counts) return;
-        judge_backlog(queue, *queue.counts);
+        if (!queue.is_paused) judge_backlog(queue, *queue.counts);
         judge_failures(queue.name, *queue.counts);
     }
 
@@ -83,6 +89,11 @@ public:
 private:
     void note(std::string_view code, const std::string& text, std::vector<std::string> commands) {
         findings_.push_back({code, Severity::notice, about_ + text, std::move(commands)});
+    }
+
+    void advise(std::string_view code, const std::string& text, std::vector<std::string> commands) {
+        note(code, text, std::move(commands));
+        findings_.back().is_advice = true;
     }
 
     const gossip::MemberSnapshot* member_of(const std::string& id) const {
@@ -123,12 +134,31 @@ private:
         for (const api::QueueHolder& holder : queue.holders)
             if (is_lost(holder)) lost.push_back(holder.label + " is " + holder.state);
         const std::size_t left = queue.holders.size() - lost.size();
-        if (lost.empty() || left >= 2) return;
+        if (lost.empty() || left >= 2) return advise_of_copies(queue);
         note("queue_copies",
              (left == 0 ? "none of its holders works: " : "only one holder stores its jobs: ") +
                  some_of(lost),
              {"hearsay queue show " + queue.name,
               "hearsay queue create " + queue.name + " --holder HOST   # if it will not return"});
+    }
+
+    // People gate restarts on `check`, so this must not make it fail. `check --copies` does.
+    void advise_of_copies(const api::Queue& queue) {
+        std::vector<std::string> states;
+        std::uint64_t working = 0;
+        for (const api::QueueHolder& holder : queue.holders) {
+            states.push_back(holder.label +
+                             (holder.state == "ok" ? "" : " (" + holder.state + ")"));
+            if (holder.state == "ok" || holder.state == "filling") ++working;
+        }
+        const bool is_being_made = working >= queue.copies_wanted && queue.only_here == 0 &&
+                                   (!queue.counts || queue.counts->jobs() == 0);
+        if (queue.copies >= queue.copies_wanted || is_being_made) return;
+        advise("queue_few_copies",
+               "its jobs have " + std::to_string(queue.copies) + " of " +
+                   std::to_string(queue.copies_wanted) +
+                   " copies; holders: " + (states.empty() ? "none yet" : some_of(states)),
+               {"hearsay queue show " + queue.name});
     }
 
     void judge_disks(const api::Queue& queue) {

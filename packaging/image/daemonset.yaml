@@ -48,6 +48,7 @@ spec:
       labels: {app: hearsay}
     spec:
       hostNetwork: true
+      terminationGracePeriodSeconds: 30  # a queue's last holder needs 10 to hand its jobs over
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
       securityContext:

@@ -226,6 +226,8 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
     };
     gauge("queue_workers", "Workers of a durable queue, on all hosts.", &api::Queue::workers);
     gauge("queue_full", "1 when its publishers are refused.", &api::Queue::is_full);
+    gauge("queue_paused", "1 while it is paused.", &api::Queue::is_paused);
+    gauge("queue_running_jobs", "Jobs that a worker has.", &api::Queue::running);
     gauge("queue_limit_jobs", "How many jobs it may have.", &api::Queue::max_jobs);
     gauge("queue_limit_bytes", "How large they may be together.", &api::Queue::max_bytes);
     gauge("queue_holders", "Hosts that are to store its jobs.",

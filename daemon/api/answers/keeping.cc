@@ -151,7 +151,7 @@ private:
             write_warnings(json, warnings_);
         });
     }
-    void decide(const gossip::Order& order) { done(target_.decide(order, caller.user())); }
+    void decide(const gossip::Order& order);
     void accept_unseen(const AcceptRequest& keys);
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
@@ -166,6 +166,17 @@ private:
     std::optional<crypto::NodeId> subject_;
     std::vector<std::string> warnings_;
 };
+
+void Answer::decide(const gossip::Order& order) {
+    const auto error = target_.decide(order, caller.user());
+    const bool is_ban = std::holds_alternative<gossip::BanHost>(order);
+    const bool may_bar = is_ban || std::holds_alternative<gossip::SetRole>(order) ||
+                         std::holds_alternative<gossip::LimitTopics>(order);
+    if (!error && may_bar)
+        for (std::string& warning : context.use.warn_of_decision(is_ban ? subject_ : std::nullopt))
+            warnings_.push_back(std::move(warning));
+    done(error);
+}
 
 void Answer::rules(const RulesRequest& keys) {
     KeepingSnapshot keeping = target_.keeping();

@@ -25,6 +25,8 @@ struct ApiUse {
     std::function<api::Queues()> queues{};
     // Of the only copies of jobs that this host has; empty: there are none.
     std::function<std::string(const crypto::NodeId& host)> warn_of_losing{};
+    // Of what the decision that has just been made means for queues.
+    std::function<api::Texts(const std::optional<crypto::NodeId>& banned)> warn_of_decision{};
 };
 
 // What an answer is made from.

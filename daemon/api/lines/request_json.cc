@@ -20,6 +20,22 @@ constexpr double kSecondsMax = 1e9;
 constexpr std::string_view kCommonKeys[] = {"op", "id", "api", "size", "sizes", "headers"};
 constexpr const char* kOutOfBounds = " is out of range";
 
+// Whether the operation destroys something, and a sender of this key means only a part of that.
+bool would_narrow(std::string_view op, std::string_view key) {
+    const auto is_among = [](std::string_view word, std::initializer_list<std::string_view> words) {
+        return std::ranges::count(words, word) > 0;
+    };
+    const bool names_hosts = is_among(key, {"member", "hosts", "to", "holders"});
+    if (is_among(op, {"queue.purge", "queue.delete", "group.leave"}))
+        return names_hosts ||
+               is_among(key, {"message", "messages", "job_id", "state", "failed", "topic", "topics",
+                              "headers", "since", "after", "limit"});
+    if (op == "queue.cancel") return is_among(key, {"state", "failed", "topic", "topics", "limit"});
+    if (op == "withdraw") return key == "to";
+    return is_among(op, {"leave", "network.leave"}) &&
+           (names_hosts || is_among(key, {"group", "queue"}));
+}
+
 std::string in_quotes(std::string_view text) {
     std::string out;
     append_json_string(out, text.substr(0, 64));
@@ -277,7 +293,7 @@ void RequestBuilder::choose_sealed_form() {
     if (form != operations_.end()) request_.op = &*form;
 }
 
-// The keys of other operations are only a warning, because releases up to 0.3.0 accepted them.
+// The keys of other operations are mostly just a warning, as releases up to 0.3.0 accepted them.
 void RequestBuilder::drop_foreign_keys() {
     std::string names;
     for (const std::string& name : seen_) {
@@ -289,6 +305,9 @@ void RequestBuilder::drop_foreign_keys() {
                 !std::holds_alternative<bool>(one.second) || one.second != find_key(name)->fallback;
             return true;
         });
+        if (is_set && would_narrow(request_.op->name, name))
+            wrong(std::string(request_.op->name) + " does not take " + in_quotes(name) +
+                  ", and would affect more than that selects; nothing was done");
         if (is_set) names.append(names.empty() ? "\"" : ", \"").append(name).append("\"");
     }
     if (!names.empty())
@@ -310,6 +329,7 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
     if (request_.value_or("sealed", false)) choose_sealed_form();
     drop_foreign_keys();
+    if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     return check_api_request(request_);
 }
 

@@ -44,17 +44,32 @@ void reply_with(const ApiRequest& request, Output& output, const Fill& fill) {
     output.reply(line);
 }
 
-std::optional<ApiError> refuse_order(const CreateQueueRequest& request) {
+std::optional<ApiError> refuse_settings(const QueueSettings& request, const Caller& caller) {
     if (!NamedReaders::is_valid_name(request.queue))
         return ApiError{"bad_name", "the name of a queue has 1 to 64 letters, digits and . _ - @"};
-    if (request.since && *request.since < Duration::zero())
-        return ApiError{"bad_request", R"("since" must not be negative)"};
+    if (request.expires && *request.expires != Duration::zero() &&
+        *request.expires < std::chrono::milliseconds(1))
+        return ApiError{"bad_request", R"("expires" is at least 0.001 seconds, or 0 for never)"};
     for (const auto& limit : {request.max_jobs, request.max_bytes})
         if (limit && (*limit == 0 || *limit >= kQueueLimitMax))
             return ApiError{"bad_request", R"("max_jobs" and "max_bytes" are from 1 to 2^53)"};
-    if (request.holders && request.holders->size() > HolderChoice::kNamedMax)
-        return ApiError{"bad_request", "a queue has at most 5 holders"};
+    // A queue holds up the publishers of its topics, and stores what they say.
+    for (const std::string& pattern : request.topics.value_or(api::Texts()))
+        if (auto why = caller.refuse(request, ApiRight::read, pattern))
+            return ApiError{"forbidden", std::move(*why)};
     return std::nullopt;
+}
+
+QueueOrder order_from(const QueueSettings& settings) {
+    QueueOrder order{settings.queue,
+                     settings.topics.value_or(api::Texts()),
+                     {},
+                     settings.max_jobs,
+                     settings.max_bytes};
+    // All hosts have to read the same duration from the record's text.
+    if (settings.expires)
+        order.expires = std::chrono::ceil<std::chrono::milliseconds>(*settings.expires);
+    return order;
 }
 
 }  // namespace
@@ -67,13 +82,20 @@ void QueueOperations::list(const TypedRequest& request, Output& output) {
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
-void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output) {
-    queues_.confirmations().add(
-        [id = request.id, send = output.defer()](const std::string& problem) {
-            std::string line;
-            problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
-            send(line);
-        });
+void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output,
+                                       std::string ignored, api::Texts warnings) {
+    queues_.confirmations().add([id = request.id, send = output.defer(), why = std::move(ignored),
+                                 told = std::move(warnings)](const std::string& problem) {
+        std::string line;
+        if (!problem.empty())
+            append_error(line, id, unsaved_error(problem));
+        else if (!why.empty())
+            append_error(line, id, {"old_hosts", why});
+        else
+            append_ok(line, id);
+        for (const std::string& warning : told) add_warning(line, warning);
+        send(line);
+    });
 }
 
 void QueueOperations::ask(const ApiRequest& request, const std::string& queue, JobCommand command,
@@ -105,13 +127,14 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 void QueueOperations::create(const CreateQueueRequest& request, Output& output) {
-    if (const auto error = refuse_order(request)) return output.reply_error(request, *error);
-    // A queue holds up the publishers of its topics, and stores what they say.
-    for (const std::string& pattern : request.topics.value_or(api::Texts()))
-        if (auto why = output.caller().refuse(request, ApiRight::read, pattern))
-            return output.reply_error(request, {"forbidden", std::move(*why)});
-    QueueOrder order{request.queue, request.topics.value_or(api::Texts()), request.since,
-                     request.max_jobs, request.max_bytes};
+    if (const auto error = refuse_settings(request.settings, output.caller()))
+        return output.reply_error(request, *error);
+    if (request.since && *request.since < Duration::zero())
+        return output.reply_error(request, {"bad_request", R"("since" must not be negative)"});
+    if (request.holders && request.holders->size() > HolderChoice::kNamedMax)
+        return output.reply_error(request, {"bad_request", "a queue has at most 5 holders"});
+    QueueOrder order = order_from(request.settings);
+    order.since = request.since;
     if (request.holders) {
         const KnownHosts known(node_);
         std::vector<std::string> warnings;
@@ -129,6 +152,61 @@ void QueueOperations::create(const CreateQueueRequest& request, Output& output) 
     error ? output.reply_error(request, *error) : reply_when_saved(request, output);
 }
 
+void QueueOperations::set(const SetQueueRequest& request, Output& output) {
+    if (const auto error = refuse_settings(request.settings, output.caller()))
+        return output.reply_error(request, *error);
+    if (request.attempts > UINT32_MAX)
+        return output.reply_error(request, {"bad_request", R"("attempts" is less than 2^32)"});
+    QueueOrder order = order_from(request.settings);
+    order.attempts = request.attempts;
+    order.replaces_topics = request.settings.topics.has_value();
+    if (!order.replaces_topics && !order.attempts && !order.max_jobs && !order.max_bytes &&
+        !order.expires)
+        return output.reply_error(
+            request,
+            {"bad_request",
+             R"(queue.set needs "topics", "attempts", "max_jobs", "max_bytes" or "expires")"});
+    if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
+    std::string ignored = order.attempts > 0U ? queues_.old_workers(order.name) : "";
+    if (!ignored.empty())
+        ignored.insert(
+            0, "that is set, but workers keep their own attempts on hosts that run 0.4.0: ");
+    reply_when_saved(request, output, std::move(ignored),
+                     output.caller().warn_of_missed(ApiRight::read, order.topics));
+}
+
+void QueueOperations::pause(const QueueRequest& request, Output& output) {
+    if (const auto error = queues_.set_paused(request.queue, true))
+        return output.reply_error(request, *error);
+    const std::string old = queues_.old_workers(request.queue);
+    reply_when_saved(
+        request, output,
+        old.empty()
+            ? ""
+            : "the queue is paused, but workers go on working on hosts that run 0.4.0: " + old);
+}
+
+void QueueOperations::resume(const QueueRequest& request, Output& output) {
+    const auto error = queues_.set_paused(request.queue, false);
+    error ? output.reply_error(request, *error) : reply_when_saved(request, output);
+}
+
+void QueueOperations::release(const ReleaseJobsRequest& request, Output& output) {
+    const KnownHosts known(node_);
+    std::vector<std::string> warnings;
+    const KnownHosts::Found found = known.find(request.member, KnownHosts::Use::accept, warnings);
+    if (found.host == nullptr)
+        return output.reply_error(
+            request, found.error.value_or(
+                         ApiError{"no_such_member", "no host is called " + request.member}));
+    auto error = queues_.release(request.queue, found.host->member.id);
+    if (const std::string old = queues_.old_workers(request.queue); !error && !old.empty())
+        error = {"old_hosts",
+                 "the jobs are released, but they still fail on hosts that run 0.4.0: " + old};
+    error ? output.reply_error(request, *error)
+          : output.reply_result(request, std::nullopt, warnings);
+}
+
 void QueueOperations::remove(const QueueRequest& request, Output& output) {
     const auto error = queues_.remove(request.queue);
     error ? output.reply_error(request, *error) : reply_when_saved(request, output);
@@ -144,28 +222,34 @@ void QueueOperations::retire(const RetireRequest& request, Output& output) {
 // ---- jobs ---------------------------------------------------------------------------------------
 
 void QueueOperations::change(const ApiRequest& request, const std::string& queue,
-                             JobCommand::Verb verb, const Result<JobQuery, const char*>& query,
+                             JobCommand command, const Result<JobQuery, const char*>& query,
                              Output& output) {
     if (!query) return output.reply_error(request, {"bad_request", query.error()});
-    ask(request, queue, {0, verb, *query}, output, [](CommandResult& result, JsonWriter& json) {
-        json.key("count").number(result.count);
-        return std::nullopt;
-    });
+    command.query = *query;
+    const bool retries = command.verb == JobCommand::Verb::retry;
+    ask(request, queue, std::move(command), output,
+        [retries](CommandResult& result, JsonWriter& json) {
+            json.key("count").number(result.count);
+            json.key(retries ? "delayed" : "running")
+                .number(retries ? result.delayed : result.running);
+            return std::nullopt;
+        });
 }
 
 void QueueOperations::retry(const RetryRequest& request, Output& output) {
     const auto state = request.messages ? std::nullopt : std::optional<std::string>("failed");
-    change(request, request.queue, JobCommand::Verb::retry, query_of(state, request.messages),
-           output);
+    change(request, request.queue, {.verb = JobCommand::Verb::retry, .is_now = request.now},
+           query_of(state, request.messages), output);
 }
 
 void QueueOperations::cancel(const CancelJobsRequest& request, Output& output) {
-    change(request, request.queue, JobCommand::Verb::cancel, query_of({}, request.messages),
-           output);
+    change(request, request.queue, {.verb = JobCommand::Verb::cancel, .stops = request.stop},
+           query_of({}, request.messages), output);
 }
 
 void QueueOperations::purge(const PurgeRequest& request, Output& output) {
-    change(request, request.queue, JobCommand::Verb::cancel, query_of(request.state, {}), output);
+    change(request, request.queue, {.verb = JobCommand::Verb::cancel}, query_of(request.state, {}),
+           output);
 }
 
 std::string QueueOperations::label_of(const crypto::NodeId& host) const {
@@ -174,17 +258,24 @@ std::string QueueOperations::label_of(const crypto::NodeId& host) const {
     return label.empty() ? crypto::short_text(host) : label;
 }
 
-api::QueueJob QueueOperations::describe(const ListedJob& job, const Caller& caller) const {
-    return {message_id_text(job.id),
-            error_line(job.topic, wire::kTopicSizeMax),
-            label_of(job.publisher),
-            job.created_ms,
-            std::string(
-                kPhaseNames.at(static_cast<std::size_t>(std::min(job.phase, JobPhase::failed)))),
-            job.state.attempts,
-            job.phase == JobPhase::delayed ? job.state.due_ms : 0,
-            label_of(job.failure.host),
-            caller.may(ApiRight::read, job.topic) ? job.failure.error : ""};
+api::QueueJob QueueOperations::describe(const ListedJob& job, const std::vector<RunningJob>& leases,
+                                        const Caller& caller) const {
+    api::QueueJob listed{message_id_text(job.id),
+                         error_line(job.topic, wire::kTopicSizeMax),
+                         label_of(job.publisher),
+                         job.created_ms,
+                         std::string(kPhaseNames.at(
+                             static_cast<std::size_t>(std::min(job.phase, JobPhase::failed)))),
+                         job.state.attempts,
+                         job.phase == JobPhase::delayed ? job.state.due_ms : 0,
+                         label_of(job.failure.host),
+                         caller.may(ApiRight::read, job.topic) ? job.failure.error : ""};
+    if (const auto lease = std::ranges::find(leases, job.id, &RunningJob::id);
+        lease != leases.end()) {
+        listed.lease = {label_of(lease->host), error_line(lease->worker), lease->since_ms};
+        listed.attempts = lease->attempts;
+    }
+    return listed;
 }
 
 void QueueOperations::add_payload(api::QueueJob& listed, const JobId& id, Bytes batch,
@@ -225,7 +316,8 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
             result.jobs.resize(limit);
             listed.next = std::to_string(result.jobs.back().position);
         }
-        for (const ListedJob& job : result.jobs) listed.jobs.push_back(describe(job, caller));
+        for (const ListedJob& job : result.jobs)
+            listed.jobs.push_back(describe(job, result.leases, caller));
         if (is_one)
             add_payload(listed.jobs.front(), result.jobs.front().id, std::move(result.batch),
                         caller);

@@ -9,13 +9,25 @@ namespace hearsay::host {
 struct QueueRequest : TypedRequest {
     std::string queue = needed_text("queue");
 };
-struct CreateQueueRequest : TypedRequest {
+struct QueueSettings : TypedRequest {
     std::string queue = needed_text("queue");
     List topics = list("topics");
-    Time since = time("since");
     Number max_jobs = number("max_jobs");
     Number max_bytes = number("max_bytes");
+    Time expires = time("expires");
+};
+struct CreateQueueRequest : TypedRequest {
+    QueueSettings settings{*this};
+    Time since = time("since");
     List holders = list("holders");
+};
+struct SetQueueRequest : TypedRequest {
+    QueueSettings settings{*this};
+    Number attempts = number("attempts");
+};
+struct ReleaseJobsRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    std::string member = needed_text("member");
 };
 struct QueueJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
@@ -27,10 +39,12 @@ struct QueueJobsRequest : TypedRequest {
 struct RetryRequest : TypedRequest {
     std::string queue = needed_text("queue");
     List messages = list("messages");
+    bool now = flag("now");
 };
 struct CancelJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
     Texts messages = needed_list("messages");
+    bool stop = flag("stop");
 };
 struct PurgeRequest : TypedRequest {
     std::string queue = needed_text("queue");
@@ -49,6 +63,10 @@ public:
     void list(const TypedRequest& request, Output& output);
     void list_jobs(const QueueJobsRequest& request, Output& output);
     void create(const CreateQueueRequest& request, Output& output);
+    void set(const SetQueueRequest& request, Output& output);
+    void pause(const QueueRequest& request, Output& output);
+    void resume(const QueueRequest& request, Output& output);
+    void release(const ReleaseJobsRequest& request, Output& output);
     void remove(const QueueRequest& request, Output& output);
     void retry(const RetryRequest& request, Output& output);
     void cancel(const CancelJobsRequest& request, Output& output);
@@ -61,10 +79,13 @@ private:
 
     void ask(const ApiRequest& request, const std::string& queue, JobCommand command,
              Output& output, Describe describe);
-    void change(const ApiRequest& request, const std::string& queue, JobCommand::Verb verb,
+    void change(const ApiRequest& request, const std::string& queue, JobCommand command,
                 const Result<JobQuery, const char*>& query, Output& output);
-    void reply_when_saved(const ApiRequest& request, Output& output);
-    api::QueueJob describe(const ListedJob& job, const Caller& caller) const;
+    // `ignored`: a sentence about old hosts on which the change has no effect.
+    void reply_when_saved(const ApiRequest& request, Output& output, std::string ignored = "",
+                          api::Texts warnings = {});
+    api::QueueJob describe(const ListedJob& job, const std::vector<RunningJob>& leases,
+                           const Caller& caller) const;
     void add_payload(api::QueueJob& listed, const JobId& id, Bytes batch,
                      const Caller& caller) const;
     std::string label_of(const crypto::NodeId& host) const;

@@ -35,6 +35,7 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
         warnings.emplace_back(R"("delay" and "job_id" are ignored: no queue has this topic)");
     if (!has_queue) return std::nullopt;
     is_job = true;
+    queue = options.to_queue;
     copies_wanted = options.copies.value_or(1);
 
     gossip::Headers all = gossip::decode_headers(static_cast<const ApiRequest&>(options).headers);
@@ -68,6 +69,8 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
 }
 
 std::optional<ApiError> JobPublish::note_stored(const StoredJobs& batch) {
+    if (queue && std::ranges::count(batch.queues, *queue) == 0)
+        return ApiError{"no_queue", "the queue " + *queue + " has just been deleted or changed"};
     if (batch.copies == 0)
         return ApiError{"cannot_write_state", "the job is on no disk: " + batch.problem};
     if (batch.copies < copies_wanted)
@@ -78,10 +81,15 @@ std::optional<ApiError> JobPublish::note_stored(const StoredJobs& batch) {
     return std::nullopt;
 }
 
-void JobPublish::write(JsonWriter& json, std::vector<std::string>& warnings) const {
+void JobPublish::write(JsonWriter& json, const std::optional<JobId>& first,
+                       std::vector<std::string>& warnings) const {
     if (stored.queues.empty()) return;
     write_texts(json, "queues", stored.queues);
     json.key("copies").number(std::min<std::uint64_t>(stored.copies, 2));
+    if (std::ranges::any_of(stored.duplicates, [&](const auto& dropped) {
+            return dropped.second == first && (!queue || dropped.first == queue);
+        }))
+        json.key("duplicate").flag(true);
     if (stored.lacks_copy && stored.has_company)
         warnings.emplace_back(
             "one disk has the only copy of the job, until another holder of the "

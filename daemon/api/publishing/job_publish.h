@@ -10,14 +10,16 @@ struct JobOptions : TypedRequest {
     Time delay = time("delay");
     Text job_id = text("job_id");
     Number copies = number("copies");
+    Text to_queue = text("to_queue");  // 0.4.0 would ignore "queue" here, and say ok
 };
 
 // What is different about a publish request on the topic of a durable queue.
 struct JobPublish {
     bool is_job = false;
     std::uint64_t copies_wanted = 1;
-    Bytes headers;       // those of the request, and those that its options stand for
-    Bytes open_headers;  // the latter alone: see Letter::job_headers
+    std::optional<std::string> queue;  // that has to store it
+    Bytes headers;                     // those of the request, and those that its options stand for
+    Bytes open_headers;                // the latter alone: see Letter::job_headers
 
     crypto::Uid last_batch;
     std::size_t unstored = 0;  // batches that wait for the disks
@@ -29,7 +31,9 @@ struct JobPublish {
                                   std::vector<std::string>& warnings);
     // Returns why the jobs of that batch do not count as accepted.
     std::optional<ApiError> note_stored(const StoredJobs& batch);
-    void write(JsonWriter& json, std::vector<std::string>& warnings) const;
+    // `first`: the id of its first payload, which is the only one if it has a "job_id".
+    void write(JsonWriter& json, const std::optional<JobId>& first,
+               std::vector<std::string>& warnings) const;
 };
 
 }  // namespace hearsay::host

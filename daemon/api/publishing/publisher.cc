@@ -73,6 +73,9 @@ void Publisher::publish_messages(PublishRequest request) {
     if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
         return;
     publish_->lifetime = request.lifetime;
+    if (const auto& queue = request.job.to_queue)
+        if (auto error = shared_.uses().queues.refuse_topic(*queue, publish_->topic))
+            return finish_head(request, std::move(error));
     const auto error =
         publish_->job.begin(request.job, shared_.uses().queues.takes(publish_->topic),
                             publish_->lifetime, publish_->warnings);
@@ -389,7 +392,7 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
         reply.json().end_array();
     }
     std::vector<std::string> warnings = publish.warnings;
-    publish.job.write(reply.json(), warnings);
+    publish.job.write(reply.json(), publish.ids.front(), warnings);
     write_warnings(reply.json(), warnings);
     const bool was_held =
         publish.refused == 0 && !publish.kept && now_().monotonic - publish.began >= kHeldAfter;

@@ -81,10 +81,14 @@ Rosters read_rosters(const NodePort& node) {
                        value->key.starts_with(api::kQueuePrefix)};
         const bool is_state = name.name.ends_with(api::kStateSuffix);
         if (is_state) name.name.resize(name.name.size() - api::kStateSuffix.size());
+        const bool is_release = name.is_queue && name.name.ends_with(api::kReleasedSuffix);
+        if (is_release) name.name.resize(name.name.size() - api::kReleasedSuffix.size());
         const gossip::MemberSnapshot* const host = rosters.member(value->host);
         auto& all = name.is_queue ? rosters.by_queue : rosters.by_group;
         if (host == nullptr || !may_join(rosters.keeping, value->host, name))
             rosters.abandoned.insert(value->key);
+        else if (is_release)
+            all[name.name].released[host->id] = value->text;
         else if (!is_state)
             add_value(rosters, name, *value, *host);
         else if (!host->is_gone() && all.contains(name.name))

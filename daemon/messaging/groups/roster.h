@@ -25,6 +25,7 @@ struct Roster {
     std::vector<Record> records;
     std::set<crypto::NodeId>
         leavers;  // they have unset their record and gone, as by `network leave`
+    std::map<crypto::NodeId, std::string> released;  // the texts under api::kReleasedSuffix
     // The texts under api::kStateSuffix, of living hosts.
     std::map<crypto::NodeId, std::string> states;
 };

@@ -12,6 +12,48 @@ JobState retried(const JobState& state) {
     return {.version = state.version + 1, .is_repeat = state.is_repeat, .is_retried = true};
 }
 
+// What a command has done to one page of jobs.
+struct CommandStep {
+    std::uint64_t last_batch = 0;
+    std::uint64_t next = 0;  // the position to go on behind; 0: it is through
+    std::uint64_t count = 0;
+    std::uint64_t delayed = 0;
+    std::vector<JobId> running{};  // that it has cancelled
+};
+
+// `running` is sorted. A parked job is running too, although the database has it as delayed.
+CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_t last_batch,
+                        const std::vector<JobId>& running) {
+    CommandStep step{last_batch != 0 ? last_batch : store.status().last_batch};
+    const bool retries = command.verb == JobCommand::Verb::retry;
+    const bool is_for_delayed = command.query.phase == JobPhase::delayed;
+    const std::vector<ListedJob> jobs = store.list(command.query);
+    JobRanges changes;
+    for (const ListedJob& job : jobs) {
+        const bool is_parked = job.state.is_parked() && job.phase == JobPhase::delayed;
+        if (job.position >> kJobIndexBits > step.last_batch ||
+            (is_parked && (retries || is_for_delayed)) ||
+            (retries && job.phase == JobPhase::waiting))
+            continue;
+        // A delay that the publisher has asked for is no pause between attempts.
+        if (retries && is_for_delayed && (job.state.attempts == 0 || !command.is_now)) {
+            step.delayed += job.state.attempts > 0 ? 1U : 0U;
+            continue;
+        }
+        append_jobs(changes,
+                    {job.id, 1, kNever,
+                     retries ? retried(job.state) : JobState{.status = JobStatus::finished}});
+        ++step.count;
+        if (!retries && (is_parked || std::ranges::binary_search(running, job.id)))
+            step.running.push_back(job.id);
+    }
+    for (const JobRange& range : changes) store.apply(range);
+    if (command.query.ids.empty() && jobs.size() == command.query.limit &&
+        jobs.back().position >> kJobIndexBits <= step.last_batch)
+        step.next = jobs.back().position;
+    return step;
+}
+
 }  // namespace
 
 void JobCommands::ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result,
@@ -41,7 +83,7 @@ void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm&
         if (is_filling)
             send_(first.sender, CommandResult{first.command.serial, "it is still being filled"});
         else
-            change(first.sender, first.command, 0, 0);
+            change(first.sender, first.command, 0, {first.command.serial});
     }
     for (auto entry = asked_.begin(); entry != asked_.end();) {
         Asked& asked = (entry++)->second;
@@ -83,45 +125,55 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
     database_.query(list, [this, sender, serial = command.serial](auto found) {
         CommandResult result = found ? std::move(*found) : CommandResult{0, database_.problem()};
         result.serial = serial;
+        add_leases(result);
         send_(sender, std::move(result));
     });
 }
 
+void JobCommands::add_leases(CommandResult& result) const {
+    if (group == nullptr) return;
+    for (ListedJob& job : result.jobs) {
+        const auto lease = group->lease_of(job.id, now_());
+        if (!lease) continue;
+        job.phase = JobPhase::waiting;
+        result.leases.push_back(
+            {job.id, lease->host, lease->worker, lease->since_ms, lease->attempt});
+    }
+}
+
+// A retry of all jobs goes through the delayed ones first, and then through the failed ones. In the
+// other order it would meet again those that have failed once more.
 void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
-                         std::uint64_t count) {
-    struct Step {
-        std::uint64_t last_batch = 0;
-        std::uint64_t count = 0;
-        std::uint64_t next = 0;  // the position to go on behind; 0: it is through
-    };
+                         CommandResult result) {
+    const bool retries_all = command.verb == JobCommand::Verb::retry && command.query.ids.empty();
+    if (retries_all && last_batch == 0) command.query.phase = JobPhase::delayed;
     command.query.limit = kListMax;
-    const auto take_step = [command, last_batch, count](JobStore& store) {
-        Step step{last_batch != 0 ? last_batch : store.status().last_batch, count};
-        const bool retries = command.verb == JobCommand::Verb::retry;
-        const std::vector<ListedJob> jobs = store.list(command.query);
-        JobRanges changes;
-        for (const ListedJob& job : jobs) {
-            if (job.position >> kJobIndexBits > step.last_batch ||
-                (retries && job.phase == JobPhase::waiting))
-                continue;
-            append_jobs(changes,
-                        {job.id, 1, kNever,
-                         retries ? retried(job.state) : JobState{.status = JobStatus::finished}});
-            ++step.count;
-        }
-        for (const JobRange& range : changes) store.apply(range);
-        if (command.query.ids.empty() && jobs.size() == kListMax &&
-            jobs.back().position >> kJobIndexBits <= step.last_batch)
-            step.next = jobs.back().position;
-        return step;
+    auto take_step = [command, last_batch,
+                      running = group == nullptr ? std::vector<JobId>()
+                                                 : group->running_jobs()](JobStore& store) {
+        return change_page(store, command, last_batch, running);
     };
-    database_.query(take_step, [this, sender, command](std::optional<Step> step) {
+    auto go_on = [this, sender, command, retries_all,
+                  before = std::move(result)](std::optional<CommandStep> step) {
         if (!step) return send_(sender, CommandResult{command.serial, database_.problem()});
-        if (step->next == 0) return send_(sender, CommandResult{command.serial, "", step->count});
+        // A job that was cancelled earlier may still run, and no database has it.
+        const std::vector<JobId>& told =
+            command.stops && !command.query.ids.empty() ? command.query.ids : step->running;
+        if (group != nullptr && !told.empty()) group->cancel(told, command.stops, now_());
+        CommandResult sum = before;
+        sum.count += step->count;
+        sum.running += step->running.size();
+        sum.delayed += step->delayed;
         JobCommand rest = command;
         rest.query.after = step->next;
-        change(sender, std::move(rest), step->last_batch, step->count);
-    });
+        if (step->next == 0) {
+            if (!retries_all || step->last_batch == 0 || command.query.phase == JobPhase::failed)
+                return send_(sender, std::move(sum));
+            rest.query.phase = JobPhase::failed;
+        }
+        change(sender, std::move(rest), step->last_batch, std::move(sum));
+    };
+    database_.query(std::move(take_step), std::move(go_on));
 }
 
 }  // namespace hearsay::host

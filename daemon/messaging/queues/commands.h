@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/queues/database.h"
 #include "daemon/messaging/queues/mail.h"
 #include "daemon/messaging/queues/record.h"
@@ -23,8 +24,11 @@ public:
     // nullopt: the holder has not answered.
     using OnResult = std::function<void(std::optional<CommandResult>)>;
 
-    JobCommands(QueueDatabase& database, const Holders& holders, SendToHost send)
-        : database_(database), holders_(holders), send_(std::move(send)) {}
+    JobCommands(const ApiClock& now, QueueDatabase& database, const Holders& holders,
+                SendToHost send)
+        : now_(now), database_(database), holders_(holders), send_(std::move(send)) {}
+
+    Group* group = nullptr;  // which knows the running jobs, while this host is a member
 
     void ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result, Now now);
     void handle_result(const crypto::NodeId& sender, CommandResult result);
@@ -53,8 +57,10 @@ private:
 
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
-                std::uint64_t count);
+                CommandResult result);
+    void add_leases(CommandResult& result) const;
 
+    const ApiClock& now_;
     QueueDatabase& database_;
     const Holders& holders_;
     SendToHost send_;

@@ -24,26 +24,36 @@ void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant
     for (const Holders::Holder& holder : holders_.all)
         if (is_addressed && holder.is_other()) send_(holder.id, SyncPage{.batches = {batch}});
     database_.create();
-    const auto on_saved = [this, uid = batch.uid](std::optional<JobStore::Added> added) {
+    const auto on_saved = [this, uid = batch.uid](std::optional<StoredBatches> stored) {
         const auto waiting = std::ranges::find(waiting_, uid, &Waiting::uid);
         if (waiting == waiting_.end()) return;
-        waiting->is_here = added && added != JobStore::Added::no_room;
+        waiting->is_here = stored && !stored->heads.empty();
+        if (stored) waiting->duplicates_here = std::move(stored->duplicates);
         if (holders_.has_self) count(*waiting);
     };
-    database_.query([batch = std::move(batch)](JobStore& store) { return store.add(batch); },
-                    on_saved, size);
+    // Publishers go on with the other holders, and their jobs would pile up in memory.
+    if (is_disk_stalled && database_.is_backed_up() && holders_.count_able_others() > 0)
+        return on_saved(std::nullopt);
+    auto save = [batch = std::move(batch)](JobStore& store) {
+        StoredBatches stored;
+        if (store.add(batch) != JobStore::Added::no_room) stored.add(batch, store);
+        return stored;
+    };
+    database_.query(std::move(save), on_saved, size);
 }
 
 bool OwnJobs::waits_for(const crypto::Uid& batch) const {
     return std::ranges::find(waiting_, batch, &Waiting::uid) != waiting_.end();
 }
 
-void OwnJobs::note_stored(const crypto::NodeId& holder, const std::vector<BatchHead>& heads) {
-    for (const BatchHead& head : heads) {
+void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& stored) {
+    for (const BatchHead& head : stored.heads) {
         const auto waiting =
             std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
         if (waiting == waiting_.end()) continue;
         waiting->holders.insert(holder);
+        for (const JobId& id : stored.duplicates)
+            if (id.uid == waiting->uid) waiting->duplicates_there.push_back(id);
         if (!holders_.has_self) count(*waiting);
     }
 }
@@ -62,15 +72,20 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
             first.is_here.value_or(false) && (holders_.keeps_own_copy() || first.holders.empty());
         const std::uint64_t copies = first.holders.size() + (stays_here ? 1 : 0);
         const Instant until = first.since + (copies > 0 ? kSecondCopyWaitMax : kFirstCopyWaitMax);
-        if (copies < 2 && now < until && (!first.is_here || awaits_holder(first)))
+        const bool awaits_own = !first.is_here && (copies == 0 || !is_disk_stalled);
+        if (copies < 2 && now < until && (awaits_own || awaits_holder(first)))
             return alarm.set(until);
         count(first);
         const OnStored on_stored = std::move(first.on_stored);
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
+        // A host that is no holder knows few ids, and may know one that has been freed.
+        const bool knows_ids = stays_here && (holders_.has_self || first.holders.empty());
+        std::vector<JobId> duplicates =
+            std::move(knows_ids ? first.duplicates_here : first.duplicates_there);
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
-        on_stored({copies, copies > 0 ? "" : problem, is_enough});
+        on_stored({copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates)});
     }
 }
 
@@ -149,7 +164,7 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
 
 void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awaited) {
     struct Stored {
-        std::map<crypto::NodeId, std::vector<BatchHead>> awaited;
+        std::map<crypto::NodeId, StoredBatches> awaited;
         bool is_whole = true;
     };
     std::size_t size = 0;
@@ -160,15 +175,15 @@ void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awa
             const JobStore::Added added = to.add(batches[i]);
             stored.is_whole &= added != JobStore::Added::no_room;
             if (added == JobStore::Added::is_new && are_awaited[i])
-                stored.awaited[batches[i].publisher].push_back(batches[i].head);
+                stored.awaited[batches[i].publisher].add(batches[i], to);
         }
         return stored;
     };
     const auto on_saved = [this](std::optional<Stored> stored) {
         has_failed_ |= !stored || !stored->is_whole;
         if (!stored) return;
-        for (auto& [publisher, heads] : stored->awaited)
-            replicator_.acknowledge(publisher, std::move(heads));
+        for (auto& [publisher, own] : stored->awaited)
+            replicator_.acknowledge(publisher, std::move(own));
     };
     database_.create();
     database_.query(std::move(save), on_saved, size);

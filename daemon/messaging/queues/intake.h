@@ -13,6 +13,7 @@ struct JobCopies {
     std::string problem = {};  // if there is none
     bool is_enough =
         false;  // one holder is all that the queue is meant to have, and it has the job
+    std::vector<JobId> duplicates = {};  // that were dropped for their ids
 };
 
 // Stores this host's own jobs, and waits for a second disk.
@@ -29,6 +30,9 @@ public:
 
     // A job has been published, and add() will follow.
     void expect(std::size_t size);
+    // The patterns have changed, so it may not.
+    void forget_expected() { uncounted_jobs_ = uncounted_bytes_ = 0; }
+    bool is_idle() const { return uncounted_jobs_ == 0 && waiting_.empty(); }
     // Those that no count of a holder includes yet.
     std::uint64_t uncounted_jobs() const { return uncounted_jobs_; }
     std::uint64_t uncounted_bytes() const { return uncounted_bytes_; }
@@ -37,10 +41,12 @@ public:
     // holders, as they do not get it from the flood.
     void add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now);
     bool waits_for(const crypto::Uid& batch) const;
-    void note_stored(const crypto::NodeId& holder, const std::vector<BatchHead>& heads);
+    void note_stored(const crypto::NodeId& holder, const StoredBatches& stored);
     void serve(Instant now, Alarm& alarm);
     // Nothing more will be stored.
     void give_up(const std::string& problem);
+
+    bool is_disk_stalled = false;  // so no publisher waits for it beside another
 
 private:
     struct Waiting {
@@ -52,6 +58,8 @@ private:
         OnStored on_stored;
         std::optional<bool> is_here{};  // nullopt: it is being written
         std::set<crypto::NodeId> holders{};
+        std::vector<JobId> duplicates_here{};
+        std::vector<JobId> duplicates_there{};
     };
 
     void count(Waiting& waiting);

@@ -4,6 +4,7 @@
 
 #include "base/deadline.h"
 #include "config/text/glob.h"
+#include "daemon/messaging/queues/access_changes.h"
 
 namespace hearsay::host {
 
@@ -16,8 +17,8 @@ LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::Qu
       state_value_(services.node, {state_key(name_), "", 0, true, true}, kStatePause) {
     database_.set_record(record.created, record.deleted);
     database_.on_change = [this] { services_.is_changed = true; };
-    replicator_.on_stored = [this](const crypto::NodeId& holder, const auto& heads) {
-        own_jobs_.note_stored(holder, heads);
+    replicator_.on_stored = [this](const crypto::NodeId& holder, const StoredBatches& stored) {
+        own_jobs_.note_stored(holder, stored);
     };
 }
 
@@ -34,11 +35,22 @@ void LocalQueue::warn(const std::string& sentence) const {
 std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others) {
     const Now now = services_.now();
     const bool are_known = others != Others::awaited;
-    holders_ = choice_.update(record_, rosters, are_known && !has_stopped_, now.monotonic);
+    // A holder that this host has not heard of since its start would pass for a forgotten one.
+    const auto is_listed = [&](const std::string& holder) {
+        return std::ranges::any_of(rosters.snapshot.members, [&](const auto& host) {
+            return holder_name(host.id) == holder;
+        });
+    };
+    const bool is_in_doubt =
+        (boot_ || services_.node.sync().values != gossip::SyncStage::current) &&
+        !std::ranges::all_of(record_.holders, is_listed);
+    const bool may_choose = are_known && (has_stopped_ ? !handover_.is_over() : !is_in_doubt);
+    holders_ = choice_.update(record_, rosters, may_choose, handover_.own(), now.monotonic);
     holders_.are_known = are_known;
     has_company_ = others != Others::none || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
     replicator_.follow(rosters);
+    releases_ = releases_in(rosters, name_);
 
     has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();
@@ -53,15 +65,56 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     } else if (state_value_.is_set()) {
         state_value_.unset();
     }
+    if (!has_stopped_ && services_.dispatch.workers.leases().has_news_for(name_.name)) join();
     if (seat_ && !has_stopped_) {
         if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
         seat_->member.group().expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
     }
-    if (const api::QueueCounts* const told = counts(); told != nullptr && *told != told_counts_) {
-        told_counts_ = *told;
-        load_ = {told->jobs(), told->bytes};
+    if (const auto told = source_state(); told && told->counts != told_counts_) {
+        told_counts_ = told->counts;
+        load_ = {told->counts.jobs(), told->open_bytes.value_or(told->counts.bytes)};
     }
-    return choice_.next_deadline(now.monotonic);
+
+    const bool was_handing_over = is_handing_over();
+    const auto handover_ends =
+        handover_.follow(rosters.of(name_), rosters.snapshot.self, now.monotonic);
+    if (const std::uint64_t jobs = database_.status().counts.jobs();
+        was_handing_over && handover_.is_over() && !handover_.own().is_copied && jobs > 0 &&
+        has_company_ && !(holders_.is_single && holders_.has_self))
+        warn("this host stops with " + std::to_string(jobs) +
+             " jobs, and no running holder is known to have them all. To remove it for good, start "
+             "it again and run `hearsay queue retire`");
+    return earliest(earliest(handover_ends, follow_use(rosters, now.monotonic)),
+                    choice_.next_deadline(now.monotonic));
+}
+
+// Returns when the queue will have expired. A holder that does not report may have jobs.
+std::optional<Instant> LocalQueue::follow_use(const Rosters& rosters, Instant now) {
+    const auto is_empty = [](const Holders::Holder& one) {
+        return one.has_all() && one.state->counts.jobs() == 0;
+    };
+    const auto works = [](const GroupMember& one) { return one.is_alive && one.workers > 0; };
+    const bool is_unused = record_.expires > Duration{} && holders_.has_self && !has_stopped_ &&
+                           record_.stranded.empty() &&
+                           services_.node.sync().values == gossip::SyncStage::current &&
+                           !may_have_jobs() && std::ranges::all_of(holders_.all, is_empty) &&
+                           std::ranges::none_of(rosters.of(name_).members, works) &&
+                           services_.dispatch.workers.in(seat_->member).empty();
+    const std::tuple uses(record_.expiry_version, database_.status().last_batch,
+                          database_.status().counts.done);
+    if (std::exchange(uses_, uses) != uses || !is_unused) unused_since_.reset();
+    if (!is_unused) return std::nullopt;
+    unused_since_ = unused_since_.value_or(now);
+    return *unused_since_ + record_.expires;
+}
+
+bool LocalQueue::has_expired() const {
+    return unused_since_ && services_.now().monotonic - *unused_since_ >= record_.expires;
+}
+
+bool LocalQueue::may_have_jobs() const {
+    return !database_.is_known() || database_.has_failed() || database_.is_salvaging() ||
+           database_.status().counts.jobs() > 0 || !own_jobs_.is_idle();
 }
 
 bool LocalQueue::has_candidates(const Rosters& rosters) const {
@@ -75,14 +128,60 @@ LocalQueue::Seat& LocalQueue::join() {
     if (seat_) return *seat_;
     seat_.emplace(services_, name_, sender());
     seat_->member.group().note_crash(services_.doubt_until);
+    seat_->window.is_released = [this](const gossip::Delivery& job) {
+        const auto [first, last] = releases_.equal_range(job.publisher);
+        return std::any_of(first, last, [&](const auto& release) {
+            return services_.node.allows(release.second, job.topic);
+        });
+    };
+    commands_.group = &seat_->member.group();
+    services_.dispatch.workers.leases().attach(name_.name, seat_->member.group(), services_.now());
     return *seat_;
+}
+
+// ---- after a start ------------------------------------------------------------------------------
+
+// Holders that have booted since the last one stopped are still waiting for it.
+void LocalQueue::boot(WallTime last_stop) {
+    const Now now = services_.now();
+    if (last_stop <= now.wall &&
+        std::chrono::milliseconds(now.wall.ms - last_stop.ms) < kBootWaitMax)
+        return;
+    boot_ = now;
+    replicator_.is_booting = true;
+}
+
+void LocalQueue::serve_boot(Now now, Alarm& alarm) {
+    if (!boot_) return;
+    // Only a member of the view tells which jobs are running.
+    const auto is_in_view = [&](const crypto::NodeId& host) {
+        return seat_ && std::ranges::count(seat_->member.group().view().members(), host,
+                                           &GroupMember::host) > 0;
+    };
+    const bool is_informed = holders_.has_self ? replicator_.is_informed(is_in_view)
+                                               : holders_.are_known && holders_.has_living_other();
+    const Instant until = boot_->monotonic + kBootWaitMax;
+    is_informed || now.monotonic >= until ? end_boot(is_informed) : alarm.set(until);
+}
+
+void LocalQueue::end_boot(bool is_informed) {
+    boot_.reset();
+    replicator_.is_booting = false;
+    if (is_informed || !may_have_jobs()) return;
+    services_.doubt_until = std::max(services_.doubt_until, services_.now().wall);
+    if (seat_) seat_->member.group().note_crash(services_.doubt_until);
+}
+
+void LocalQueue::stop_withholding() {
+    if (boot_) end_boot(false);
+    if (seat_) seat_->member.group().cut_off().end();
 }
 
 // ---- for publishers and operators ---------------------------------------------------------------
 
 // This host if it can, and otherwise the holder that is fittest. Hosts spread over those that are
 // equal. With no holder alive, a publisher's workers get what it has not handed over.
-std::optional<crypto::NodeId> LocalQueue::choose_source() const {
+std::optional<crypto::NodeId> LocalQueue::choose_source(bool needs_leases) const {
     const crypto::NodeId self = services_.node.identity().id;
     const auto waiting_at = [&](const Holders::Holder& holder) {
         if (holder.is_self) return database_.status().counts.waiting;
@@ -93,9 +192,12 @@ std::optional<crypto::NodeId> LocalQueue::choose_source() const {
         const bool is_filling = holder.is_self
                                     ? replicator_.is_filling() && replicator_.has_compared()
                                     : holder.state && holder.state->is_filling;
+        const bool is_unreadable =
+            holder.is_self ? is_disk_stalled_ || database_.has_failed()
+                           : holder.state && (holder.state->is_stalled || holder.state->is_broken);
         // Holders with full disks have stopped at different jobs.
-        return std::tuple(is_failing, is_failing ? ~waiting_at(holder) : 0, is_filling,
-                          !holder.is_self,
+        return std::tuple(is_unreadable, needs_leases && holder.is_old, is_failing,
+                          is_failing ? ~waiting_at(holder) : 0, is_filling, !holder.is_self,
                           gossip::first_bytes_of(holder.id) ^ gossip::first_bytes_of(self));
     };
     const Holders::Holder* best = nullptr;
@@ -108,35 +210,52 @@ std::optional<crypto::NodeId> LocalQueue::choose_source() const {
     return holders_.are_known && database_.exists() ? std::optional(self) : std::nullopt;
 }
 
-const api::QueueCounts* LocalQueue::counts() const {
+std::optional<api::HolderState> LocalQueue::source_state() const {
     const auto source = choose_source();
     const auto holder = std::ranges::find(holders_.all, source, &Holders::Holder::id);
-    if (holder == holders_.all.end()) return nullptr;
-    if (holder->is_self) return database_.is_known() ? &database_.status().counts : nullptr;
-    return holder->state ? &holder->state->counts : nullptr;
+    if (holder == holders_.all.end() || (holder->is_self && !database_.is_known()))
+        return std::nullopt;
+    return holder->is_self ? own_state(count_running()) : holder->state;
 }
 
-bool LocalQueue::is_full(std::size_t more) const {
-    const api::QueueCounts& own = database_.status().counts;
-    const bool asks_others = !holders_.has_self || replicator_.is_filling();
-    const bool goes_by_own = holders_.has_self || holders_.count_able_others() == 0;
+bool LocalQueue::is_full(std::uint64_t more) const {
+    const StoreStatus& own = database_.status();
+    const bool is_current = holders_.has_self && !is_disk_stalled_ && !database_.has_failed();
+    const bool asks_others = !is_current || replicator_.is_filling();
+    const bool goes_by_own = is_current || holders_.count_able_others() == 0;
     const auto total = [&](std::uint64_t here, std::uint64_t told) {
         return std::max(goes_by_own ? here : 0, asks_others ? told : 0);
     };
-    return total(own.jobs(), load_.first) + own_jobs_.uncounted_jobs() >= record_.max_jobs ||
-           total(own.bytes, load_.second) + own_jobs_.uncounted_bytes() + more > record_.max_bytes;
+    return total(own.counts.jobs(), load_.first) + own_jobs_.uncounted_jobs() >= record_.max_jobs ||
+           total(own.open_bytes, load_.second) + own_jobs_.uncounted_bytes() + more >
+               record_.max_bytes;
 }
 
-std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copies) const {
-    if (is_full(size))
+// A job that would not fit the empty queue says nothing about the queue.
+void LocalQueue::note_refused(std::uint64_t size) {
+    const Instant now = services_.now().monotonic;
+    if (size > record_.max_bytes || now < refused_at_ + kStatePause) return;
+    refused_size_ = size;
+    refused_at_ = now;
+    services_.is_changed = true;
+    for (const Holders::Holder& holder : holders_.all)
+        if (!holders_.has_self && holder.is_alive) sender()(holder.id, JobRefused{size});
+}
+
+std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copies) {
+    if (is_full(size)) {
+        note_refused(size);
         return ApiError{"queue_full", "the " + name_.text() + " is full, at " +
                                           std::to_string(record_.max_jobs) + " jobs or " +
                                           std::to_string(record_.max_bytes) +
                                           " bytes: see `hearsay queue show " + name_.name + "`"};
+    }
     const std::size_t others = holders_.count_able_others();
     const bool is_able = !database_.is_failing();
-    const auto failing = std::ranges::find_if(
-        holders_.all, [](const Holders::Holder& one) { return one.is_other() && !one.is_able(); });
+    // A disk that is only slow may yet take the job.
+    const auto failing = std::ranges::find_if(holders_.all, [](const Holders::Holder& one) {
+        return one.is_other() && !one.is_able() && !one.state->is_stalled;
+    });
     if (others == 0 && !is_able)
         return ApiError{"queue_full", "this host cannot store jobs of the " + name_.text() + ": " +
                                           database_.problem()};
@@ -152,9 +271,13 @@ std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copie
 }
 
 std::optional<ApiError> LocalQueue::ask(JobCommand command, JobCommands::OnResult on_result) {
-    const auto source = choose_source();
+    const auto source = choose_source(true);
     if (!source)
         return ApiError{"no_holder", "no holder of the " + name_.text() + " can be reached"};
+    const auto holder = std::ranges::find(holders_.all, source, &Holders::Holder::id);
+    if ((command.is_now || command.stops) && holder != holders_.all.end() && holder->is_old)
+        return ApiError{"old_hosts",
+                        "the holders of the " + name_.text() + " run 0.4.0, which cannot do that"};
     commands_.ask(*source, std::move(command), std::move(on_result), services_.now());
     return std::nullopt;
 }
@@ -180,9 +303,29 @@ bool LocalQueue::misses_topics() const {
            });
 }
 
-api::HolderState LocalQueue::own_state() const {
-    api::HolderState state{database_.status().counts, replicator_.is_filling(),
-                           database_.is_failing(), error_line(database_.problem(), 320)};
+LocalQueue::Running LocalQueue::count_running() const {
+    if (!seat_) return {};
+    const auto [all, parked] = seat_->member.group().count_running(services_.now().wall);
+    return {all, parked};
+}
+
+std::string LocalQueue::disk_problem() const {
+    return is_disk_stalled_ ? "its disk does not answer" : database_.problem();
+}
+
+api::HolderState LocalQueue::own_state(Running running) const {
+    api::HolderState state{.counts = database_.status().counts,
+                           .is_filling = replicator_.is_filling(),
+                           .is_failing = database_.is_failing() || is_disk_stalled_,
+                           .problem = error_line(disk_problem(), 320),
+                           .is_stalled = is_disk_stalled_,
+                           .is_broken = database_.has_failed(),
+                           .running = running.all,
+                           .refused_size = refused_size_,
+                           .open_bytes = database_.status().open_bytes};
+    const std::uint64_t parked = std::min(running.parked, state.counts.delayed);
+    state.counts.delayed -= parked;
+    state.counts.waiting += parked;
     if (state.problem.empty() && has_old_hosts_ && misses_topics())
         state.problem =
             "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
@@ -191,13 +334,23 @@ api::HolderState LocalQueue::own_state() const {
     return state;
 }
 
-void LocalQueue::describe(api::Queue& listed, const Rosters& rosters) const {
+api::Queue LocalQueue::describe(const Rosters& rosters) const {
+    api::Queue listed;
     const WallTime now = services_.now().wall;
     listed.name = name_.name;
     for (const auto& [pattern, since] : record_.topics) listed.topics.push_back(pattern);
     listed.max_jobs = record_.max_jobs;
     listed.max_bytes = record_.max_bytes;
-    listed.is_full = is_full(1);
+    listed.has_fixed_topics = record_.topics_version > 0;
+    listed.attempts = record_.attempts;
+    listed.expires = record_.expires;
+    listed.is_paused = record_.is_paused();
+    listed.cancelled = record_.cancelled;
+    std::uint64_t refused = std::max<std::uint64_t>(refused_size_, 1);
+    for (const Holders::Holder& holder : holders_.all)
+        if (holder.is_other() && holder.state)
+            refused = std::max(refused, holder.state->refused_size);
+    listed.is_full = is_full(std::min(refused, record_.max_bytes));
     listed.hosts = list_hosts(
         rosters.of(name_), rosters.snapshot.self,
         std::optional<std::uint64_t>(seat_ ? seat_->member.group().workers().count() : 0),
@@ -206,10 +359,31 @@ void LocalQueue::describe(api::Queue& listed, const Rosters& rosters) const {
     if (seat_) seat_->member.count_held(listed.hosts);
     for (const api::GroupHost& host : listed.hosts) listed.workers += host.workers;
 
+    if (const auto state = source_state()) {
+        listed.counts = state->counts;
+        listed.running = seat_ ? count_running().all : state->running;
+    }
+    if (listed.counts && listed.counts->oldest_ms != 0)
+        listed.oldest_age =
+            std::chrono::milliseconds(now.ms - std::min(now.ms, listed.counts->oldest_ms));
+    listed.only_here = count_only_here();
+    listed.problem = disk_problem();
+    list_holders(listed, rosters);
+    count_copies(listed, rosters);
+    if (!seat_) return listed;
+    const Workers& workers = seat_->member.group().workers();
+    listed.broken_here = workers.count_broken();
+    if (boot_ && holders_.are_known && workers.count() > 0)
+        listed.withheld_here = "this host has just started, and waits for the other holders";
+    if (workers.count_cut_off() > 0) listed.withheld_here = "this host is cut off from the others";
+    return listed;
+}
+
+void LocalQueue::list_holders(api::Queue& listed, const Rosters& rosters) const {
     listed.has_named_holders = record_.is_named;
     for (const Holders::Holder& holder : holders_.all) {
         const api::HolderState state =
-            holder.is_self ? own_state() : holder.state.value_or(api::HolderState{{}, true});
+            holder.is_self ? own_state({}) : holder.state.value_or(api::HolderState{{}, true});
         const std::string label = services_.names.of(holder.id).label;
         listed.holders.push_back({holder.id.is_zero() ? holder.name : crypto::to_text(holder.id),
                                   label.empty() ? holder.name : label,
@@ -220,22 +394,32 @@ void LocalQueue::describe(api::Queue& listed, const Rosters& rosters) const {
                                   state.problem});
     }
     for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
-        if (!host.is_gone() || std::ranges::count(record_.stranded, holder_name(host.id)) == 0)
-            continue;
+        if (!host.is_gone() || !is_stranded(record_, host.id)) continue;
         const std::string id = crypto::to_text(host.id);
         std::erase_if(listed.holders, [&](const api::QueueHolder& one) { return one.id == id; });
         listed.holders.push_back(
             {id, services_.names.of(host.id).label, "offline",
              "it has jobs that no living holder has: start it, or `hearsay forget` it"});
     }
-    if (const api::QueueCounts* const found = counts())
-        listed.counts = found == &database_.status().counts ? own_state().counts : *found;
-    if (listed.counts && listed.counts->oldest_ms != 0)
-        listed.oldest_age =
-            std::chrono::milliseconds(now.ms - std::min(now.ms, listed.counts->oldest_ms));
-    listed.only_here = count_only_here();
-    listed.problem = database_.problem();
-    if (seat_) listed.broken_here = seat_->member.group().workers().count_broken();
+}
+
+void LocalQueue::count_copies(api::Queue& listed, const Rosters& rosters) const {
+    listed.copies = static_cast<std::uint64_t>(
+        std::ranges::count(listed.holders, "ok", &api::QueueHolder::state));
+    const bool is_copy_stalled =
+        listed.only_here > 0 && uncopied_since_ &&
+        services_.now().monotonic - uncopied_since_->second > kStalledAfter;
+    // Holders that call themselves complete do not know of these jobs.
+    if (!record_.stranded.empty() || is_copy_stalled)
+        listed.copies = std::min<std::uint64_t>(listed.copies, 1);
+    // Hosts count even if an ACL keeps them from holding the queue.
+    const auto hosts = std::ranges::count_if(
+        rosters.snapshot.members,
+        [](const gossip::MemberSnapshot& host) { return host.knows_queues && !host.is_gone(); });
+    listed.copies_wanted = record_.is_named
+                               ? holders_.all.size()
+                               : std::clamp<std::size_t>(holders_.all.size(), hosts > 1 ? 2 : 1,
+                                                         HolderChoice::kWanted);
 }
 
 // ---- one turn -----------------------------------------------------------------------------------
@@ -264,10 +448,18 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     }
     if (auto* const result = std::get_if<CommandResult>(&body))
         commands_.handle_result(sender, std::move(*result));
+    if (const auto* const refused = std::get_if<JobRefused>(&body);
+        refused != nullptr && holders_.has_self)
+        note_refused(refused->size);
 }
 
-void LocalQueue::serve(Alarm& alarm) {
+bool LocalQueue::serve(Alarm& alarm) {
     const Now now = services_.now();
+    watch_disk(now.monotonic, alarm);
+    serve_boot(now, alarm);
+    // The counts here may lag behind those of the host that has refused the job.
+    if (refused_size_ > 0 && now.monotonic >= refused_at_ + kStatePause && !is_full(refused_size_))
+        refused_size_ = 0;
     if (!holders_.has_self && !(seat_ && has_old_hosts_)) {
         flooded_jobs_.stop();
     } else {
@@ -281,16 +473,25 @@ void LocalQueue::serve(Alarm& alarm) {
     serve_seat(now, alarm);
     replicator_.serve(alarm);
     const bool is_alone = !holders_.has_self && choose_source() == services_.node.identity().id;
-    server_.serve((holders_.has_self && replicator_.has_compared()) || is_alone,
-                  replicator_.session(), now.monotonic, alarm);
+    server_.serve(!has_stopped_ && ((holders_.has_self && replicator_.has_compared()) || is_alone),
+                  replicator_.session(), now.monotonic, alarm, !boot_);
     own_jobs_.serve(now.monotonic, alarm);
     commands_.serve(holders_.has_self && replicator_.is_filling(), replicator_.lacks_batches(),
                     now.monotonic, alarm);
+    tell_state(now.monotonic, alarm);
     survey(now.monotonic, alarm);
+    const bool has_news = handover_.serve(own_jobs_.is_idle());
     database_.serve(now, alarm);
-    if (const std::string problem = database_.problem();
-        std::exchange(problem_, problem) != problem)
+    watch_disk(now.monotonic, alarm);  // a transaction may have begun
+    if (const std::string problem = disk_problem(); std::exchange(problem_, problem) != problem)
         warn(problem.empty() ? "its database works again" : problem);
+    return has_news;
+}
+
+void LocalQueue::watch_disk(Instant now, Alarm& alarm) {
+    const auto since = database_.busy_since();
+    own_jobs_.is_disk_stalled = is_disk_stalled_ = since && now >= *since + kStalledAfter;
+    if (since && !is_disk_stalled_) alarm.set(*since + kStalledAfter);
 }
 
 void LocalQueue::serve_seat(Now now, Alarm& alarm) {
@@ -311,6 +512,10 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         });
     group.jobs().keeps_finished = !sees_holder;
     group.jobs().has_database = has_database();
+    group.workers().set_paused(record_.is_paused());
+    group.workers().set_attempts(record_.attempts);
+    group.workers().withhold_backlog(boot_ ? std::optional(boot_->wall) : std::nullopt);
+    if (group.workers().count() > 0) unused_since_.reset();
     group.serve(now);
     if (group.view().contains(group.view().self()) && !services_.seems_stopped)
         seat_->window.serve(choose_source(), now, alarm);
@@ -342,26 +547,39 @@ void LocalQueue::give_up_seat(Now now) {
     seat_->member.leave(false, now);
     save_changes();
     services_.dispatch.workers.expel_all(seat_->member);
+    commands_.group = nullptr;
     seat_.reset();
     ++services_.left;
 }
 
+void LocalQueue::tell_state(Instant now, Alarm& alarm) {
+    if (!holders_.has_self || has_stopped_ || !(database_.exists() || is_disk_stalled_)) return;
+    if (now < state_value_.free_at()) return alarm.set(state_value_.free_at());
+    if (!services_.node.allows(services_.node.identity().id, name_.key())) return;
+    // That walks through the table, so it is not for every turn.
+    if (const Instant due = running_counted_at_ + kStatePause / 8; now < due) {
+        alarm.set(due);
+    } else {
+        running_ = count_running();
+        running_counted_at_ = now;
+    }
+    api::HolderState state = own_state(running_);
+    std::string text = api::to_json(state);
+    for (; state_value_.key().size() + text.size() > gossip::Value::kSizeMax;
+         text = api::to_json(state))
+        state.counts.causes.empty() ? void(state.problem = "see its log")
+                                    : state.counts.causes.pop_back();
+    state_value_.set(std::move(text), now);
+    if (now < state_value_.free_at()) alarm.set(state_value_.free_at());
+}
+
 void LocalQueue::survey(Instant now, Alarm& alarm) {
     if (!database_.exists()) return;
-    if (holders_.has_self && !has_stopped_) {
-        if (now >= state_value_.free_at()) {
-            api::HolderState state = own_state();
-            std::string text = api::to_json(state);
-            for (; state_value_.key().size() + text.size() > gossip::Value::kSizeMax;
-                 text = api::to_json(state))
-                state.counts.causes.empty() ? void(state.problem = "see its log")
-                                            : state.counts.causes.pop_back();
-            state_value_.set(std::move(text), now);
-        }
-        if (now < state_value_.free_at()) alarm.set(state_value_.free_at());
-    }
-
     const auto [after, until] = replicator_.uncopied();
+    if (after >= until)
+        uncopied_since_.reset();
+    else if (!uncopied_since_ || uncopied_since_->first != after)
+        uncopied_since_ = {after, now};
     const auto inputs = std::tuple(database_.status().revision, after, until);
     if (inputs == surveyed_ || !survey_from_) return;
     if (now < *survey_from_) return alarm.set(*survey_from_);
@@ -383,6 +601,8 @@ void LocalQueue::leave() {
     if (seat_) seat_->member.leave(true, services_.now());
     save_changes();
     has_stopped_ = true;
+    commands_.group = nullptr;
+    handover_.stop(services_.now().monotonic);
 }
 
 void LocalQueue::flush() {

@@ -2,6 +2,7 @@
 
 #include "daemon/messaging/groups/groups.h"
 #include "daemon/messaging/queues/commands.h"
+#include "daemon/messaging/queues/handover.h"
 #include "daemon/messaging/queues/intake.h"
 #include "daemon/messaging/queues/window.h"
 
@@ -33,6 +34,11 @@ public:
     static constexpr Duration kStatePause = std::chrono::seconds(2);
     // A host that is no holder stays a member for so long after its last worker.
     static constexpr Duration kIdleMemberFor = std::chrono::seconds(10);
+    // A host that boots waits so long to hear what was done meanwhile. Its network may come late.
+    static constexpr Duration kBootWaitMax = std::chrono::seconds(30);
+    // A transaction, or the copying of a job, that takes longer counts as stalled. Publishers have
+    // stopped waiting for it by then.
+    static constexpr Duration kStalledAfter = OwnJobs::kSecondCopyWaitMax;
 
     // This host's part in handing out jobs. Holders have one too, to learn how the jobs end.
     struct Seat {
@@ -49,43 +55,73 @@ public:
     LocalQueue(const LocalQueue&) = delete;
     LocalQueue& operator=(const LocalQueue&) = delete;
 
+    // The daemon has just started. `last_stop`: when it stopped, if it was the last holder to.
+    void boot(WallTime last_stop);
+    // An operator wants the backlog to run, whatever other holders may have done.
+    void stop_withholding();
+
     // It may change the holders in the record. Returns when it has to be called again.
     std::optional<Instant> follow(const Rosters& rosters, Others others);
     const std::string& name() const { return name_.name; }
     const Holders& holders() const { return holders_; }
+    const api::QueueRecord& record() const { return record_; }
+    QueueDatabase& database() { return database_; }
     bool has_candidates(const Rosters& rosters) const;
+    bool may_have_jobs() const;
+    // Whether all holders have seen it empty and unused for as long as its record allows.
+    bool has_expired() const;
 
     Seat& join();
     // Null: this host is no member.
     Seat* seat() { return seat_ ? &*seat_ : nullptr; }
 
     // Why a job of this size is not taken. `copies`: on so many disks it has to be.
-    std::optional<ApiError> refuse(std::size_t size, std::uint64_t copies) const;
+    std::optional<ApiError> refuse(std::size_t size, std::uint64_t copies);
     OwnJobs& own_jobs() { return own_jobs_; }
     // Whether any other host could have a copy.
     bool has_company() const { return has_company_; }
 
     std::optional<ApiError> ask(JobCommand command, JobCommands::OnResult on_result);
     void handle_mail(QueueMail::Incoming mail);
-    void serve(Alarm& alarm);
+    // Returns whether follow() is due.
+    bool serve(Alarm& alarm);
     bool has_work() const { return flooded_jobs_.has_more(); }
 
-    void describe(api::Queue& listed, const Rosters& rosters) const;
+    api::Queue describe(const Rosters& rosters) const;
     // The jobs that this host still has to hand over; at least 1 until it may go.
     std::uint64_t count_to_hand_over() const;
 
     // The daemon stops.
     void leave();
+    bool is_handing_over() const { return has_stopped_ && !handover_.is_over(); }
+    // Whether no other holder is known to go on, or to know more.
+    bool is_last_holder() const { return !boot_ && !holders_.has_living_other(); }
     void flush();
     // The queue has been deleted, or this host has left its network. Nothing else may follow.
     void close(const std::string& why);
 
 private:
+    struct Running {
+        std::uint64_t all = 0;
+        std::uint64_t parked = 0;  // which the database counts as delayed
+    };
+
     SendToHost sender();
-    std::optional<crypto::NodeId> choose_source() const;
-    const api::QueueCounts* counts() const;
+    std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
+    // `needs_leases`: it is for a command that 0.4.0 does not know.
+    std::optional<crypto::NodeId> choose_source(bool needs_leases = false) const;
+    std::optional<api::HolderState> source_state() const;
+    void list_holders(api::Queue& listed, const Rosters& rosters) const;
+    void count_copies(api::Queue& listed, const Rosters& rosters) const;
+    Running count_running() const;
+    void note_refused(std::uint64_t size);
+    void watch_disk(Instant now, Alarm& alarm);
+    std::string disk_problem() const;
+    void serve_boot(Now now, Alarm& alarm);
+    void end_boot(bool is_informed);
+    void tell_state(Instant now, Alarm& alarm);
     std::uint64_t count_only_here() const;
-    bool is_full(std::size_t more) const;
+    bool is_full(std::uint64_t more) const;
     void serve_seat(Now now, Alarm& alarm);
     void save_changes();
     // A new holder's database is still being made, and work for it waits behind that.
@@ -93,7 +129,7 @@ private:
     void give_up_seat(Now now);
     void survey(Instant now, Alarm& alarm);
     bool misses_topics() const;
-    api::HolderState own_state() const;
+    api::HolderState own_state(Running running) const;
     void warn(const std::string& sentence) const;
 
     QueueServices& services_;
@@ -108,11 +144,20 @@ private:
     Replicator replicator_;
     OwnJobs own_jobs_{database_, holders_, sender()};
     FloodedJobs flooded_jobs_{services_.node, database_, replicator_, own_jobs_};
-    JobServer server_{database_, sender()};
-    JobCommands commands_{database_, holders_, sender()};
+    JobServer server_{services_.node, database_, sender()};
+    JobCommands commands_{services_.now, database_, holders_, sender()};
+    Handover handover_{database_, replicator_, record_, holders_};
     std::optional<Seat> seat_;
     Instant needed_at_{};  // when the seat last was
     bool has_stopped_ = false;
+    std::optional<Now> boot_;  // while the backlog is withheld
+    bool is_disk_stalled_ = false;
+    std::multimap<crypto::NodeId, crypto::NodeId> releases_;  // see releases_in()
+    std::optional<Instant> unused_since_;
+    std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> uses_{};  // any use changes them
+    // The queue counts as full until a job of this size fits.
+    std::uint64_t refused_size_ = 0;
+    Instant refused_at_ = Instant::min();
 
     OwnValue state_value_;
     // What a holder has last said in its value or in an acknowledgement: its jobs and its bytes.
@@ -123,7 +168,11 @@ private:
     std::uint64_t uncopied_jobs_ = 0;
     std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
     std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way
-    std::string problem_;                                  // that the log has
+    // Since when no holder has acknowledged a batch above that number.
+    std::optional<std::pair<std::uint64_t, Instant>> uncopied_since_;
+    Running running_;
+    Instant running_counted_at_ = Instant::min();
+    std::string problem_;  // that the log has
 };
 
 }  // namespace hearsay::host

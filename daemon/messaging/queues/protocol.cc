@@ -13,6 +13,7 @@ public:
     void operator()(const Fields&... fields) {
         (put(fields), ...);
     }
+    void appended(const auto&... fields) { (put(fields), ...); }
 
 private:
     void put(std::uint64_t number) { writer_.u64(number); }
@@ -55,6 +56,9 @@ public:
     template <typename... Fields>
     void operator()(Fields&... fields) {
         (take(fields), ...);
+    }
+    void appended(auto&... fields) {
+        if (!reader_.at_end()) (take(fields), ...);
     }
     bool ok() const { return is_valid_ && reader_.ok(); }
 

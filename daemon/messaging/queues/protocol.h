@@ -5,7 +5,9 @@
 #include "daemon/messaging/queues/job_store.h"
 
 // What hosts tell each other about the databases of a queue (docs/PROTOCOL.md, "Durable queues").
-// Each struct is written as its fields() in order. Handing jobs out is in groups/update.h.
+// Each struct is written as its fields() in order. Those in appended() end a message: 0.4.0 ignores
+// them, and they keep their defaults if a message lacks them. Handing jobs out is in
+// groups/update.h.
 namespace hearsay::host {
 
 // The next part of what the sender has and the receiver may lack.
@@ -17,10 +19,12 @@ struct SyncPage {
     std::vector<BatchHead> heads{};
     bool has_more_heads = false;
     std::vector<JobBatch> batches{};
+    bool is_booting = false;  // the sender may itself not know what was done while it was down
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.session, self.wants_changes, self.changes, self.heads,
            self.has_more_heads, self.batches);
+        io.appended(self.is_booting);
     }
 };
 
@@ -33,9 +37,12 @@ struct SyncAck {
     // All that it has of the queue.
     std::uint64_t jobs = 0;
     std::uint64_t bytes = 0;
+    bool is_stopping = false;         // so a holder that stops must not rely on this one
+    std::vector<JobId> duplicates{};  // among the receiver's own jobs
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.session, self.term, self.heads, self.jobs, self.bytes);
+        io.appended(self.is_stopping, self.duplicates);
     }
 };
 
@@ -44,8 +51,26 @@ struct JobRead {
     std::uint64_t reader = 0;
     std::uint64_t after = 0;  // a place in that holder's database
     std::vector<std::string> patterns{};
+    bool takes_outlines = false;
+    std::vector<JobId> fetch{};  // if any: it asks only for their batches
 
-    static void fields(auto& io, auto& self) { io(self.reader, self.after, self.patterns); }
+    static void fields(auto& io, auto& self) {
+        io(self.reader, self.after, self.patterns);
+        io.appended(self.takes_outlines, self.fetch);
+    }
+};
+
+// A due job without its batch, which a host fetches once it has been granted the job.
+struct JobOutline {
+    JobId id;
+    JobState state;
+    std::string topic;
+    crypto::NodeId publisher;
+    std::uint64_t created_ms = 0;
+
+    static void fields(auto& io, auto& self) {
+        io(self.id, self.state, self.topic, self.publisher, self.created_ms);
+    }
 };
 
 struct JobPage {
@@ -54,9 +79,11 @@ struct JobPage {
     std::uint64_t after = 0;
     std::uint64_t end = 0;
     std::vector<JobBatch> batches{};
+    std::vector<JobOutline> outlines{};
 
     static void fields(auto& io, auto& self) {
         io(self.reader, self.session, self.after, self.end, self.batches);
+        io.appended(self.outlines);
     }
 };
 
@@ -67,8 +94,25 @@ struct JobCommand {
     std::uint64_t serial = 0;
     Verb verb{};
     JobQuery query{};
+    bool is_now = false;  // of a retry: also the jobs that wait for their next attempt
+    bool stops = false;   // of a cancellation: the workers of running jobs are told
 
-    static void fields(auto& io, auto& self) { io(self.serial, self.verb, self.query); }
+    static void fields(auto& io, auto& self) {
+        io(self.serial, self.verb, self.query);
+        io.appended(self.is_now, self.stops);
+    }
+};
+
+struct RunningJob {
+    JobId id;
+    crypto::NodeId host;
+    std::string worker;
+    std::uint64_t since_ms = 0;
+    std::uint32_t attempts = 0;  // including this one
+
+    static void fields(auto& io, auto& self) {
+        io(self.id, self.host, self.worker, self.since_ms, self.attempts);
+    }
 };
 
 struct CommandResult {
@@ -76,15 +120,27 @@ struct CommandResult {
     std::string problem{};    // empty: it is done
     std::uint64_t count = 0;  // of the jobs that it has changed
     std::vector<ListedJob> jobs{};
-    Bytes batch{};  // if one job was asked for
+    Bytes batch{};                     // if one job was asked for
+    std::vector<RunningJob> leases{};  // of `jobs`
+    std::uint64_t running = 0;         // among the jobs that it has cancelled
+    std::uint64_t delayed = 0;         // jobs that a retry has left to wait for their next attempt
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.problem, self.count, self.jobs, self.batch);
+        io.appended(self.leases, self.running, self.delayed);
     }
 };
 
+// Tells the holders that a job of this size was refused, so that every host reports the full queue.
+struct JobRefused {
+    std::uint64_t size = 0;
+
+    static void fields(auto& io, auto& self) { io(self.size); }
+};
+
 struct QueueMessage {
-    using Body = std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult>;
+    using Body =
+        std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult, JobRefused>;
 
     std::string queue;
     // Of the sender's record, which tell a queue from an earlier one of its name.

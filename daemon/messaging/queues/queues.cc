@@ -1,70 +1,45 @@
 #include "daemon/messaging/queues/queues.h"
 
 #include <algorithm>
+#include <charconv>
 
+#include "api/json/reader.h"
 #include "base/deadline.h"
-#include "config/text/glob.h"
-#include "daemon/messaging/queues/job_batch.h"
+#include "config/text/suggest.h"
+#include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/queues/access_changes.h"
 
 namespace hearsay::host {
-namespace {
-
-ApiError no_such_queue(const std::string& name) {
-    return {"no_such_queue", "there is no queue " + name + ": see `hearsay queue list`"};
-}
-
-bool covers_pattern(const api::QueueRecord& record, const std::string& pattern) {
-    return std::ranges::any_of(record.topics, [&](const auto& topic) {
-        return config::glob_covers(topic.first, pattern);
-    });
-}
-
-// A new pattern counts from `since_ms` on.
-std::optional<ApiError> add_topics(api::QueueRecord& record, const api::Texts& topics,
-                                   std::uint64_t since_ms) {
-    TopicPatterns valid;
-    if (auto error = add_patterns(valid, topics)) return error;
-    for (const std::string& pattern : topics) {
-        if (config::glob_covers(api::kOwnTopics, pattern))
-            return ApiError{"bad_topic", "the topics under hearsay/ are never jobs of a queue"};
-        if (!covers_pattern(record, pattern)) record.topics.emplace_back(pattern, since_ms);
-    }
-    std::sort(record.topics.begin(), record.topics.end());
-    if (record.topics.empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
-    if (api::to_json(record).size() > DurableQueues::kRecordSizeMax)
-        return ApiError{"too_many_topics",
-                        "the patterns of a queue take about 400 bytes at most: use a wildcard"};
-    return std::nullopt;
-}
-
-std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& queue,
-                                     const std::vector<crypto::NodeId>& hosts,
-                                     const Rosters& rosters) {
-    api::Texts names;
-    for (const crypto::NodeId& host : hosts) {
-        const gossip::MemberSnapshot* const member = rosters.member(host);
-        const std::string label = member == nullptr ? crypto::short_text(host) : member->name;
-        if (member != nullptr && !member->is_gone() && !member->knows_queues)
-            return ApiError{"bad_request", label + " has a hearsay before 0.4.0, without queues"};
-        if (rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue))
-            return ApiError{"no_role", label + " is retired, or has no role for " + queue.key()};
-        if (std::ranges::count(names, holder_name(host)) == 0) names.push_back(holder_name(host));
-    }
-    if (record.is_named == !names.empty() && (names.empty() || names == record.holders))
-        return std::nullopt;
-    ++record.choice;
-    record.is_named = !names.empty();
-    if (record.is_named) set_holders(record, std::move(names), rosters.snapshot.self);
-    return std::nullopt;
-}
-
-}  // namespace
 
 // ---- records ------------------------------------------------------------------------------------
 
 const LocalQueue* DurableQueues::find(const std::string& name) const {
     const auto found = entries_.find(name);
     return found == entries_.end() ? nullptr : found->second.queue.get();
+}
+
+std::vector<LocalQueue*> DurableQueues::all() const {
+    std::vector<LocalQueue*> queues;
+    queues.reserve(living_.size());
+    for (const Entry* const entry : living_) queues.push_back(entry->queue.get());
+    return queues;
+}
+
+ApiError DurableQueues::no_such_queue(const std::string& name) const {
+    std::vector<std::string_view> names;
+    for (const LocalQueue* const queue : all()) names.emplace_back(queue->name());
+    return {"no_such_queue", "there is no queue " + name + config::did_you_mean(name, names) +
+                                 ": see `hearsay queue list`"};
+}
+
+// Only a host that has caught up can say that there is none.
+ApiError DurableQueues::unknown_queue(const std::string& name) const {
+    if (!NamedReaders::is_valid_name(name))
+        return {"bad_name", "the name of a queue has 1 to 64 letters, digits and . _ - @"};
+    if (services_.node.identity().network.is_zero()) return error_of(refusals::kNoNetwork);
+    if (services_.node.sync().values == gossip::SyncStage::current) return no_such_queue(name);
+    return {"busy", "this host has not caught up with the network, and so far " +
+                        no_such_queue(name).message};
 }
 
 DurableQueues::Entry& DurableQueues::entry_of(const std::string& name) {
@@ -78,11 +53,16 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
                                const api::QueueRecord& record) {
     if (record == entry.record) return;
     if (entry.queue && entry.record.created <= record.deleted) {
+        entry.queue->flush();  // a new queue of its name takes over the newer jobs
         entry.queue->close("the queue has been deleted");
         entry.queue.reset();
         std::erase(living_, &entry);
-        services_.dispatch.workers.warn("queue " + name + " has been deleted, with its jobs");
+        entry.cancelled = 0;
+        if (entry.record.expires == Duration{})
+            services_.dispatch.workers.warn("queue " + name + " has been deleted, with its jobs");
     }
+    if (entry.queue && record.topics_version != entry.record.topics_version)
+        entry.queue->own_jobs().forget_expected();
     entry.record = record;
     if (!record.exists()) {
         services_.disk->run(
@@ -94,6 +74,32 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
     }
     feed_.note_patterns_changed();
     is_unsaved_ = is_stale_ = true;
+}
+
+// A change that this host makes, and so has to announce.
+void DurableQueues::change_record(const std::string& name, const api::QueueRecord& record) {
+    Entry& entry = entry_of(name);
+    set_record(name, entry, record);
+    entry.passes_on_from = now().monotonic;
+    if (!record.exists()) entry.passes_on_until = now().monotonic + kDeletionShownFor;
+}
+
+// The changes that come with time.
+void DurableQueues::update_record(const std::string& name, Entry& entry) {
+    api::QueueRecord record = entry.record;
+    if (entry.queue->has_expired())
+        return change_record(
+            name,
+            {.created = record.created, .deleted = record.created, .expired = record.created});
+    if (entry.cancelled == 0) return;
+    if (const Instant due = entry.counted_at + LocalQueue::kStatePause;
+        refreshed_at_ < due && !has_stopped_) {
+        refresh_at_ = earliest(due, refresh_at_);
+        return;
+    }
+    entry.counted_at = refreshed_at_;
+    record.cancelled += std::exchange(entry.cancelled, 0);
+    change_record(name, record);
 }
 
 bool DurableQueues::has_changed_network() const {
@@ -112,7 +118,7 @@ void DurableQueues::follow_network() {
     }
     living_.clear();
     entries_.clear();
-    last_seq_.clear();
+    accepted_.forget_streams();
     network_ = network;
     if (const auto known = other_networks_.extract(network))
         for (const auto& [name, record] : known.mapped()) set_record(name, entry_of(name), record);
@@ -121,13 +127,21 @@ void DurableQueues::follow_network() {
 void DurableQueues::learn_records(const Rosters& rosters) {
     for (const auto& [name, roster] : rosters.by_queue) {
         // Hosts that were apart may each have made kCountMax.
-        if (!NamedReaders::is_valid_name(name) || (!find(name) && living_.size() >= 2 * kCountMax))
+        if (roster.records.empty() || !NamedReaders::is_valid_name(name) ||
+            (!find(name) && living_.size() >= 2 * kCountMax))
             continue;
         Entry& entry = entry_of(name);
         api::QueueRecord record = entry.record;
         for (const Roster::Record& told : roster.records)
             if (told.queue.holders.size() <= HolderChoice::kNamedMax)
                 record = merged(record, told.queue);
+        // The holders found it empty, but this host was cut off or a job was on its way.
+        if (entry.queue && record.expired != 0 && entry.queue->may_have_jobs()) {
+            const std::uint64_t deleted = std::exchange(record, entry.record).deleted;
+            record.created = deleted + 1;
+            record.deleted = deleted;
+            entry.passes_on_from = now().monotonic;
+        }
         set_record(name, entry, record);
     }
     if (entries_.size() <= living_.size() + kDeletedMax) return;
@@ -182,9 +196,9 @@ void DurableQueues::announce(Entry& entry) {
     const auto wake_at = [&](Instant at) {
         if (at != Instant::max()) refresh_at_ = earliest(at, refresh_at_);
     };
+    // The refusal would be a finding, although nobody here has done anything forbidden.
+    if (!services_.node.allows(services_.node.identity().id, entry.value.key())) return;
     if (seat == nullptr) {
-        // The refusal would be a finding, although nobody here has done anything forbidden.
-        if (!services_.node.allows(services_.node.identity().id, entry.value.key())) return;
         if (time < entry.passes_on_from) return wake_at(entry.passes_on_from);
         wake_at(entry.passes_on_until);
     }
@@ -197,7 +211,8 @@ void DurableQueues::announce(Entry& entry) {
     for (; entry.value.key().size() + text.size() > gossip::Value::kSizeMax &&
            !value.queue.topics.empty();
          text = api::to_json(value))
-        value.queue.topics.pop_back();
+        value.queue.former_topics.empty() ? value.queue.topics.pop_back()
+                                          : value.queue.former_topics.pop_back();
     entry.value.set(std::move(text), time);
     wake_at(entry.value.due().value_or(Instant::max()));
 }
@@ -215,13 +230,16 @@ Rosters DurableQueues::refresh() {
     for (auto& [name, entry] : entries_) {
         const std::uint64_t term = entry.record.term;
         if (entry.queue) refresh_at_ = earliest(refresh_at_, entry.queue->follow(rosters, others));
-        if (has_stopped_) continue;
-        plan_passing_on(name, entry, rosters);
-        if (entry.record.term != term) {
+        if (!has_stopped_) plan_passing_on(name, entry, rosters);
+        const bool has_chosen = entry.record.term != term;
+        if (has_chosen) {
             entry.passes_on_from = refreshed_at_;
             is_unsaved_ = true;
             feed_.note_patterns_changed();
         }
+        if (entry.queue) update_record(name, entry);
+        // A host that stops announces only the holders that it has chosen since.
+        if (has_stopped_ && !has_chosen && !entry.value.due()) continue;
         announce(entry);
     }
     return rosters;
@@ -293,7 +311,7 @@ void DurableQueues::serve() {
         refresh();
     services_.is_changed = false;
     alarm_ = {};
-    for (Accepted& accepted : std::exchange(accepted_, {})) store(std::move(accepted));
+    if (!accepted_.empty()) accepted_.store(all(), now().monotonic);
     for (QueueMail::Incoming& mail : services_.mail.take_incoming()) handle_mail(std::move(mail));
     for (Entry* const entry : living_) {
         LocalQueue& queue = *entry->queue;
@@ -301,7 +319,7 @@ void DurableQueues::serve() {
         // Its value changes with the number of its workers.
         const std::size_t workers = was_member ? queue.seat()->member.group().workers().count() : 0;
         if (std::exchange(entry->workers, workers) != workers && !has_stopped_) announce(*entry);
-        queue.serve(alarm_);
+        is_stale_ |= queue.serve(alarm_);
         if (was_member && queue.seat() == nullptr) entry->value.unset();
     }
 }
@@ -311,9 +329,15 @@ std::optional<Instant> DurableQueues::next_deadline() const {
 }
 
 void DurableQueues::leave() {
-    has_stopped_ = services_.is_changed = true;
+    if (std::exchange(has_stopped_, true)) return;
+    is_stale_ = true;
     is_unsaved_ |= !entries_.empty();
     for (Entry* const entry : living_) entry->queue->leave();
+}
+
+bool DurableQueues::has_handed_over() const {
+    return std::ranges::none_of(living_,
+                                [](const Entry* one) { return one->queue->is_handing_over(); });
 }
 
 void DurableQueues::flush() {
@@ -330,22 +354,26 @@ std::optional<Instant> DurableQueues::save_due() const {
 
 // has_stopped u8 | doubt_until_ms u64
 // | (network[32] | name_size u8 | name | size u32 | record as JSON)...
+// If this host was the last holder of a queue to stop, the JSON has that time as "last".
 Bytes DurableQueues::begin_saving() {
     Bytes content{static_cast<std::uint8_t>(has_stopped_ ? 1 : 0)};
     ByteWriter writer(content);
     writer.u64(services_.doubt_until.ms);
     const auto write = [&](const crypto::NetworkId& network, const std::string& name,
-                           const api::QueueRecord& record) {
-        const std::string text = api::to_json(record);
+                           const api::QueueRecord& record, bool is_last) {
+        std::string text = api::to_json(record);
+        if (is_last) text.insert(text.size() - 1, R"(,"last":)" + std::to_string(now().wall.ms));
         writer.bytes(network.view());
         writer.u8(static_cast<std::uint8_t>(name.size()));
         writer.bytes(bytes_of(name));
         writer.u32(static_cast<std::uint32_t>(text.size()));
         writer.bytes(bytes_of(text));
     };
-    for (const auto& [name, entry] : entries_) write(network_, name, entry.record);
+    for (const auto& [name, entry] : entries_)
+        write(network_, name, entry.record,
+              has_stopped_ && entry.queue && entry.queue->is_last_holder());
     for (const auto& [network, records] : other_networks_)
-        for (const auto& [name, record] : records) write(network, name, record);
+        for (const auto& [name, record] : records) write(network, name, record, false);
     is_unsaved_ = false;
     confirmations().begin_saving();
     return content;
@@ -357,13 +385,15 @@ bool DurableQueues::decode(ByteView content) {
     services_.doubt_until.ms = reader.u64();
     if (!reader.ok()) return false;
     if (!has_stopped) note_loss();
+    std::map<std::string, WallTime> last_stops;
     while (!reader.at_end()) {
         const auto network = reader.fixed<crypto::NetworkId>();
         const std::string name(text_of(reader.bytes(reader.u8())));
         api::QueueRecord& record = other_networks_[network][name];
-        if (NamedReaders::is_valid_name(name) &&
-            api::read_fields(text_of(reader.bytes(reader.u32())), record).empty())
-            continue;
+        const std::string_view text = text_of(reader.bytes(reader.u32()));
+        const std::string_view last = json_member(text, "last");
+        std::from_chars(last.data(), last.data() + last.size(), last_stops[name].ms);
+        if (NamedReaders::is_valid_name(name) && api::read_fields(text, record).empty()) continue;
         other_networks_.clear();
         return false;
     }
@@ -375,6 +405,7 @@ bool DurableQueues::decode(ByteView content) {
     });
     // A publisher may come before the first turn.
     follow_network();
+    for (LocalQueue* const queue : all()) queue->boot(last_stops[queue->name()]);
     return true;
 }
 
@@ -396,26 +427,39 @@ std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
     if (auto error = refuse_change(order.name, rosters)) return error;
     const auto known = entries_.find(order.name);
     api::QueueRecord record = known == entries_.end() ? api::QueueRecord{} : known->second.record;
-    std::uint64_t since_ms = now().wall.ms;
-    if (!record.exists()) {
-        if (living_.size() >= kCountMax)
-            return ApiError{"too_many_queues", "a network has at most 64 queues: delete one first"};
-        record.created = std::max(since_ms, record.deleted + 1);
-        const Duration since = std::min(order.since.value_or(Duration{}), QueueGroups::kJobTimeMax);
-        since_ms -=
-            std::min(since_ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
-    }
-    const auto limits = std::pair(order.max_jobs.value_or(record.max_jobs),
-                                  order.max_bytes.value_or(record.max_bytes));
-    if (limits != std::pair(record.max_jobs, record.max_bytes)) ++record.limits_version;
-    std::tie(record.max_jobs, record.max_bytes) = limits;
-    auto error = add_topics(record, order.topics, since_ms);
-    if (!error && order.holders)
-        error = name_holders(record, {order.name, true}, *order.holders, rosters);
-    if (error) return error;
-    Entry& entry = entry_of(order.name);
-    set_record(order.name, entry, record);
-    entry.passes_on_from = now().monotonic;
+    if (!record.exists() && living_.size() >= kCountMax)
+        return ApiError{"too_many_queues", "a network has at most 64 queues: delete one first"};
+    const api::Texts before = topics_of(order.name);
+    if (auto error = apply_order(order, record, rosters, now().wall)) return error;
+    for (const std::string& pattern : before)
+        if (!covers_pattern(record, pattern) && !old_hosts().empty())
+            return ApiError{"old_hosts", "hosts that run 0.4.0 would keep the pattern " + pattern +
+                                             ": first upgrade or forget " + old_hosts()};
+    change_record(order.name, record);
+    return std::nullopt;
+}
+
+// A change to a stale record could lose against an earlier one.
+std::optional<ApiError> DurableQueues::refuse_setting(const std::string& name,
+                                                      const Rosters& rosters) const {
+    if (!exists(name)) return unknown_queue(name);
+    if (is_catching_up(services_.node.sync().values))
+        return ApiError{"busy", "this host is catching up with the network; try again"};
+    return refuse_change(name, rosters);
+}
+
+std::optional<ApiError> DurableQueues::set(const QueueOrder& order) {
+    const auto error = refuse_setting(order.name, refresh());
+    return error ? error : create(order);
+}
+
+std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool is_paused) {
+    if (auto error = refuse_setting(name, refresh())) return error;
+    const Entry& entry = entries_.at(name);
+    if (!is_paused) entry.queue->stop_withholding();
+    api::QueueRecord record = entry.record;
+    if (record.is_paused() != is_paused) ++record.pauses;
+    change_record(name, record);
     return std::nullopt;
 }
 
@@ -424,26 +468,47 @@ std::optional<ApiError> DurableQueues::remove(const std::string& name) {
     if (find(name) == nullptr) return no_such_queue(name);
     if (auto error = refuse_change(name, rosters)) return error;
     Entry& entry = entries_.at(name);
-    api::Queue listed;
-    entry.queue->describe(listed, rosters);
+    const api::Queue listed = entry.queue->describe(rosters);
     if (listed.workers > 0)
         return ApiError{"queue_in_use", "the queue " + name + " has workers on " +
                                             listed.hosts.front().label + "; stop them first"};
-    set_record(name, entry, {entry.record.created, entry.record.created});
-    entry.passes_on_from = now().monotonic;
-    entry.passes_on_until = now().monotonic + kDeletionShownFor;
+    change_record(name, {entry.record.created, entry.record.created});
     return std::nullopt;
 }
 
+// ---- workers ------------------------------------------------------------------------------------
+
+api::Texts DurableQueues::topics_of(const std::string& name) const {
+    api::Texts topics;
+    if (const LocalQueue* const queue = find(name))
+        for (const auto& [pattern, since] : queue->record().topics) topics.push_back(pattern);
+    return topics;
+}
+
+std::string DurableQueues::warn_of_unused(const WorkRequest& request) const {
+    const LocalQueue* const queue = request.group.is_queue ? find(request.group.name) : nullptr;
+    if (queue == nullptr || queue->record().topics_version == 0) return "";
+    for (const std::string& pattern : request.topics)
+        if (!covers_pattern(queue->record(), pattern))
+            return "the patterns of the " + request.group.text() + " were set to " +
+                   some_of(topics_of(queue->name())) + ", so " + pattern + " is not added";
+    return "";
+}
+
 bool DurableQueues::would_change(const WorkRequest& request) const {
-    return find(request.group.name) == nullptr ||
-           std::ranges::any_of(request.topics, [&](const std::string& pattern) {
-               return !covers_pattern(entries_.at(request.group.name).record, pattern);
-           });
+    const LocalQueue* const queue = find(request.group.name);
+    return std::ranges::any_of(request.topics, [&](const std::string& pattern) {
+        return queue == nullptr ||
+               (queue->record().topics_version == 0 && !covers_pattern(queue->record(), pattern));
+    });
 }
 
 std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Program& client) {
     if (has_stopped_) return error_of(refusals::kLeaving);
+    // A record that has just arrived may have the queue, or fix its patterns.
+    if (is_stale_ && (!exists(request.group.name) || would_change(request))) refresh();
+    if (request.topics.empty() && !exists(request.group.name))
+        return unknown_queue(request.group.name);
     const bool is_change = would_change(request);
     auto error = services_.dispatch.workers.refuse(request, client);
     if (!error && is_change) error = create({request.group.name, request.topics, request.since});
@@ -463,8 +528,19 @@ bool DurableQueues::takes(std::string_view topic) {
         living_, [&](const Entry* entry) { return jobs_since(entry->record, topic).has_value(); });
 }
 
+std::optional<ApiError> DurableQueues::refuse_topic(const std::string& name,
+                                                    std::string_view topic) {
+    if (is_stale_ || has_changed_network()) refresh();
+    const LocalQueue* const queue = find(name);
+    if (queue == nullptr) return unknown_queue(name);
+    if (jobs_since(queue->record(), topic)) return std::nullopt;
+    return ApiError{is_catching_up(services_.node.sync().values) ? "busy" : "no_queue",
+                    "the queue " + name + " takes only " + some_of(topics_of(name))};
+}
+
 std::optional<ApiError> DurableQueues::refuse_job(std::string_view topic, std::size_t size,
-                                                  std::uint64_t copies) const {
+                                                  std::uint64_t copies) {
+    if (has_stopped_) return error_of(refusals::kLeaving);
     for (const Entry* const entry : living_)
         if (jobs_since(entry->record, topic))
             if (auto error = entry->queue->refuse(size, copies)) return error;
@@ -476,65 +552,17 @@ void DurableQueues::expect_job(std::string_view topic, std::size_t size) {
         if (jobs_since(entry->record, topic)) entry->queue->own_jobs().expect(size);
 }
 
-// A batch without jobs counts as well: holders that know more patterns may find jobs in it.
-void DurableQueues::handle_accepted(const gossip::Event& accepted) {
-    const bool has_jobs = !accepted.batch.empty();
-    if (accepted.seq == 0 || (!has_jobs && last_seq_.empty())) return;
-    const std::uint64_t stream =
-        job_stream_of(accepted.member, accepted.epoch, false, accepted.name);
-    if (!has_jobs && !last_seq_.contains(stream)) return;
-    std::uint64_t& last_seq = last_seq_.try_emplace(stream, accepted.seq).first->second;
-    const std::uint64_t after = std::min(accepted.seq - 1, std::exchange(last_seq, accepted.seq));
-    if (has_jobs) accepted_.push_back({accepted.id.uid, accepted.batch, after});
-}
-
-void DurableQueues::when_stored(const crypto::Uid& batch,
-                                std::function<void(const StoredJobs&)> on_stored) {
-    if (accepted_.empty() || accepted_.back().uid != batch) accepted_.push_back({batch, {}});
-    accepted_.back().on_stored.push_back(std::move(on_stored));
-}
-
-void DurableQueues::store(Accepted accepted) {
-    struct Progress {
-        StoredJobs stored{{}, UINT64_MAX};
-        std::size_t open = 1;  // the queues that have yet to answer, and this function
-        std::vector<std::function<void(const StoredJobs&)>> on_stored;
-    };
-    const auto progress = std::make_shared<Progress>();
-    progress->on_stored = std::move(accepted.on_stored);
-    const auto note = [progress](const JobCopies& copies) {
-        if (copies.count < progress->stored.copies) {
-            progress->stored.copies = copies.count;
-            progress->stored.problem = copies.problem;
-        }
-        progress->stored.lacks_copy |= copies.count == 1 && !copies.is_enough;
-        if (--progress->open > 0) return;
-        for (const auto& on_stored : progress->on_stored) on_stored(progress->stored);
-    };
-    const auto opened = services_.node.open_batch(std::move(accepted.batch), false);
-    for (Entry* const entry : opened == nullptr ? std::vector<Entry*>() : living_) {
-        auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
-            return jobs_since(entry->record, message.topic).has_value();
-        });
-        if (!batch) continue;
-        batch->head.after = accepted.after;
-        ++progress->open;
-        progress->stored.queues.push_back(entry->queue->name());
-        progress->stored.has_company = entry->queue->has_company();
-        entry->queue->own_jobs().add(std::move(*batch), !opened->letter.to.empty(), note,
-                                     now().monotonic);
-    }
-    note(progress->open > 1 ? JobCopies{UINT64_MAX} : JobCopies{0, "the queue has been deleted"});
-}
-
 // ---- for operators ------------------------------------------------------------------------------
 
 api::Queues DurableQueues::list() {
     api::Queues listed;
     const Rosters rosters = refresh();
     listed.is_retired = rosters.retired.contains(rosters.snapshot.self);
-    for (const auto& [name, entry] : entries_)
-        if (entry.queue) entry.queue->describe(listed.queues.emplace_back(), rosters);
+    for (const auto& [name, entry] : entries_) {
+        if (!entry.queue) continue;
+        listed.queues.push_back(entry.queue->describe(rosters));
+        listed.queues.back().cancelled += entry.cancelled;
+    }
     return listed;
 }
 
@@ -544,7 +572,14 @@ std::optional<ApiError> DurableQueues::ask(const std::string& name, JobCommand c
     if (find(name) == nullptr) return no_such_queue(name);
     if (command.verb != JobCommand::Verb::list)
         if (auto error = refuse_change(name, rosters)) return error;
-    return entries_.at(name).queue->ask(std::move(command), std::move(on_result));
+    Entry& entry = entries_.at(name);
+    auto count = [this, &entry, cancels = command.verb == JobCommand::Verb::cancel,
+                  pass_on = std::move(on_result)](std::optional<CommandResult> result) {
+        if (result && cancels) entry.cancelled += result->count;
+        is_stale_ |= cancels;
+        pass_on(std::move(result));
+    };
+    return entry.queue->ask(std::move(command), std::move(count));
 }
 
 std::optional<ApiError> DurableQueues::retire(bool is_on, std::uint64_t& jobs) {
@@ -570,24 +605,43 @@ std::optional<ApiError> DurableQueues::retire(bool is_on, std::uint64_t& jobs) {
 
 std::string DurableQueues::warn_of_losing(const crypto::NodeId& host) {
     if (living_.empty()) return "";
-    const bool is_self = host == services_.node.identity().id;
-    std::string names;
-    for (const api::Queue& queue : list().queues) {
-        const auto is_it = [&](const auto& one) {
-            return crypto::to_text(host).starts_with(one.id);
-        };
-        const auto is_offline = [](const auto& one) { return one.state == "offline"; };
-        if (is_self ? queue.only_here > 0
-                    : std::ranges::any_of(queue.holders, is_it) &&
-                          (std::ranges::all_of(queue.holders, is_offline) ||
-                           std::ranges::count(entries_.at(queue.name).record.stranded,
-                                              holder_name(host)) > 0))
-            names += (names.empty() ? "" : ", ") + queue.name;
-    }
-    if (names.empty()) return "";
-    if (!is_self) return "that host may have the only copy of jobs of the queue " + names;
-    return "this host has the only copy of jobs of the queue " + names +
-           "; they stay on its disk, and are done only if it joins that network again";
+    const Rosters rosters = refresh();
+    return warn_of_lost_host(all(), rosters, host);
+}
+
+api::Texts DurableQueues::warn_of_decision(const std::optional<crypto::NodeId>& banned) const {
+    if (living_.empty()) return {};
+    return warn_of_lost_rights(all(), read_rosters(services_.node), banned);
+}
+
+std::optional<ApiError> DurableQueues::release(const std::string& name,
+                                               const crypto::NodeId& publisher) {
+    const Rosters rosters = refresh();
+    if (auto error = refuse_setting(name, rosters)) return error;
+    return release_jobs_of(publisher, *entries_.at(name).queue, rosters, services_.node,
+                           now().wall);
+}
+
+std::string DurableQueues::old_hosts() {
+    api::Texts labels;
+    for (const gossip::MemberSnapshot& host : services_.node.snapshot().members)
+        if (runs_first_queues(host)) labels.push_back(services_.names.of(host.id).label);
+    return some_of(labels);
+}
+
+std::string DurableQueues::old_workers(const std::string& name) {
+    const Rosters rosters = read_rosters(services_.node);
+    api::Texts labels;
+    for (const GroupMember& member : rosters.of({name, true}).members)
+        if (member.is_alive && member.workers > 0 &&
+            runs_first_queues(*rosters.member(member.host)))
+            labels.push_back(services_.names.of(member.host).label);
+    return some_of(labels);
+}
+
+QueueDatabase* DurableQueues::database_of(const std::string& name) {
+    services_.is_changed = true;
+    return exists(name) ? &entries_.at(name).queue->database() : nullptr;
 }
 
 }  // namespace hearsay::host

@@ -1,27 +1,9 @@
 #pragma once
 
-#include "daemon/messaging/queues/local_queue.h"
+#include "daemon/messaging/queues/accepted_batches.h"
+#include "daemon/messaging/queues/queue_order.h"
 
 namespace hearsay::host {
-
-// What an operator wants a queue to be. What is not given stays as it was.
-struct QueueOrder {
-    std::string name;
-    std::vector<std::string> topics{};
-    std::optional<Duration> since{};  // of a new queue
-    std::optional<std::uint64_t> max_jobs{};
-    std::optional<std::uint64_t> max_bytes{};
-    std::optional<std::vector<crypto::NodeId>> holders{};  // none: they are chosen automatically
-};
-
-// How a batch of this host has been stored.
-struct StoredJobs {
-    api::Texts queues;
-    std::uint64_t copies = 0;  // in the queue that has fewest
-    std::string problem = {};  // if that is 0
-    bool lacks_copy = false;   // a queue has one, and is meant to have more
-    bool has_company = false;  // the network has other hosts
-};
 
 // The durable queues of the network (docs/decisions/0090). Every host keeps their records, so that
 // it knows a job when it is published, also if it starts cut off. Records travel in values. A host
@@ -31,8 +13,6 @@ public:
     static constexpr std::size_t kCountMax = 64;
     // Of deleted queues, so that a host which returns does not bring one back.
     static constexpr std::size_t kDeletedMax = 1024;
-    // A record leaves so much of a value to its key, its host and more holders.
-    static constexpr std::size_t kRecordSizeMax = gossip::Value::kSizeMax - 320;
     // The counts of holders change all the time, so they are read no more often than this.
     static constexpr Duration kCountsPause = std::chrono::milliseconds(250);
     // Hosts that could all pass a record on wait for up to this, so that one is enough.
@@ -45,29 +25,49 @@ public:
 
     // confirmations() tell when these are on disk. Precondition: the options are within bounds.
     std::optional<ApiError> create(const QueueOrder& order);
+    // Like create(), but the queue has to exist.
+    std::optional<ApiError> set(const QueueOrder& order);
+    // Resuming also ends any wait of this host for the other holders.
+    std::optional<ApiError> set_paused(const std::string& name, bool is_paused);
     std::optional<ApiError> remove(const std::string& name);
     bool exists(const std::string& name) const { return find(name) != nullptr; }
+    // None if there is no such queue.
+    api::Texts topics_of(const std::string& name) const;
+    // Of a worker's patterns that a queue whose patterns were set does not take.
+    std::string warn_of_unused(const WorkRequest& request) const;
     // Whether subscribe() would create the queue or add patterns to it.
     bool would_change(const WorkRequest& request) const;
     std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);
 
     // Whether a message on this topic is a job.
     bool takes(std::string_view topic);
+    // Why it would not be one of that queue.
+    std::optional<ApiError> refuse_topic(const std::string& name, std::string_view topic);
     // To be called before a job is published, and expect() after that. `copies`: see LocalQueue.
     std::optional<ApiError> refuse_job(std::string_view topic, std::size_t size,
-                                       std::uint64_t copies) const;
+                                       std::uint64_t copies);
     void expect_job(std::string_view topic, std::size_t size);
-    void handle_accepted(const gossip::Event& accepted);
+    void handle_accepted(const gossip::Event& accepted) { accepted_.add(accepted); }
     // Of the batch that was accepted last. `on_stored` follows in a later turn.
-    void when_stored(const crypto::Uid& batch, std::function<void(const StoredJobs&)> on_stored);
+    void when_stored(const crypto::Uid& batch, std::function<void(const StoredJobs&)> on_stored) {
+        accepted_.when_stored(batch, std::move(on_stored));
+    }
 
     api::Queues list();
     std::optional<ApiError> ask(const std::string& name, JobCommand command,
                                 JobCommands::OnResult on_result);
     // `jobs` becomes the number that this host still has to hand over.
     std::optional<ApiError> retire(bool is_on, std::uint64_t& jobs);
-    // What would be out of reach without that host, for people; empty: nothing.
+    // See access_changes.h for these three.
     std::string warn_of_losing(const crypto::NodeId& host);
+    api::Texts warn_of_decision(const std::optional<crypto::NodeId>& banned) const;
+    std::optional<ApiError> release(const std::string& name, const crypto::NodeId& publisher);
+    // The labels of the listed hosts that run 0.4.0, for people; empty: there are none.
+    std::string old_hosts();
+    // Likewise, of those that have workers of that queue.
+    std::string old_workers(const std::string& name);
+    // For an import. Null: there is no such queue.
+    QueueDatabase* database_of(const std::string& name);
 
     // Returns true if the message is one between the hosts of a queue, which no program gets.
     bool take(const gossip::Delivery& delivery);
@@ -83,6 +83,8 @@ public:
     std::optional<Instant> next_deadline() const;
     // The daemon stops. Precondition: the node has not been told yet.
     void leave();
+    // After that: whether the node may go. It becomes true within Handover::kStopWaitMax.
+    bool has_handed_over() const;
     // The daemon ends now. What the databases lack is given to the disk.
     void flush();
 
@@ -102,26 +104,28 @@ private:
         Instant passes_on_from = Instant::max();
         Instant passes_on_until = Instant::max();
         std::size_t workers = 0;  // when it was last announced
-    };
-    struct Accepted {
-        crypto::Uid uid;
-        Bytes batch;
-        std::uint64_t after = 0;  // see BatchHead
-        std::vector<std::function<void(const StoredJobs&)>> on_stored{};
+        // Every host saves each change of a record, so cancellations are collected.
+        std::uint64_t cancelled = 0;
+        Instant counted_at = Instant::min();
     };
 
     Now now() const { return services_.now(); }
     const LocalQueue* find(const std::string& name) const;
+    std::vector<LocalQueue*> all() const;
+    ApiError no_such_queue(const std::string& name) const;
+    ApiError unknown_queue(const std::string& name) const;
     Entry& entry_of(const std::string& name);
     void set_record(const std::string& name, Entry& entry, const api::QueueRecord& record);
     std::optional<ApiError> refuse_change(const std::string& name, const Rosters& rosters) const;
+    std::optional<ApiError> refuse_setting(const std::string& name, const Rosters& rosters) const;
+    void change_record(const std::string& name, const api::QueueRecord& record);
+    void update_record(const std::string& name, Entry& entry);
     bool has_changed_network() const;
     void follow_network();
     Rosters refresh();
     void learn_records(const Rosters& rosters);
     void plan_passing_on(const std::string& name, Entry& entry, const Rosters& rosters);
     void announce(Entry& entry);
-    void store(Accepted accepted);
     void handle_mail(QueueMail::Incoming mail);
 
     QueueServices services_;
@@ -131,9 +135,7 @@ private:
     std::vector<Entry*> living_;  // those that have a queue
     // Of the networks that this host is not in now. Their databases stay too.
     std::map<crypto::NetworkId, std::map<std::string, api::QueueRecord>> other_networks_;
-    std::vector<Accepted> accepted_;
-    // The last batch of each stream of this host that has had a job.
-    std::map<std::uint64_t, std::uint64_t> last_seq_;
+    AcceptedBatches accepted_{services_.node};
 
     bool is_stale_ = true;  // values or members have changed
     std::optional<Instant> refresh_at_;

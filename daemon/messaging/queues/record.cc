@@ -21,6 +21,21 @@ bool is_transient(const Rosters& rosters, const crypto::NodeId& id) {
     return rosters.member(id)->is_leaf || (decided != nullptr && decided->is_passing);
 }
 
+void merge_topics(api::QueueRecord& into, const api::QueueRecord& other) {
+    if (other.topics_version < into.topics_version) return;
+    if (other.topics_version > std::exchange(into.topics_version, other.topics_version)) {
+        into.topics.clear();
+        into.former_topics.clear();
+    }
+    std::map<std::string, std::uint64_t> topics(into.topics.begin(), into.topics.end());
+    for (const auto& [pattern, since] : other.topics) {
+        std::uint64_t& known = topics.try_emplace(pattern, since).first->second;
+        known = std::min(known, since);
+    }
+    into.topics.assign(topics.begin(), topics.end());
+    into.former_topics = std::max(into.former_topics, other.former_topics);
+}
+
 }  // namespace
 
 api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other) {
@@ -29,23 +44,23 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
     const bool has_other = other.created > deleted;
     api::QueueRecord result = has_one ? one : has_other ? other : api::QueueRecord{deleted};
     result.deleted = deleted;
+    if (!result.exists() && std::max(one.expired, other.expired) == deleted)
+        result.expired = deleted;
     if (!has_one || !has_other) return result;
 
-    result.created = std::max(one.created, other.created);
-    std::map<std::string, std::uint64_t> topics(one.topics.begin(), one.topics.end());
-    for (const auto& [pattern, since] : other.topics) {
-        std::uint64_t& known = topics.try_emplace(pattern, since).first->second;
-        known = std::min(known, since);
-    }
-    result.topics.assign(topics.begin(), topics.end());
-    const auto limits = [](auto& of) {
-        return std::tie(of.limits_version, of.max_jobs, of.max_bytes);
+    merge_topics(result, other);
+    const auto take_greater = [&](auto... members) {
+        if (std::tie(other.*members...) > std::tie(one.*members...))
+            std::tie(result.*members...) = std::tie(other.*members...);
     };
-    if (limits(other) > limits(one)) limits(result) = limits(other);
-    const auto holders = [](auto& of) {
-        return std::tie(of.choice, of.term, of.is_named, of.holders, of.stranded);
-    };
-    if (holders(other) > holders(one)) holders(result) = holders(other);
+    using Of = api::QueueRecord;
+    take_greater(&Of::created);
+    take_greater(&Of::limits_version, &Of::max_jobs, &Of::max_bytes);
+    take_greater(&Of::attempts_version, &Of::attempts);
+    take_greater(&Of::expiry_version, &Of::expires);
+    take_greater(&Of::pauses);
+    take_greater(&Of::cancelled);
+    take_greater(&Of::choice, &Of::term, &Of::is_named, &Of::holders, &Of::stranded);
     return result;
 }
 
@@ -57,8 +72,23 @@ std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::str
     return first && !glob_matches(api::kOwnTopics, topic) ? first : std::nullopt;
 }
 
+bool was_job_topic(const api::QueueRecord& record, std::string_view topic) {
+    return !glob_matches(api::kOwnTopics, topic) &&
+           std::ranges::any_of(record.former_topics, [&](const std::string& pattern) {
+               return glob_matches(pattern, topic);
+           });
+}
+
+bool runs_first_queues(const gossip::MemberSnapshot& host) {
+    return host.software.starts_with("hearsay 0.4.");
+}
+
 std::string holder_name(const crypto::NodeId& host) {
     return gossip::key_prefix_text(gossip::first_bytes_of(host));
+}
+
+bool is_stranded(const api::QueueRecord& record, const crypto::NodeId& host) {
+    return std::ranges::count(record.stranded, holder_name(host)) > 0;
 }
 
 // The low bits keep apart the terms of hosts that act at the same time.
@@ -72,6 +102,8 @@ std::size_t Holders::count_able_others() const {
     return static_cast<std::size_t>(std::ranges::count_if(
         all, [](const Holder& one) { return one.is_able() && !one.is_self; }));
 }
+
+bool Holders::has_living_other() const { return std::ranges::any_of(all, &Holder::is_other); }
 
 bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
     const auto* const decided = decided_on(rosters, host);
@@ -108,6 +140,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
         if (member == nullptr) continue;
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
+        holder.is_old = runs_first_queues(*member);
         holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
                                               may_join(rosters.keeping, member->id, queue_));
         if (const auto state = states.find(holder.id); state != states.end())
@@ -121,7 +154,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
 }
 
 Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, bool are_known,
-                             Instant now) {
+                             const OwnCopy& own, Instant now) {
     Holders holders = resolve(record, rosters);
     std::map<std::string, Instant> away;
     for (const Holders::Holder& holder : holders.all)
@@ -129,11 +162,53 @@ Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, b
             away[holder.name] = away_since_.try_emplace(holder.name, now).first->second;
     away_since_ = std::move(away);
     // A host that may not announce a choice would be alone with it.
-    if (are_known && !record.is_named && may_join(rosters.keeping, rosters.snapshot.self, queue_))
-        choose(record, holders, rosters, now);
+    const crypto::NodeId& self = rosters.snapshot.self;
+    if (are_known && may_join(rosters.keeping, self, queue_)) {
+        if (own.is_copied && is_stranded(record, self)) {
+            record.stranded.clear();
+            set_holders(record, record.holders, self);
+        } else if (!record.is_named) {
+            if (!own.is_stopping) choose(record, holders, rosters, now);
+            if (record.term == holders.term && is_last(holders, own, now))
+                recruit(record, holders, rosters, own);
+        }
+    }
     if (record.term != holders.term) holders = resolve(record, rosters);
     holders.are_known = are_known;
     return holders;
+}
+
+bool HolderChoice::is_last(const Holders& holders, const OwnCopy& own, Instant now) const {
+    if (!holders.has_self) return false;
+    if (own.is_stopping)
+        return !own.is_copied && std::ranges::none_of(holders.all, [&](const Holders::Holder& one) {
+            return own.may_rely_on(one);
+        });
+    return !holders.has_living_other() && std::ranges::all_of(away_since_, [&](const auto& away) {
+        return now - away.second >= kRecruitAfter;
+    });
+}
+
+// The absent holders stay listed as far as there is room, since they are probably rebooting.
+// Recruits cannot tell what they lack if this host goes too early, so the record says it.
+void HolderChoice::recruit(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
+                           const OwnCopy& own) const {
+    api::Texts recruits;
+    for (const crypto::NodeId& host : candidates(rosters))
+        if (recruits.size() < (is_transient(rosters, host) ? 1 : kWanted - 1) &&
+            std::ranges::count(record.holders, holder_name(host)) == 0)
+            recruits.push_back(holder_name(host));
+    api::Texts chosen = record.holders;
+    chosen.insert(chosen.end(), recruits.begin(), recruits.end());
+    api::Texts sources;
+    for (const Holders::Holder& holder : holders.all) {
+        if (!holder.is_alive && chosen.size() > kNamedMax) std::erase(chosen, holder.name);
+        if (holder.is_self || own.stopping.contains(holder.id)) sources.push_back(holder.name);
+    }
+    chosen.resize(std::min(chosen.size(), kNamedMax));
+    if (chosen == record.holders) return;
+    set_holders(record, std::move(chosen), rosters.snapshot.self);
+    if (record.stranded.empty()) record.stranded = std::move(sources);
 }
 
 // The first living holder acts. If all are lost, the best candidate does.
@@ -154,6 +229,12 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
         else if (rosters.member(holder.id) != nullptr)
             lost.push_back(holder.name);
     }
+    // Recruits are listed last, and are no longer needed once the others are back.
+    const auto has_all = [&](const std::string& name) {
+        return std::ranges::find(holders.all, name, &Holders::Holder::name)->has_all();
+    };
+    if (chosen.size() > kWanted && std::ranges::all_of(std::span(chosen).first(kWanted), has_all))
+        chosen.resize(kWanted);
     // One that returns brings the jobs of all.
     api::Texts stranded = record.stranded;
     if (!actor && stranded.empty()) stranded = lost;
@@ -164,7 +245,9 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
                        std::ranges::count(stranded, holder_name(host.id)) > 0;
             });
     };
-    if (has_state(false) || !has_state(true)) stranded.clear();
+    // This host clears its own name once it has filled another.
+    if (!is_stranded(record, rosters.snapshot.self) && (has_state(false) || !has_state(true)))
+        stranded.clear();
     const bool is_whole =
         chosen == record.holders && chosen.size() >= kWanted && stranded == record.stranded;
     if (is_whole || (!actor && !chosen.empty()) || (actor && actor != rosters.snapshot.self))
@@ -186,7 +269,8 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
 std::optional<Instant> HolderChoice::next_deadline(Instant now) const {
     std::optional<Instant> next;
     for (const auto& [name, since] : away_since_)
-        if (since + kReplaceAfter > now) next = earliest(next, since + kReplaceAfter);
+        for (const Duration wait : {kRecruitAfter, kReplaceAfter})
+            if (since + wait > now) next = earliest(next, since + wait);
     return next;
 }
 

@@ -12,8 +12,15 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
 // Since when messages on the topic are its jobs; nullopt: they are not.
 std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic);
 
+// Whether a publisher that has not heard of a `queue set` takes such a message for a job.
+bool was_job_topic(const api::QueueRecord& record, std::string_view topic);
+
+// Whether the host runs 0.4.0, which has queues but knows no settings, pauses or leases.
+bool runs_first_queues(const gossip::MemberSnapshot& host);
+
 // How the record names a holder.
 std::string holder_name(const crypto::NodeId& host);
+bool is_stranded(const api::QueueRecord& record, const crypto::NodeId& host);
 void set_holders(api::QueueRecord& record, api::Texts holders, const crypto::NodeId& by);
 
 // The holders of a record, as this host sees them.
@@ -25,9 +32,11 @@ struct Holders {
         bool is_self = false;
         bool is_alive = false;
         std::optional<api::HolderState> state{};
+        bool is_old = false;  // see runs_first_queues()
 
         bool is_other() const { return is_alive && !is_self; }
         bool is_able() const { return is_alive && !(state && state->is_failing); }
+        bool has_all() const { return is_able() && state && !state->is_filling; }
     };
 
     std::vector<Holder> all;
@@ -42,6 +51,18 @@ struct Holders {
     bool keeps_own_copy() const { return has_self || needed > 1; }
 
     std::size_t count_able_others() const;
+    bool has_living_other() const;
+};
+
+// What only this host knows of its own copy.
+struct OwnCopy {
+    bool is_stopping = false;
+    bool is_copied = false;               // a holder that goes on has all of it
+    std::set<crypto::NodeId> stopping{};  // other holders that have said that they stop too
+
+    bool may_rely_on(const Holders::Holder& holder) const {
+        return !holder.is_self && holder.is_able() && !stopping.contains(holder.id);
+    }
 };
 
 // Keeps three living hosts among the holders. All hosts run it, and by its rules one of them acts.
@@ -51,19 +72,25 @@ public:
     static constexpr std::size_t kNamedMax = 5;
     // Longer than a reboot, which should move no jobs.
     static constexpr Duration kReplaceAfter = std::chrono::minutes(5);
+    // The last living holder then adds others. Longer than a restart of their daemons.
+    static constexpr Duration kRecruitAfter = std::chrono::seconds(20);
 
     explicit HolderChoice(GroupName queue) : queue_(std::move(queue)) {}
 
     // `are_known`: this host knows the others, so it may change the record.
-    Holders update(api::QueueRecord& record, const Rosters& rosters, bool are_known, Instant now);
+    Holders update(api::QueueRecord& record, const Rosters& rosters, bool are_known,
+                   const OwnCopy& own, Instant now);
     // When a holder will have been away for too long.
     std::optional<Instant> next_deadline(Instant now) const;
     // The hosts that could hold the queue, best first.
     std::vector<crypto::NodeId> candidates(const Rosters& rosters) const;
+    bool is_barred(const Rosters& rosters, const crypto::NodeId& host) const;
 
 private:
-    bool is_barred(const Rosters& rosters, const crypto::NodeId& host) const;
     Holders resolve(const api::QueueRecord& record, const Rosters& rosters) const;
+    bool is_last(const Holders& holders, const OwnCopy& own, Instant now) const;
+    void recruit(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
+                 const OwnCopy& own) const;
     void choose(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
                 Instant now) const;
 

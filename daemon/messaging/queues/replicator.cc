@@ -16,6 +16,12 @@ std::size_t size_in_page(const JobBatch& batch) {
 
 }  // namespace
 
+void StoredBatches::add(const JobBatch& batch, JobStore& store) {
+    heads.push_back(batch.head);
+    for (const StoredJob& job : batch.jobs)
+        if (job.key && store.is_twin(batch, job)) duplicates.push_back({batch.uid, job.index});
+}
+
 void Replicator::follow(const Rosters& rosters) {
     epoch_ = rosters.snapshot.epoch;
     last_serial_ = std::max(last_serial_, epoch_ << 16 & kNever);
@@ -50,6 +56,7 @@ void Replicator::follow_holders() {
         peer.is_holder = true;
         peer.is_alive = holder.is_alive;
         peer.epoch = holder.epoch;
+        peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
     }
 }
 
@@ -60,19 +67,42 @@ void Replicator::compare_again() {
     }
 }
 
+// An answer to an earlier page does not count, or two holders could stop relying on each other.
+void Replicator::stop() {
+    is_stopping_ = true;
+    for (auto& [host, peer] : peers_) {
+        peer.has_answered = false;
+        peer.serial = 0;
+        peer.sent.reset();
+        peer.patience = kPatienceMin;
+        peer.next_at = now_().monotonic;
+    }
+}
+
 bool Replicator::has_compared() const {
     return holders_.are_known && former_.empty() &&
            std::ranges::all_of(peers_, [&](const auto& entry) {
                const Peer& peer = entry.second;
-               return !peer.is_holder || !peer.is_alive || peer.has_compared ||
-                      now_().monotonic >= peer.heard_at + kCompareWaitMax;
+               return !peer.is_holder || !peer.is_alive || peer.is_unreadable ||
+                      peer.has_compared || now_().monotonic >= peer.heard_at + kCompareWaitMax;
            });
 }
 
+bool Replicator::is_informed(const std::function<bool(const crypto::NodeId&)>& counts) const {
+    std::size_t compared = 0;
+    for (const auto& [host, peer] : peers_) {
+        if (!peer.is_holder || !peer.has_compared || !counts(host)) continue;
+        if (!peer.is_booting) return true;
+        ++compared;
+    }
+    return compared + 1 == holders_.all.size();
+}
+
 bool Replicator::is_filling() const {
-    return !has_compared() || std::ranges::any_of(peers_, [](const auto& entry) {
-        return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
-    });
+    return database_.is_salvaging() || !has_compared() ||
+           std::ranges::any_of(peers_, [](const auto& entry) {
+               return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
+           });
 }
 
 bool Replicator::lacks_batches() const {
@@ -99,8 +129,17 @@ std::uint64_t Replicator::acknowledged(std::uint64_t Peer::*cursor) const {
 
 bool Replicator::has_handed_over() const {
     const StoreStatus& status = database_.status();
-    return database_.is_known() && !holders_.has_self && status.counts.jobs() == 0 &&
+    return database_.is_known() && !database_.has_failed() && !database_.is_salvaging() &&
+           !holders_.has_self && status.counts.jobs() == 0 &&
            acknowledged(&Peer::changes) >= status.revision;
+}
+
+bool Replicator::has_copied(const StoreStatus& status) const {
+    return std::ranges::any_of(peers_, [&](const auto& entry) {
+        const Peer& peer = entry.second;
+        return peer.is_alive && peer.has_answered && !stopping_.contains(entry.first) &&
+               peer.batches >= status.last_batch && peer.changes >= status.revision;
+    });
 }
 
 // ---- sending ------------------------------------------------------------------------------------
@@ -113,6 +152,7 @@ void Replicator::serve(Alarm& alarm) {
         next_offer_.reset();
         follow_holders();
     }
+    if (is_stopping_) next_offer_ = {now, database_.status().last_batch};
     if (next_offer_ && next_offer_->first <= now)
         offered_ = std::exchange(next_offer_, std::nullopt)->second;
     if (!next_offer_ && offered_ < database_.status().last_batch)
@@ -155,12 +195,15 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     }
     const bool has_news =
         peer.changes < database_.status().revision || (peer.is_holder && peer.batches < offered_);
-    if (peer.serial != 0 || !(has_news || peer.has_asked || wants_changes(peer))) return;
+    const bool needs_answer = is_stopping_ && peer.is_holder && !peer.has_answered;
+    if (peer.serial != 0 || !(has_news || peer.has_asked || needs_answer || wants_changes(peer)))
+        return;
     now < peer.next_at ? alarm.set(peer.next_at) : send_page(host, peer);
 }
 
 void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
     SyncPage begun{peer.serial = ++last_serial_, session(), wants_changes(peer)};
+    begun.is_booting = is_booting;
     if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
     peer.has_asked = false;
     const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
@@ -208,7 +251,8 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     const auto found = peers_.find(sender);
     if (found == peers_.end()) return;
     Peer& peer = found->second;
-    if (ack.serial == 0) return peer.is_holder ? on_stored(sender, ack.heads) : void();
+    if (ack.serial == 0)
+        return peer.is_holder ? on_stored(sender, {ack.heads, ack.duplicates}) : void();
     if (ack.serial != peer.serial) return;
     note_session(peer, ack.session);
     if (!peer.sent) return;
@@ -225,6 +269,10 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
                       std::max(before.batch, sent.early->batch)};
     }
     if (ack.term != term_) return void(peer.next_at = now + kPause);
+
+    peer.has_answered = true;
+    if (is_stopping_ && ack.is_stopping) stopping_.insert(sender);
+    if (!ack.is_stopping) stopping_.erase(sender);
 
     // What it lacks is in the order of the page.
     const bool has_sent_batches = !std::exchange(peer.wanted, {}).empty();
@@ -245,7 +293,7 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     peer.batches = end;
     if (peer.early && peer.early->batch <= end)
         peer.changes = std::exchange(peer.early, std::nullopt)->revision;
-    on_stored(sender, stored);
+    on_stored(sender, {std::move(stored), ack.duplicates});
 }
 
 void Replicator::drop_handed_over() {
@@ -286,7 +334,8 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
         auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
             return open.contains(message.id.index) &&
                    (is_trusted ||
-                    (message.publisher == sender && jobs_since(record_, message.topic)));
+                    (message.publisher == sender && (jobs_since(record_, message.topic) ||
+                                                     was_job_topic(record_, message.topic))));
         });
         if (!batch || !batch->head.is(brought.head)) continue;
         batch->head.after = brought.head.after;
@@ -312,50 +361,62 @@ void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, 
         Peer& peer = peers_[sender];
         note_session(peer, page.session);
         peer.heard_at = now_().monotonic;
+        peer.is_booting = page.is_booting;
         if (page.wants_changes) {
             peer.has_asked = true;
             peer.next_at = peer.heard_at;
             if (!peer.is_holder) peer.subscribed_until = peer.heard_at + kSubscribedFor;
         }
     }
-    std::size_t size = sizeof(SyncPage);
+    // All of it counts, as pages pile up while a disk hangs.
+    std::size_t size =
+        sizeof(SyncPage) + page.heads.size() * sizeof(BatchHead) +
+        sizeof(JobChanges::State) *
+            (page.changes.done.size() + page.changes.keys.size() + page.changes.states.size());
     for (const JobBatch& batch : page.batches) size += size_in_page(batch);
     const auto on_saved = [this, sender, serial = page.serial, is_last = page.changes.is_last,
-                           has_more = page.has_more_heads,
-                           term = holders_.has_self ? term_ : 0](auto heads) {
-        if (!heads) return;
-        if (serial == 0) return acknowledge(sender, std::move(*heads));
+                           has_more = page.has_more_heads, term = holders_.has_self ? term_ : 0](
+                              std::optional<StoredBatches> told) {
+        if (!told) return;
+        if (serial == 0) return acknowledge(sender, std::move(*told));
         if (is_last) former_.erase(sender);
         if (const auto peer = peers_.find(sender); peer != peers_.end()) {
             peer->second.has_compared |= is_last;
-            peer->second.has_unfetched = has_more || !heads->empty();
-            if (is_last && (!has_more || !heads->empty())) peer->second.has_more = has_more;
+            peer->second.has_unfetched = has_more || !told->heads.empty();
+            if (is_last && (!has_more || !told->heads.empty())) peer->second.has_more = has_more;
         }
-        const api::QueueCounts& counts = database_.status().counts;
-        send_(sender, SyncAck{serial, session(), term == term_ ? term : 0, std::move(*heads),
-                              counts.jobs(), counts.bytes});
+        send_(sender, ack_of(serial, term == term_ ? term : 0, std::move(*told)));
     };
     auto save = [page = std::move(page)](JobStore& store) {
         store.merge(page.changes);
-        std::vector<BatchHead> stored;
+        StoredBatches stored;
         for (const JobBatch& batch : page.batches)
-            if (store.add(batch) != JobStore::Added::no_room) stored.push_back(batch.head);
+            if (store.add(batch) != JobStore::Added::no_room) stored.add(batch, store);
         if (page.serial == 0) return stored;
         std::vector<BatchHead> lacking;
         for (const BatchHead& head : page.heads)
-            if (std::ranges::none_of(stored, [&](const BatchHead& one) { return one.is(head); }) &&
+            if (std::ranges::none_of(stored.heads,
+                                     [&](const BatchHead& one) { return one.is(head); }) &&
                 !store.has(head))
                 lacking.push_back(head);
-        return lacking;
+        return StoredBatches{std::move(lacking), std::move(stored.duplicates)};
     };
     database_.query(std::move(save), on_saved, size);
 }
 
-void Replicator::acknowledge(const crypto::NodeId& publisher, std::vector<BatchHead> heads) {
-    const api::QueueCounts& counts = database_.status().counts;
-    if (!heads.empty())
-        send_(publisher,
-              SyncAck{0, session(), term_, std::move(heads), counts.jobs(), counts.bytes});
+SyncAck Replicator::ack_of(std::uint64_t serial, std::uint64_t term, StoredBatches batches) const {
+    return {.serial = serial,
+            .session = session(),
+            .term = term,
+            .heads = std::move(batches.heads),
+            .jobs = database_.status().counts.jobs(),
+            .bytes = database_.status().open_bytes,
+            .is_stopping = is_stopping_,
+            .duplicates = std::move(batches.duplicates)};
+}
+
+void Replicator::acknowledge(const crypto::NodeId& publisher, StoredBatches stored) {
+    if (!stored.heads.empty()) send_(publisher, ack_of(0, term_, std::move(stored)));
 }
 
 }  // namespace hearsay::host

@@ -6,6 +6,15 @@
 
 namespace hearsay::host {
 
+// What a holder tells a publisher about its batches.
+struct StoredBatches {
+    std::vector<BatchHead> heads{};
+    std::vector<JobId> duplicates{};
+
+    // To be called after `store` has taken the batch.
+    void add(const JobBatch& batch, JobStore& store);
+};
+
 // Brings what this host's database has to the holders, and takes what they bring.
 //
 // The flood and the updates of the members normally get there first, so this mostly confirms. It
@@ -41,8 +50,8 @@ public:
           send_(std::move(send)) {}
 
     // That holder has these batches on its disk, or their jobs are done.
-    std::function<void(const crypto::NodeId& holder, const std::vector<BatchHead>& heads)>
-        on_stored;
+    std::function<void(const crypto::NodeId& holder, const StoredBatches& stored)> on_stored;
+    bool is_booting = false;  // see SyncPage
 
     // To be called after the holders have been read again.
     void follow(const Rosters& rosters);
@@ -51,12 +60,16 @@ public:
     void handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page);
     void handle_ack(const crypto::NodeId& sender, const SyncAck& ack);
     // Tells a publisher that this holder has stored its batches.
-    void acknowledge(const crypto::NodeId& publisher, std::vector<BatchHead> heads);
+    void acknowledge(const crypto::NodeId& publisher, StoredBatches stored);
     void serve(Alarm& alarm);
+    // The daemon stops. Each holder is asked whether it goes on.
+    void stop();
 
     std::uint64_t session() const { return epoch_ + database_.resets(); }
     // Whether this holder knows all that the living ones have called done.
     bool has_compared() const;
+    // Whether it knows what was done while it was down: from a holder that knows, or from all.
+    bool is_informed(const std::function<bool(const crypto::NodeId&)>& counts) const;
     bool is_filling() const;
     // Whether a living holder has last offered batches that this one lacked.
     bool lacks_batches() const;
@@ -65,6 +78,10 @@ public:
     std::pair<std::uint64_t, std::uint64_t> uncopied() const;
     // Whether enough holders have all that this host has.
     bool has_handed_over() const;
+    // Whether a living holder that goes on has all that this host had in that state.
+    bool has_copied(const StoreStatus& status) const;
+    // The holders that have answered since stop() that they stop too.
+    const std::set<crypto::NodeId>& stopping() const { return stopping_; }
 
 private:
     // A holder ignores the state of a job that it lacks, and the flood may bring that job later
@@ -86,6 +103,7 @@ private:
     struct Peer {
         bool is_holder = false;
         bool is_alive = false;
+        bool is_unreadable = false;  // its disk, so it will bring nothing
         std::uint64_t epoch = 0;
         std::uint64_t session = 0;  // 0: not heard yet
         Instant subscribed_until{};
@@ -100,11 +118,13 @@ private:
         Duration patience = kPatienceMin;
         Instant next_at{};
         bool has_asked = false;
+        bool has_answered = false;  // as a holder of this term, and since stop()
 
         // What it has brought.
         bool has_compared = false;
         bool has_more = false;
         bool has_unfetched = false;
+        bool is_booting = false;
         Instant heard_at{};
     };
 
@@ -114,6 +134,7 @@ private:
     void serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm);
     void send_page(const crypto::NodeId& host, Peer& peer);
     void check_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage& page) const;
+    SyncAck ack_of(std::uint64_t serial, std::uint64_t term, StoredBatches batches) const;
     // The highest that Holders::needed holders have acknowledged.
     std::uint64_t acknowledged(std::uint64_t Peer::*cursor) const;
     void drop_handed_over();
@@ -138,6 +159,8 @@ private:
     std::optional<std::pair<Instant, std::uint64_t>> next_offer_;
     std::uint64_t dropped_ = 0;
     bool is_dropping_ = false;
+    bool is_stopping_ = false;
+    std::set<crypto::NodeId> stopping_;
 };
 
 }  // namespace hearsay::host

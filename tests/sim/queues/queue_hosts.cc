@@ -36,6 +36,7 @@ void QueueHosts::handle_start(std::size_t node) {
     daemon.on_turn = [this, node, &daemon] {
         for (Worker& worker : workers)
             if (worker.host == node) take_turn(worker, daemon);
+        if (on_turn) on_turn(node, daemon);
     };
     daemon.messaging().workers().on_report = [](const auto&, auto, const auto&) {};
     daemon.messaging().workers().on_warning = [node](std::string_view sentence) {
@@ -48,6 +49,7 @@ void QueueHosts::handle_end(std::size_t node, bool is_crash) {
     hosts_[node].daemon->handle_end(is_crash);
     for (Worker& worker : workers)
         if (worker.host == node) worker.connection.reset();
+    if (on_end) on_end(node);
     hosts_[node].daemon.reset();
 }
 
@@ -60,6 +62,25 @@ void QueueHosts::wake(std::size_t host) {
 void QueueHosts::create(std::size_t host, const host::QueueOrder& order) {
     INSIST(!queues(host).create(order));
     network_.settle(host);
+}
+
+void QueueHosts::stop(std::size_t host) {
+    hosts_[host].daemon->handle_stop();
+    network_.settle(host);
+    leave_when_ready(host);
+}
+
+void QueueHosts::leave_when_ready(std::size_t host) {
+    const Daemon* const daemon = hosts_[host].daemon.get();
+    if (daemon == nullptr || !daemon->is_stopping()) return;
+    if (queues(host).has_handed_over()) return network_.kill(host, Stop::clean);
+    network_.at(5ms, [this, host] { leave_when_ready(host); });
+}
+
+void QueueHosts::stop_and_wait(std::size_t host) {
+    stop(host);
+    // The unit's TimeoutStopSec.
+    INSIST(network_.run_until([&] { return !network_.is_running(host); }, 10s));
 }
 
 api::Queue QueueHosts::describe(std::size_t host) {
@@ -119,6 +140,7 @@ std::string QueueHosts::publish(std::size_t host, Job job) {
         jobs[number].id = accepted.id;
         all.when_stored(accepted.id.uid, [this, number](const host::StoredJobs& stored) {
             jobs[number].copies = stored.copies;
+            jobs[number].is_duplicate = !stored.duplicates.empty();
         });
     });
     network_.settle(host);

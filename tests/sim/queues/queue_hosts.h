@@ -29,6 +29,7 @@ public:
         std::vector<Instant> starts{};
         std::size_t unflagged_starts = 0;
         std::optional<Instant> confirmed{};
+        bool is_duplicate = false;  // as its publisher was told
     };
     enum class Habit : std::uint8_t { healthy, fails, hangs };
     // It connects whenever its daemon runs, and a second after it has died.
@@ -59,6 +60,9 @@ public:
     api::Queue describe(std::size_t host);
     // Lets time pass until the answer comes.
     std::optional<host::CommandResult> command(std::size_t host, host::JobCommand command);
+    // A clean stop with its handover, which Network::kill() would cut short.
+    void stop(std::size_t host);
+    void stop_and_wait(std::size_t host);
     // The jobs in a host's database.
     api::QueueCounts stored(std::size_t host);
     std::vector<std::size_t> holders(std::size_t seen_by);
@@ -72,6 +76,9 @@ public:
     std::deque<Job> jobs;
     std::list<Worker> workers;
     std::function<void(std::size_t job)> on_start;
+    // For other programs: in each turn of a daemon, and just before it ends.
+    std::function<void(std::size_t host, Daemon&)> on_turn;
+    std::function<void(std::size_t host)> on_end;
 
 private:
     struct Host {
@@ -89,6 +96,7 @@ private:
     void handle_end(std::size_t node, bool is_crash) override;
     Options with_tenant(Options options);
 
+    void leave_when_ready(std::size_t host);
     void take_turn(Worker& worker, Daemon& daemon);
     void connect(Worker& worker, Daemon& daemon);
     void finish(Worker& worker, const Connection::Item& item);

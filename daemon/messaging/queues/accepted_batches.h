@@ -1,0 +1,47 @@
+#pragma once
+
+#include "daemon/messaging/queues/local_queue.h"
+
+namespace hearsay::host {
+
+// How a batch of this host has been stored.
+struct StoredJobs {
+    api::Texts queues;
+    std::uint64_t copies = 0;             // in the queue that has fewest
+    std::string problem = {};             // if that is 0
+    bool lacks_copy = false;              // a queue has one, and is meant to have more
+    bool has_company = false;             // the network has other hosts
+    api::Entries<JobId> duplicates = {};  // by the queue that has dropped them for their ids
+};
+
+// Takes each batch that this host has signed to all queues that have jobs in it, and joins their
+// answers into one for its publishers.
+class AcceptedBatches {
+public:
+    explicit AcceptedBatches(const NodePort& node) : node_(node) {}
+
+    void add(const gossip::Event& accepted);
+    // Of the batch that was added last. `on_stored` follows in a later turn.
+    void when_stored(const crypto::Uid& batch, std::function<void(const StoredJobs&)> on_stored);
+    bool empty() const { return accepted_.empty(); }
+    void store(const std::vector<LocalQueue*>& queues, Instant now);
+    // This host has changed its network.
+    void forget_streams() { last_seq_.clear(); }
+
+private:
+    struct Accepted {
+        crypto::Uid uid;
+        Bytes batch;
+        std::uint64_t after = 0;  // see BatchHead
+        std::vector<std::function<void(const StoredJobs&)>> on_stored{};
+    };
+
+    void store(Accepted accepted, const std::vector<LocalQueue*>& queues, Instant now);
+
+    const NodePort& node_;
+    std::vector<Accepted> accepted_;
+    // The last batch of each stream of this host that has had a job.
+    std::map<std::uint64_t, std::uint64_t> last_seq_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,103 @@
+#include "daemon/messaging/queues/queue_order.h"
+
+#include <algorithm>
+
+#include "config/text/glob.h"
+#include "daemon/messaging/groups/groups.h"
+
+namespace hearsay::host {
+namespace {
+
+// A record leaves the rest of a value to its key, its host and more holders.
+constexpr std::size_t kQueueRecordSizeMax = gossip::Value::kSizeMax - 320;
+
+// Recruits and counters come and go, and must not decide whether a pattern is taken.
+bool fits_value(api::QueueRecord record) {
+    record.holders.resize(std::min(record.holders.size(), HolderChoice::kWanted));
+    record.stranded.clear();
+    record.cancelled = record.pauses = 0;
+    return api::to_json(record).size() <= kQueueRecordSizeMax;
+}
+
+// A pattern counts from `since_ms` on, unless the queue has had its topics before.
+std::optional<ApiError> change_topics(api::QueueRecord& record, const QueueOrder& order,
+                                      std::uint64_t since_ms) {
+    TopicPatterns valid;
+    if (auto error = add_patterns(valid, order.topics)) return error;
+    const api::Entries<std::uint64_t> before = record.topics;
+    if (order.replaces_topics) record.topics.clear();
+    for (const std::string& pattern : order.topics) {
+        if (config::glob_covers(api::kOwnTopics, pattern))
+            return ApiError{"bad_topic", "the topics under hearsay/ are never jobs of a queue"};
+        if (covers_pattern(record, pattern)) continue;
+        std::uint64_t& since = record.topics.emplace_back(pattern, since_ms).second;
+        for (const auto& [earlier, its_since] : before)
+            if (config::glob_covers(earlier, pattern)) since = std::min(since, its_since);
+    }
+    std::sort(record.topics.begin(), record.topics.end());
+    if (record.topics.empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
+    if (!order.replaces_topics && record.topics == before) return std::nullopt;
+
+    if (order.replaces_topics || record.topics_version > 0) ++record.topics_version;
+    api::Texts& former = record.former_topics;
+    for (const auto& [pattern, since] : before) former.insert(former.begin(), pattern);
+    std::erase_if(former, [&](const std::string& one) { return covers_pattern(record, one); });
+    while (!former.empty() && !fits_value(record)) former.pop_back();
+    if (fits_value(record)) return std::nullopt;
+    return ApiError{"too_many_topics",
+                    "the patterns of a queue take about 400 bytes at most: use a wildcard"};
+}
+
+std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& queue,
+                                     const std::vector<crypto::NodeId>& hosts,
+                                     const Rosters& rosters) {
+    api::Texts names;
+    for (const crypto::NodeId& host : hosts) {
+        const gossip::MemberSnapshot* const member = rosters.member(host);
+        const std::string label = member == nullptr ? crypto::short_text(host) : member->name;
+        if (member != nullptr && !member->is_gone() && !member->knows_queues)
+            return ApiError{"bad_request", label + " has a hearsay before 0.4.0, without queues"};
+        if (rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue))
+            return ApiError{"no_role", label + " is retired, or has no role for " + queue.key()};
+        if (std::ranges::count(names, holder_name(host)) == 0) names.push_back(holder_name(host));
+    }
+    if (record.is_named == !names.empty() && (names.empty() || names == record.holders))
+        return std::nullopt;
+    ++record.choice;
+    record.is_named = !names.empty();
+    if (record.is_named) set_holders(record, std::move(names), rosters.snapshot.self);
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool covers_pattern(const api::QueueRecord& record, const std::string& pattern) {
+    return std::ranges::any_of(record.topics, [&](const auto& topic) {
+        return config::glob_covers(topic.first, pattern);
+    });
+}
+
+std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& record,
+                                    const Rosters& rosters, WallTime now) {
+    std::uint64_t since_ms = now.ms;
+    if (!record.exists()) {
+        record = {std::max(now.ms, record.deleted + 1), record.deleted};
+        const Duration since = std::min(order.since.value_or(Duration{}), QueueGroups::kJobTimeMax);
+        since_ms -=
+            std::min(since_ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
+    }
+    const auto limits = std::pair(order.max_jobs.value_or(record.max_jobs),
+                                  order.max_bytes.value_or(record.max_bytes));
+    if (limits != std::pair(record.max_jobs, record.max_bytes)) ++record.limits_version;
+    std::tie(record.max_jobs, record.max_bytes) = limits;
+    if (order.attempts) ++record.attempts_version;
+    record.attempts = order.attempts.value_or(record.attempts);
+    // Also if it stays the same, as that counts as a use.
+    if (order.expires) ++record.expiry_version;
+    record.expires = order.expires.value_or(record.expires);
+    if (auto error = change_topics(record, order, since_ms)) return error;
+    if (!order.holders) return std::nullopt;
+    return name_holders(record, {order.name, true}, *order.holders, rosters);
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "daemon/messaging/port/error.h"
+#include "daemon/messaging/queues/record.h"
+
+namespace hearsay::host {
+
+// What an operator wants a queue to be. What is not given stays as it was.
+struct QueueOrder {
+    std::string name;
+    std::vector<std::string> topics{};
+    std::optional<Duration> since{};  // of a new queue
+    std::optional<std::uint64_t> max_jobs{};
+    std::optional<std::uint64_t> max_bytes{};
+    std::optional<std::vector<crypto::NodeId>> holders{};  // none: they are chosen automatically
+    std::optional<std::uint64_t> attempts{};               // 0: each worker has its own limit
+    std::optional<Duration> expires{};                     // 0: never
+    bool replaces_topics = false;                          // otherwise they are added
+};
+
+bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);
+
+// Makes the queue if it does not exist. After an error the record is to be discarded.
+std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& record,
+                                    const Rosters& rosters, WallTime now);
+
+}  // namespace hearsay::host

@@ -1,0 +1,280 @@
+// What the holders of a queue do when hosts stop, boot or hang, and when its record changes.
+#include "tests/catch.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/queues/queue_hosts.h"
+
+namespace hearsay::sim {
+namespace {
+
+struct HeldQueue {
+    explicit HeldQueue(std::size_t size, std::optional<Duration> expires = {})
+        : hosts(ethernet(size, base_seed())) {
+        hosts.create(0, {.name = QueueHosts::kQueue, .topics = {"jobs/*"}, .expires = expires});
+        network.run_for(5s);
+        holders = hosts.holders(0);
+        for (const std::size_t host : network.running())
+            if (std::ranges::count(holders, host) == 0) others.push_back(host);
+    }
+    void publish(std::size_t host, int count) {
+        for (int i = 0; i < count; ++i) {
+            REQUIRE(hosts.publish(host, {}).empty());
+            network.run_for(5ms);
+        }
+        network.run_for(1s);
+    }
+    std::size_t starts() const {
+        std::size_t sum = 0;
+        for (const QueueHosts::Job& job : hosts.jobs) sum += job.starts.size();
+        return sum;
+    }
+    void cut_off(std::size_t host) {
+        std::vector<std::size_t> rest = network.running();
+        std::erase(rest, host);
+        network.partition({{host}, rest});
+    }
+    bool exists_on(std::size_t host) { return hosts.queues(host).exists(QueueHosts::kQueue); }
+
+    QueueHosts hosts;
+    Network& network = hosts.network();
+    std::vector<std::size_t> holders;
+    std::vector<std::size_t> others;
+};
+
+TEST_CASE("holders that are shut down for good hand their jobs over", "[sim][holders]") {
+    const int gap_ms = GENERATE(0, 1, 12, 1000, 120'000);
+    const bool is_reversed = GENERATE(false, true);
+    CAPTURE(gap_ms, is_reversed);
+    HeldQueue queue(5);
+    queue.publish(queue.holders[0], 100);
+    queue.network.run_for(2min);  // the flood has them no longer
+    if (is_reversed) std::ranges::reverse(queue.holders);
+    for (const std::size_t host : queue.holders) {
+        queue.network.run_for(1ms * gap_ms);
+        queue.hosts.stop(host);
+    }
+    queue.network.run_for(4s);
+    CHECK(queue.network.running_count() == 2);
+    queue.hosts.add_worker({.host = queue.others[0]});
+    queue.publish(queue.others[1], 1);
+    queue.network.run_for(3s);
+    CHECK(queue.starts() == 101);
+    CHECK(queue.hosts.describe(queue.others[0]).copies == 2);
+}
+
+TEST_CASE("reboots one after another copy no job", "[sim][holders]") {
+    HeldQueue queue(4);
+    queue.publish(queue.holders[0], 10);
+    for (const std::size_t host : queue.holders) {
+        const Instant began = queue.network.time();
+        queue.hosts.stop_and_wait(host);
+        CHECK(queue.network.time() - began < 1s);
+        queue.network.run_for(1min);
+        CHECK(queue.hosts.describe(queue.others[0]).copies == 2);
+        queue.network.restart(host);
+        queue.network.run_for(5s);
+    }
+    CHECK(queue.hosts.disk(queue.others[0]).find(QueueHosts::kQueue) == nullptr);
+}
+
+TEST_CASE("the last living holder recruits others until the absent ones return", "[sim][holders]") {
+    HeldQueue queue(5);
+    queue.publish(queue.holders[0], 10);
+    for (const std::size_t place : {0U, 2U}) queue.network.kill(queue.holders[place]);
+    queue.network.run_for(15s);
+    CHECK(queue.hosts.describe(queue.others[0]).copies == 1);
+    queue.network.run_for(15s);
+    for (const std::size_t host : queue.others) CHECK(queue.hosts.stored(host).waiting == 10);
+    CHECK(queue.hosts.describe(queue.others[0]).copies == 3);
+    for (const std::size_t host : queue.holders) queue.network.restart(host);
+    queue.network.run_for(15s);
+    CHECK(queue.hosts.holders(0) == queue.holders);
+    for (const std::size_t host : queue.others) CHECK(queue.hosts.stored(host).waiting == 0);
+}
+
+TEST_CASE("a handover that runs out of time is reported until its host returns", "[sim][holders]") {
+    HeldQueue queue(4);
+    const std::size_t recruit = queue.others[0];
+    queue.publish(queue.holders[0], 10);
+    queue.network.run_for(2min);
+    queue.hosts.disk(recruit).sync_time = 4s;
+    for (const std::size_t host : queue.holders) queue.hosts.stop_and_wait(host);
+    queue.hosts.disk(recruit).sync_time = 5ms;
+    queue.network.run_for(6min);
+    CHECK_THAT(queue.hosts.describe(recruit).holders.back().problem,
+               Catch::Contains("no living holder"));
+    queue.network.restart(queue.holders.back());
+    queue.network.run_for(30s);
+    CHECK(queue.hosts.stored(recruit).waiting == 10);
+    CHECK(queue.hosts.describe(recruit).copies == 2);
+}
+
+TEST_CASE("work goes on beside a disk that hangs, and every host reports it", "[sim][holders]") {
+    HeldQueue queue(4);
+    const std::size_t hanging = queue.holders[GENERATE(0U, 1U, 2U)];
+    queue.hosts.add_worker({.host = GENERATE(false, true) ? hanging : queue.others[0]});
+    queue.network.run_for(2s);
+    queue.hosts.disk(hanging).is_hanging = true;
+    for (const std::size_t host : queue.network.running()) queue.publish(host, 5);
+    queue.network.run_for(4s);
+    CHECK(queue.starts() == 20);
+    for (const QueueHosts::Job& job : queue.hosts.jobs) CHECK(job.copies >= 2);
+    for (const std::size_t host : queue.network.running())
+        CHECK(std::ranges::count(queue.hosts.describe(host).holders, "its disk does not answer",
+                                 &api::QueueHolder::problem) == 1);
+    queue.hosts.disk(hanging).is_hanging = false;
+    queue.network.run_for(40s);
+    CHECK(queue.starts() == 20);
+    CHECK(queue.hosts.describe(0).copies == 3);
+}
+
+TEST_CASE("a holder whose network comes late repeats nothing, or else flags it", "[sim][holders]") {
+    const int late_s = GENERATE(5, 22, 40);
+    CAPTURE(late_s);
+    HeldQueue queue(3);
+    queue.publish(0, 50);
+    queue.hosts.stop_and_wait(0);
+    REQUIRE(queue.hosts.command(1, {.verb = host::JobCommand::Verb::cancel,
+                                    .query = {.ids = {queue.hosts.jobs[0].id.value()}}}));
+    queue.hosts.add_worker({.host = 1});
+    queue.network.run_for(5s);
+    queue.cut_off(0);
+    queue.hosts.add_worker({.host = 0});
+    queue.network.restart(0);
+    queue.network.run_for(1s);
+    queue.publish(0, 1);
+    queue.network.run_for(1s * (late_s - 2));
+    if (late_s > 20) CHECK(queue.hosts.jobs.back().confirmed);
+    queue.network.heal();
+    queue.network.run_for(40s);
+    CHECK(queue.starts() == (late_s < 30 ? 50 : 100));
+    for (const QueueHosts::Job& job : queue.hosts.jobs) CHECK(job.unflagged_starts <= 1);
+}
+
+TEST_CASE("after a stop of all holders only the last one works without the others",
+          "[sim][holders]") {
+    const bool is_last = GENERATE(false, true);
+    HeldQueue queue(3);
+    queue.publish(0, 5);
+    for (const std::size_t host : {0U, 1U, 2U}) queue.hosts.stop_and_wait(host);
+    for (const std::size_t host : {0U, 1U, 2U}) {
+        if ((host == 2) == is_last) queue.network.restart(host);
+        queue.hosts.add_worker({.host = host});
+    }
+    queue.network.run_for(25s);
+    CHECK(queue.starts() == (is_last ? 5 : 0));
+    queue.network.run_for(10s);
+    CHECK(queue.starts() == 5);
+}
+
+TEST_CASE("a job from a cut-off host enters the queue that was made again", "[sim][holders]") {
+    HeldQueue queue(4);
+    const std::size_t away = GENERATE(false, true) ? queue.holders[0] : queue.others[0];
+    const std::size_t staying = queue.holders[1];
+    queue.publish(away, 1);
+    queue.cut_off(away);
+    REQUIRE(!queue.hosts.queues(staying).remove(QueueHosts::kQueue));
+    queue.network.run_for(5s);
+    queue.hosts.create(staying);
+    queue.network.run_for(5s);
+    queue.publish(away, 1);
+    queue.network.run_for(3min);
+    queue.network.heal();
+    queue.hosts.add_worker({.host = staying});
+    queue.network.run_for(1min);
+    CHECK(queue.hosts.jobs[0].starts.empty());
+    CHECK(queue.hosts.jobs[1].starts.size() == 1);
+}
+
+TEST_CASE("a publisher on any host is told of a duplicate of an open, failed or done job",
+          "[sim][holders]") {
+    HeldQueue queue(4);
+    const int fate = GENERATE(0, 1, 2);
+    CAPTURE(fate);
+    if (fate > 0) queue.hosts.add_worker({.attempts = 1});
+    for (const std::size_t host : {queue.others[0], queue.holders[0], queue.others[0]}) {
+        queue.hosts.publish(host, {.key = "order", .failures = fate == 1 ? 1U : 0U});
+        queue.network.run_for(3s);
+        CHECK(queue.hosts.jobs.back().is_duplicate == (queue.hosts.jobs.size() > 1));
+    }
+}
+
+TEST_CASE("a queue expires only when all holders have seen it empty and unused", "[sim][holders]") {
+    HeldQueue queue(4, 20s);
+    const auto check_stays = [&] {
+        queue.network.run_for(1min);
+        REQUIRE(queue.exists_on(queue.others[0]));
+    };
+    queue.publish(0, 1);
+    check_stays();
+    QueueHosts::Worker& worker = queue.hosts.add_worker({.host = queue.others[0]});
+    check_stays();
+    queue.network.kill(queue.holders[1]);
+    worker.is_stopped = true;
+    queue.hosts.wake(worker.host);
+    check_stays();
+    queue.network.restart(queue.holders[1]);
+    queue.network.run_for(15s);
+    queue.hosts.create(0, {.name = QueueHosts::kQueue, .expires = 20s});
+    queue.network.run_for(19s);
+    CHECK(queue.exists_on(0));
+    queue.network.run_for(3s);
+    for (const std::size_t host : queue.network.running()) CHECK_FALSE(queue.exists_on(host));
+}
+
+TEST_CASE("a job on a cut-off host brings an expired queue back", "[sim][holders]") {
+    HeldQueue queue(4, 20s);
+    queue.cut_off(queue.others[0]);
+    queue.publish(queue.others[0], 1);
+    queue.network.run_for(3min);
+    REQUIRE_FALSE(queue.exists_on(queue.holders[0]));
+    queue.network.heal();
+    queue.network.run_for(90s);
+    for (const std::size_t host : queue.holders) CHECK(queue.hosts.stored(host).waiting == 1);
+}
+
+TEST_CASE("a host that may only publish hands over its jobs on a removed pattern",
+          "[sim][holders]") {
+    Options options = ethernet(2, base_seed());
+    options.keepers = {0};
+    QueueHosts hosts(std::move(options));
+    Network& network = hosts.network();
+    REQUIRE(!network.decide(0, gossip::SetRole{network.node(0).id, "worker"}));
+    REQUIRE(!network.decide(0, gossip::LimitTopics{"hearsay/queue/work", {"worker"}}));
+    hosts.create(0);
+    network.run_for(3s);
+    network.partition({{0}, {1}});
+    REQUIRE(hosts.publish(1, {}).empty());
+    hosts.create(0, {.name = QueueHosts::kQueue, .topics = {"other"}, .replaces_topics = true});
+    network.run_for(10s);
+    network.heal();
+    network.run_for(30s);
+    CHECK(hosts.stored(0).waiting == 1);
+    CHECK(hosts.publish(1, {}) == "no_queue");
+}
+
+TEST_CASE("records merge in any order, and those of 0.4.0 undo no setting", "[sim][holders]") {
+    crypto::Random random = plan_random("records", base_seed());
+    const auto any_record = [&](std::uint64_t versions) {
+        api::QueueRecord record{
+            1 + random.below(3), 0, {{std::to_string(random.below(3)), random.below(3)}}};
+        for (std::uint64_t* const number :
+             {&record.topics_version, &record.attempts_version, &record.attempts,
+              &record.expiry_version, &record.pauses, &record.cancelled})
+            *number = random.below(versions);
+        record.expires = std::chrono::seconds(random.below(versions));
+        record.former_topics.assign(random.below(versions), "former");
+        return record;
+    };
+    for (int turn = 0; turn < 500; ++turn) {
+        const api::QueueRecord a = any_record(3), b = any_record(3), c = any_record(3);
+        REQUIRE(api::read_leniently<api::QueueRecord>(api::to_json(a)) == a);
+        REQUIRE(host::merged(host::merged(a, b), c) ==
+                host::merged(host::merged(c, b), host::merged(a, a)));
+        api::QueueRecord old = any_record(1);
+        old.created = a.created;
+        if (a.topics_version > 0) REQUIRE(host::merged(old, a) == a);
+    }
+}
+
+}  // namespace
+}  // namespace hearsay::sim
