@@ -55,7 +55,7 @@ _hearsay()
         --count | --members | --exec-jobs | --group | --attempts | --final-exit-code | --header)
             return
             ;;
-        --job-id | --copies | --limit | --max-jobs | --max-bytes) return ;;
+        --job-id | --copies | --expires | --limit | --max-jobs | --max-bytes) return ;;
         --state)
             mapfile -t COMPREPLY < <(compgen -W "waiting delayed failed" -- "$cur")
             return
@@ -120,7 +120,7 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="$selection --dry-run --sealed --header --lines --lifetime --ttl --delay --job-id --copies
+            choices="$selection --dry-run --sealed --header --lines --lifetime --ttl --delay --job-id --copies --queue
                 --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
@@ -155,9 +155,12 @@ _hearsay()
         rights) choices="--group --topic --json $(compgen -u)" ;;
         queue)
             case $sub in
-                "") choices="list show create delete retry cancel purge import retire" ;;
+                "") choices="list show create set pause resume delete retry release cancel purge import retire" ;;
                 show) choices="--state --limit --raw --json" ;;
-                create) choices="--since --max-jobs --max-bytes --holder --auto-holders --json" ;;
+                create) choices="--since --max-jobs --max-bytes --expires --holder --auto-holders --json" ;;
+                set) choices="--attempts --max-jobs --max-bytes --expires --json" ;;
+                retry) choices="--now --json" ;;
+                cancel) choices="--stop --json" ;;
                 delete) choices="--yes --json" ;;
                 purge) choices="--state --yes --json" ;;
                 import)
@@ -221,7 +224,7 @@ _hearsay()
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --delete-jobs --user --config" ;;
         wait) choices="--members --synced --timeout" ;;
-        check) choices="--members --json" ;;
+        check) choices="--members --copies --json" ;;
     esac
     local found
     mapfile -t found < <(compgen -W "$choices" -- "$cur")

@@ -122,9 +122,10 @@ complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -l ttl -x -a '10s
 complete -c hearsay -n '__hearsay_verb_is publish' -l no-wait -d 'Be refused at once without room'
 complete -c hearsay -n '__hearsay_verb_is publish' -l delay -x -a '1min 1h 1d' -d 'No worker gets the job before'
 complete -c hearsay -n '__hearsay_verb_is publish' -l job-id -x -d 'Drop a second job with this id'
+complete -c hearsay -n '__hearsay_verb_is publish' -l queue -x -a '(__hearsay_ask queues)' -d 'Fail unless this queue stores the job'
 complete -c hearsay -n '__hearsay_verb_is publish' -l copies -x -a '1 2' -d 'Fail unless so many disks have the job'
-complete -c hearsay -n '__hearsay_is_behind queue' -a 'list show create delete retry cancel purge import retire'
-for verb in show create delete retry cancel purge
+complete -c hearsay -n '__hearsay_is_behind queue' -a 'list show create set pause resume release delete retry cancel purge import retire'
+for verb in show create set pause resume release delete retry cancel purge
     complete -c hearsay -n "__hearsay_is_behind queue $verb" -a '(__hearsay_ask queues)' -d Queue
 end
 complete -c hearsay -n '__hearsay_verb_is queue show; or __hearsay_verb_is queue purge' -l state -x -a 'waiting delayed failed' -d 'Only such jobs'
@@ -132,10 +133,14 @@ complete -c hearsay -n '__hearsay_verb_is queue delete; or __hearsay_verb_is que
 complete -c hearsay -n '__hearsay_verb_is queue show' -l limit -x -d 'List so many jobs'
 complete -c hearsay -n '__hearsay_verb_is queue show' -l raw -d 'The payload as it is'
 complete -c hearsay -n '__hearsay_verb_is queue create' -l since -x -a '1min 1h' -d 'Also take stored messages'
-complete -c hearsay -n '__hearsay_verb_is queue create' -l max-jobs -x -d 'Refuse publishers at so many'
-complete -c hearsay -n '__hearsay_verb_is queue create' -l max-bytes -x -d 'Refuse publishers at this size'
+complete -c hearsay -n '__hearsay_verb_is queue create; or __hearsay_verb_is queue set' -l max-jobs -x -d 'Refuse publishers at so many'
+complete -c hearsay -n '__hearsay_verb_is queue create; or __hearsay_verb_is queue set' -l max-bytes -x -d 'Refuse publishers at this size'
 complete -c hearsay -n '__hearsay_verb_is queue create' -l holder -x -a '(__hearsay_ask members)' -d 'Store the jobs on this host'
 complete -c hearsay -n '__hearsay_verb_is queue create' -l auto-holders -d 'Choose holders automatically'
+complete -c hearsay -n '__hearsay_verb_is queue create; or __hearsay_verb_is queue set' -l expires -x -a '1h never' -d 'Delete it when empty and unused'
+complete -c hearsay -n '__hearsay_verb_is queue set' -l attempts -x -d 'Keep a job as failed after so many'
+complete -c hearsay -n '__hearsay_verb_is queue retry' -l now -d 'Also jobs between attempts'
+complete -c hearsay -n '__hearsay_verb_is queue cancel' -l stop -d 'End them if they run'
 complete -c hearsay -n '__hearsay_verb_is queue retire' -l timeout -x -a '1min 10min'
 complete -c hearsay -n '__hearsay_verb_is queue retire' -l undo -d 'Hold queues again'
 complete -c hearsay -n '__hearsay_verb_is kept' -a '(__hearsay_ask topics)' -d Topic
@@ -226,6 +231,7 @@ complete -c hearsay -n '__hearsay_is_behind key' -a show -d 'The public key'
 complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'
 complete -c hearsay -n '__hearsay_verb_is wait' -l synced -d 'Until this host has caught up'
 complete -c hearsay -n '__hearsay_verb_is wait' -l timeout -x -a '10s 30s 1min'
+complete -c hearsay -n '__hearsay_verb_is check' -l copies -d 'Warning when jobs have too few copies'
 complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when fewer are alive'
 
 complete -c hearsay -n '__hearsay_verb_is setup' -l create -x -d 'Create this network'
