@@ -7,7 +7,7 @@
 
 namespace hearsay::host {
 
-// Keeps the places of named readers, the groups or the queues in their file of the state directory.
+// Keeps the places of named readers, the groups, the queues or the leases in their state file.
 class MessagingFile {
 public:
     struct Kind {
@@ -23,6 +23,8 @@ public:
     static constexpr Kind kQueues{
         "queues", std::size_t{16} << 20,
         "this host learns the queues from the others; alone, create them again to get their jobs"};
+    static constexpr Kind kLeases{"leases", std::size_t{256} << 20,
+                                  "jobs that were running on this host may run again"};
 
     // Reads the file into `state`.
     MessagingFile(Loop& loop, Persistent& state, const std::string& folder, const Kind& kind,

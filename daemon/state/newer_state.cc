@@ -64,9 +64,9 @@ void refuse_newer_state(const std::string& folder, const std::string& network_fi
     const std::string identity = folder + "/identity";
     refuse_above(kIdentityVersion, named_version(identity, kIdentityFamily), identity);
     refuse_above(kTokenVersion, token_version(network_file), network_file);
-    for (const char* name :
-         {"epoch", "members", "settled", "deliveries", "seeds", "readers", "values", "kept",
-          "hosts", "progress", "trust", "tags", "runs", "groups", "queues", "deliveries.topics"}) {
+    for (const char* name : {"epoch", "members", "settled", "deliveries", "seeds", "readers",
+                             "values", "kept", "hosts", "progress", "trust", "tags", "runs",
+                             "groups", "queues", "leases", "deliveries.topics"}) {
         const std::string path = folder + "/" + name;
         refuse_above(kStateFileVersion, named_version(path, kStateFamily), path);
     }

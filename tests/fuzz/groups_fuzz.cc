@@ -2,7 +2,7 @@
 #include <map>
 
 #include "base/insist.h"
-#include "daemon/messaging/groups/group.h"
+#include "daemon/messaging/groups/lease_file.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
@@ -46,6 +46,7 @@ JobRange any_range(fuzz::Program& program, Now now) {
     range.state.holder = range.state.taken_from = program.below(kMembers + 2);
     range.state.attempts = static_cast<std::uint32_t>(program.number());
     range.state.due_ms = program.coin() ? 0 : program.number();
+    range.state.was_parked = program.coin();
     return range;
 }
 
@@ -59,6 +60,14 @@ GroupUpdate any_update(fuzz::Program& program, const Group& group, Now now) {
     if (program.coin()) update.answers.push_back({kSelf, program.number()});
     if (program.coin()) update.claims.push_back({program.byte(), {any_range(program, now)}});
     if (program.coin()) update.jobs.push_back(any_range(program, now));
+    if (program.coin()) update.stopped.push_back(any_range(program, now));
+    if (program.coin()) update.echo_from.push_back(kSelf);
+    update.answers_echoes = program.coin();
+    if (program.coin()) {
+        const JobRange job = any_range(program, now);
+        update.leases.push_back(
+            {job.first, job.state, {.host = {}, .grace_ms = program.byte()}, program.byte()});
+    }
     return update;
 }
 
@@ -76,7 +85,9 @@ void set_any_members(fuzz::Program& program, Group& group, Now now) {
 void answer_any(fuzz::Program& program, Workers& workers, Port& port, Now now) {
     const JobId id = any_id(program);
     port.unanswered.erase(id);
-    if (program.coin())
+    if (port.is_durable && program.below(4) == 0)
+        workers.resume(port, {id}, true, now);
+    else if (program.coin())
         workers.confirm(port, id, now);
     else
         workers.release(port, id, {std::chrono::milliseconds(program.byte()), program.coin()}, now);
@@ -94,7 +105,7 @@ void check_table(const JobTable& jobs) {
            static_cast<std::ptrdiff_t>(jobs.readable_count()));
     for (const auto& [key, queue] : jobs.queues())
         for (const auto& [order, job] : queue.ready)
-            INSIST(job->state.status == JobStatus::waiting && !jobs.is_finished(job->id));
+            INSIST(!job->is_running() && !jobs.is_finished(job->id));
 }
 
 void run(ByteView bytes) {
@@ -108,7 +119,17 @@ void run(ByteView bytes) {
     port.is_durable = group.jobs().is_durable();
     port.now = now.monotonic;
     set_any_members(program, group, now);
-    group.workers().set(port, {"all", [](const JobMessage&) { return true; }}, {2, kTimeout, 3});
+    group.workers().set(port, {"all", [](const JobMessage&) { return true; }},
+                        {2,
+                         kTimeout,
+                         3,
+                         port.is_durable,
+                         {},
+                         port.is_durable && program.coin() ? kTimeout : Duration{}});
+    const ApiClock clock = [&] { return now; };
+    LeaseFile file(clock);
+    file.decode(bytes);
+    if (port.is_durable) file.attach("", group, now);
     while (!program.is_over()) {
         switch (program.below(6)) {
             case 0:
@@ -145,6 +166,12 @@ void run(ByteView bytes) {
     group.save(writer);
     ByteReader reader(saved);
     INSIST(Group({}, budget, group.jobs().is_durable()).restore(reader, now));
+    group.leave(now);
+    LeaseFile next_file(clock);
+    INSIST(next_file.decode(file.begin_saving()));
+    Group next({}, budget, true);
+    next_file.attach("", next, now);
+    check_table(next.jobs());
 }
 
 }  // namespace

@@ -5,7 +5,23 @@
 namespace hearsay::host {
 namespace {
 
+// A worker that is slow to read must still get each `job_cancelled`: 8,192 lines of 512 bytes.
+constexpr std::size_t kCancellationsRoom = std::size_t{4} << 20;
+
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
+
+bool is_job_time(std::optional<Duration> time) {
+    return !time || (*time >= Duration::zero() && *time <= QueueGroups::kJobTimeMax);
+}
+
+void begin_job_event(JsonWriter& json, std::string_view kind, const GroupName& group,
+                     const JobId& job, WallTime now) {
+    json.begin_object().key("event").text(kind).key("at").time(now);
+    // Programs expect these keys of every event.
+    json.key("member").null().key("name").text("").key("label").text("");
+    json.key("by").null().key("by_label").text("").key("address").null();
+    json.key(group.noun()).text(group.name).key("message").text(message_id_text(job));
+}
 
 std::optional<ApiError> refuse_options(const SubscribeRequest& request, const GroupName& group) {
     const std::string noun = group.noun();
@@ -13,7 +29,8 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
     if (!NamedReaders::is_valid_name(group.name))
         return ApiError{"bad_name",
                         "the name of a " + noun + " has 1 to 64 letters, digits and . _ - @"};
-    if (request.topics.empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
+    if (request.topics.empty() && !group.is_queue)
+        return ApiError{"bad_topic", "a topic pattern is needed"};
     if (request.name || request.keep || request.ordered || request.since_id)
         return bad_request('"' + noun +
                            R"(" does not go with "name", "keep", "ordered" or an id as "since")");
@@ -25,6 +42,13 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
         (*request.timeout <= Duration::zero() || *request.timeout > QueueGroups::kJobTimeMax))
         return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
     if (request.attempts == 0) return bad_request(R"("attempts" is at least 1)");
+    if (!is_job_time(request.grace)) return bad_request(R"("grace" is from 0 seconds to 30 days)");
+    if (!is_job_time(request.cut_off_wait) || request.cut_off_word.value_or("forever") != "forever")
+        return bad_request(R"("cut_off_wait" is from 0 seconds to 30 days, or "forever")");
+    const auto is_id = [](const std::string& text) { return message_id_from(text).has_value(); };
+    if (request.resume && (request.resume->size() > GroupOperations::kIdsMax ||
+                           !std::ranges::all_of(*request.resume, is_id)))
+        return bad_request(R"("resume" is a list of at most 1024 ids of jobs)");
     return std::nullopt;
 }
 
@@ -41,24 +65,65 @@ GroupOperations::GroupOperations(const NodePort& node, Messaging& messaging, con
     };
 }
 
+WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const GroupName& group,
+                                          SocketProgram& client) const {
+    WorkRequest wanted{group,         request.topics,  request.since,
+                       request.limit, request.timeout, request.attempts};
+    wanted.resumes = request.resume.has_value();
+    wanted.grace = request.grace;
+    wanted.cut_off_wait = request.cut_off_word ? Duration::max() : request.cut_off_wait;
+    const Caller& caller = client.output().caller();
+    wanted.worker_name =
+        error_line("pid " + std::to_string(caller.peer().pid) + ", user " + caller.user());
+    wanted.on_cancel = [this, group, &client](const JobId& job) {
+        std::string line;
+        JsonWriter json(line);
+        begin_job_event(json, "job_cancelled", group, job, now_().wall);
+        json.key("id").text(message_id_text(job)).key("text").text("").end_object();
+        client.output().flush_batch();  // the job itself comes first
+        client.output().hand(line += '\n', {}, kCancellationsRoom);
+    };
+    return wanted;
+}
+
+std::vector<std::string> GroupOperations::resume(const SubscribeRequest& request,
+                                                 const SocketProgram& client) {
+    if (!request.resume) return {};
+    std::vector<JobId> jobs;
+    for (const std::string& text : *request.resume)
+        if (const auto id = message_id_from(text)) jobs.push_back(*id);
+    std::vector<std::string> resumed;
+    // A full list may go on in the next request.
+    for (const JobId& id : workers_.resume(jobs, jobs.size() < kIdsMax, client))
+        resumed.push_back(message_id_text(id));
+    return resumed;
+}
+
 void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& client) {
     Output& output = client.output();
     const GroupName group{request.queue ? *request.queue : *request.group,
                           request.queue.has_value()};
     if (const auto error = refuse_options(request, group))
         return output.reply_error(request, *error);
-    const WorkRequest wanted{group,         request.topics,  request.since,
-                             request.limit, request.timeout, request.attempts};
+    const WorkRequest wanted = work_request(request, group, client);
     const bool changes_queue = group.is_queue && queues_.would_change(wanted);
     const bool widens_queue = changes_queue && queues_.exists(group.name);
     auto why = output.caller().refuse(request, ApiRight::answer, group.key());
     if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::manage, group.name);
+    // A worker that names only its queue would otherwise wait for ever.
+    const api::Texts topics = request.topics.empty() ? queues_.topics_of(group.name) : api::Texts();
+    const auto may_read = [&](const std::string& one) { return client.may(ApiRight::read, one); };
+    if (!why && !topics.empty() && std::ranges::none_of(topics, may_read))
+        why = output.caller().refuse(request, ApiRight::read, topics.front());
     if (why) return output.reply_error(request, {"forbidden", std::move(*why)});
     if (const auto error =
             group.is_queue ? queues_.subscribe(wanted, client) : groups_.subscribe(wanted, client))
         return output.reply_error(request, *error);
     if (changes_queue) output.caller().record(AuditEntry::of(request));
-    std::string reply = subscribed_reply(request, node_, output);
+    std::string reply = subscribed_reply(request, node_, output, resume(request, client));
+    if (const std::string unused = group.is_queue ? queues_.warn_of_unused(wanted) : "";
+        !unused.empty())
+        add_warning(reply, unused);
     if (widens_queue)
         add_warning(reply, "the " + group.text() + " now keeps the messages on these topics too");
     if (!workers_.worker_of(client)->is_unsaved) return output.reply(reply);
@@ -123,13 +188,15 @@ void GroupOperations::extend(const JobsRequest& request, SocketProgram& client) 
 }
 
 void GroupOperations::release(const ReleaseRequest& request, SocketProgram& client) {
-    const Duration delay = request.delay.value_or(Duration{});
-    if (delay < Duration::zero() || delay > QueueGroups::kJobTimeMax)
+    if (request.is_final && !request.failed)
+        return client.output().reply_error(request, bad_request(R"("final" needs "failed":true)"));
+    if (!is_job_time(request.delay))
         return client.output().reply_error(request,
                                            bad_request(R"("delay" is from 0 seconds to 30 days)"));
     const std::string error = request.error.value_or("");
     for_each_job(request.ids, client, [&](const JobId& id) {
-        return workers_.release(id, {request.delay, request.failed, error}, client);
+        return workers_.release(id, {request.delay, request.failed, error, request.is_final},
+                                client);
     });
 }
 
@@ -141,11 +208,7 @@ void GroupOperations::report(const GroupName& group, std::string_view kind,
     for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
         std::string line;
         JsonWriter json(line);
-        json.begin_object().key("event").text(kind).key("at").time(now_().wall);
-        // Programs expect these keys of every event.
-        json.key("member").null().key("name").text("").key("label").text("");
-        json.key("by").null().key("by_label").text("").key("address").null();
-        json.key(group.noun()).text(group.name).key("message").text(message_id_text(jobs[i].id));
+        begin_job_event(json, kind, group, jobs[i].id, now_().wall);
         if (i == kReportsMax && jobs.size() > i + 1)
             json.key("count").number(std::uint64_t{jobs.size() - i});
         if (const std::string why = why_of(jobs[i]); !why.empty()) json.key("why").text(why);

@@ -9,6 +9,7 @@ struct ReleaseRequest : TypedRequest {
     JobsRequest ids{*this};
     Time delay = time("delay");
     bool failed = flag("failed");
+    bool is_final = flag("final");
     Text error = text("error");
 };
 struct LeaveGroupRequest : TypedRequest {
@@ -39,6 +40,9 @@ public:
     void leave_group(const LeaveGroupRequest& request, SocketProgram& client);
 
 private:
+    WorkRequest work_request(const SubscribeRequest& request, const GroupName& group,
+                             SocketProgram& client) const;
+    std::vector<std::string> resume(const SubscribeRequest& request, const SocketProgram& client);
     template <typename Act>
     void for_each_job(const JobsRequest& request, SocketProgram& client, const Act& act);
     void report(const GroupName& group, std::string_view kind,

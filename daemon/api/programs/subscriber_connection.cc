@@ -6,13 +6,14 @@ namespace hearsay::host {
 
 static_assert(Confirmations::kUrgentCount == Output::kPendingMax / 2);
 
-std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node,
-                             Output& output) {
+std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output,
+                             const std::vector<std::string>& resumed) {
     output.set_batching(request.batch, request.runs);
     std::string line;
     ApiReply reply(line, request.id, true);
     const auto outside = uncovered_patterns(node.config().flood, request.topics);
     if (request.queue) reply.json().key("queue").text(*request.queue);
+    if (request.resume) write_texts(reply.json(), "resumed", resumed);
     // A queue's jobs come from its holders, whatever a leaf filters.
     if (!outside.empty() && !request.queue) write_texts(reply.json(), "uncovered", outside);
     write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, request.topics));

@@ -6,7 +6,8 @@
 namespace hearsay::host {
 
 struct SubscribeRequest : TypedRequest {
-    Texts topics = needed_list("topics");
+    List given_topics = list("topics");  // only the worker of a queue needs none
+    Texts topics = given_topics.value_or(Texts());
     bool batch = flag("batch");
     bool runs = flag("runs");
     bool ordered = flag("ordered");
@@ -19,6 +20,12 @@ struct SubscribeRequest : TypedRequest {
     Number limit = number("limit");
     Time timeout = time("timeout");
     Number attempts = number("attempts");
+    List resume = list("resume");
+    Time grace = time("grace");
+    Time cut_off_wait = time("cut_off_wait");
+    Text cut_off_word = text("cut_off_wait");
+
+    bool has_lease_keys() const { return resume || grace || cut_off_wait || cut_off_word; }
 };
 struct UnsubscribeRequest : TypedRequest {
     List topics = list("topics");
@@ -34,7 +41,8 @@ struct ConfirmRequest : TypedRequest {
 };
 
 // Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.
-std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output);
+std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output,
+                             const std::vector<std::string>& resumed = {});
 // Sends that reply once the subscription is on disk, with a warning if that has failed.
 OnSaved reply_when_subscribed(std::string reply, Output& output);
 

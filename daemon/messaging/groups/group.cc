@@ -12,6 +12,8 @@ constexpr std::size_t kClaimsMax = 255;  // the count of an update has one byte
 // Of a claim that gets nothing, so many candidates are told again, in case it has missed their
 // state.
 constexpr std::size_t kRetoldMax = 16;
+// Twice as long as a host that boots waits for its network.
+constexpr std::uint64_t kReturnWithinMs = 60'000;
 
 }  // namespace
 
@@ -34,12 +36,21 @@ void Group::handle_update(ByteView bytes, Now now) {
         jobs_.merge(jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
-    if (jobs_.is_durable())
+    if (jobs_.is_durable()) {
         std::ranges::move(update->failures, std::back_inserter(jobs_.unsaved_failures));
+        for (const ToldLease& told : update->leases) {
+            jobs_.merge_lease(told, now);
+            may_have_orphans_ |= told.state.holder != 0 && !view_.contains(told.state.holder);
+        }
+        for (const JobRange& jobs : update->stopped) workers_.stop(jobs);
+    }
+    if (std::ranges::count(update->echo_from, view_.self()) > 0 && view_.contains(update->sender))
+        next_.answers.push_back({update->sender, update->serial});
     if (std::ranges::count(update->asked, view_.self()) > 0) is_snapshot_due_ = true;
     for (const GroupUpdate::Answer& answer : update->answers) {
         if (answer.member != view_.self()) continue;
         unanswered_since_.reset();
+        if (echo_ && answer.serial >= echo_->serial) echo_->has_come = true;
         if (answer.serial == claim_serial_) handle_answer(now);
     }
     // A claim may arrive before the value of its host, and then waits for that.
@@ -55,7 +66,9 @@ void Group::serve(Now now, bool awaits_farewells) {
     if (view_.contains(view_.self())) {
         jobs_.is_cut_off =
             view_.members().size() == 1 && (expects_others || view_.newest_failed_stamp() > 0);
-        workers_.handle_timeout(view_.other_workers() > 0, now);
+        workers_.parked().serve(view_.is_agreed() && !jobs_.is_cut_off, now);
+        workers_.serve({view_.other_workers() > 0, view_.has_healthy_workers(), cut_off_.since()},
+                       now);
         // Until the others have spoken, a job that seems to have expired may have been done.
         const bool is_informed = view_.is_agreed() && !awaits_farewells;
         if (is_informed) jobs_.handle_timeout(now);
@@ -92,6 +105,14 @@ bool Group::follow_view(Now now) {
     if (!change.has_changed) return was_paused;
     is_snapshot_due_ |= change.has_new_hosts;
     if (change.has_new_hosts && view_.members().size() > 1) jobs_.reopen_provisional(now);
+    cut_off_.follow(view_, change, now);
+    // Every member does this before its marker, as a coordinator of 0.4.0 would free these jobs.
+    if (!change.failed.empty() && view_.contains(view_.self()))
+        for (auto& [id, job] : jobs_.open())
+            if (job.lease && job.lease->grace_ms > 0 && job.state.status == JobStatus::held &&
+                !view_.contains(job.state.holder))
+                take_from_failed_host(job, now);
+    echo_.reset();
     is_marker_due_ = may_have_orphans_ = true;
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
     claim_serial_ = 0;
@@ -114,17 +135,77 @@ void Group::resume_after_restart(Now now) {
         });
 }
 
+void Group::take_from_failed_host(Job& job, Now now) {
+    job.state.taken_from = job.state.holder;
+    job.state.is_orphaned = jobs_.is_durable() && (!job.lease || job.lease->is_last_attempt);
+    if (job.lease && job.lease->grace_ms > 0)
+        jobs_.park(job, JobTable::Return::failed, std::chrono::milliseconds(job.lease->grace_ms),
+                   now);
+    else
+        jobs_.hand_back(job, JobTable::Return::failed, now);
+}
+
+// ---- for operators ------------------------------------------------------------------------------
+
+Group::Running Group::count_running(WallTime now) const {
+    Running count;
+    for (const auto& [id, job] : jobs_.open()) {
+        if (!job.is_running()) continue;
+        ++count.running;
+        if (job.parked_until || (job.lease && job.lease->delayed_until_ms > now.ms))
+            ++count.delayed;
+    }
+    return count;
+}
+
+std::vector<JobId> Group::running_jobs() const {
+    std::vector<JobId> ids;
+    for (const auto& [id, job] : jobs_.open())
+        if (job.is_running()) ids.push_back(id);
+    return ids;
+}
+
+std::optional<JobLease> Group::lease_of(const JobId& id, Now now) const {
+    const auto found = jobs_.open().find(id);
+    if (found == jobs_.open().end() || !found->second.is_running()) return std::nullopt;
+    const Job& job = found->second;
+    if (job.lease) return *job.lease;
+    return JobLease{view_.host_of(job.state.holder), "",
+                    now.wall.ms - std::min(now.wall.ms, whole_ms(now.monotonic - job.changed_at)),
+                    std::max(job.state.attempts, 1U)};
+}
+
+void Group::cancel(const std::vector<JobId>& ids, bool stops, Now now) {
+    JobRanges cancelled;
+    for (const JobId& id : ids)
+        if (id.index < JobRange::kIndexEnd)
+            append_jobs(
+                cancelled,
+                {id, 1, now.wall.ms + ParkedJobs::kKeptMs, {.status = JobStatus::finished}});
+    for (const JobRange& jobs : cancelled) {
+        jobs_.merge_and_tell(jobs, now);
+        if (!stops) continue;
+        workers_.stop(jobs);
+        next_.stopped.push_back(jobs);
+    }
+}
+
 // ---- as the coordinator -------------------------------------------------------------------------
 
 void Group::free_orphans(Now now) {
     if (!std::exchange(may_have_orphans_, false)) return;
     for (auto& [id, job] : jobs_.open()) {
         if (job.state.status != JobStatus::held || view_.contains(job.state.holder)) continue;
-        // A host that stops hands back all that it has, so this grant never reached it.
-        const bool has_stopped = view_.has_said_farewell(job.state.holder);
-        if (!has_stopped) job.state.taken_from = job.state.holder;
-        jobs_.hand_back(job, has_stopped ? JobTable::Return::unstarted : JobTable::Return::failed,
-                        now);
+        if (view_.has_said_farewell(job.state.holder)) {
+            // A host that stops hands back all that it has, so this grant never reached it.
+            jobs_.hand_back(job, JobTable::Return::unstarted, now);
+        } else if (jobs_.is_durable() && !view_.has_been_in_view(job.state.holder) &&
+                   now.monotonic < job.changed_at + kValueLagMax) {
+            may_have_orphans_ = true;
+            wake_at(job.changed_at + kValueLagMax);
+        } else {
+            take_from_failed_host(job, now);
+        }
     }
 }
 
@@ -165,7 +246,7 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
                 jobs_.merge({range.at(i), 1, range.ends_ms, range.state}, now);
             Job* const job = jobs_.find_or_make(range.at(i), range.ends_ms);
             if (job == nullptr || job->state.status != JobStatus::waiting ||
-                job->state.due_ms > now.wall.ms)
+                job->state.due_ms > now.wall.ms || job->parked_until)
                 continue;
             // A host that was only out of reach may still be at work, and not have said so yet.
             if (view_.contains(job->state.taken_from)) {
@@ -173,12 +254,9 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
                 wake_at(now.monotonic);  // to claim other jobs instead
                 continue;
             }
-            JobState held = job->state;
-            held.status = JobStatus::held;
-            held.holder = member;
-            held.due_ms = 0;
+            JobState held = job->state.held_by(member);
             // This host may be the one that is cut off, and then needs it for giving the job up.
-            if (member != view_.self()) held.taken_from = 0;
+            if (member == view_.self()) held.taken_from = job->state.taken_from;
             ++held.attempts;
             jobs_.decide(*job, held, now);
             ++count;
@@ -191,7 +269,9 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
 void Group::claim_jobs(Now now) {
     if (view_.coordinator() == view_.self()) {
         if (!view_.may_grant() || !jobs_.granted.empty()) return;
-        for (const JobClaim& claim : make_claims(0, now)) grant(claim, view_.self(), now);
+        const std::vector<JobClaim> claims = make_claims(0, now);
+        if (awaits_echo(!claims.empty(), now)) return;
+        for (const JobClaim& claim : claims) grant(claim, view_.self(), now);
         // What could not be handed out has gone back, and makes room for the next.
         if (!jobs_.granted.empty()) wake_at(now.monotonic);
         return workers_.hand_out(doubt_until_, now);
@@ -203,6 +283,37 @@ void Group::claim_jobs(Now now) {
         unanswered_since_ = unanswered_since_.value_or(now.monotonic);
     }
     if (claim_at_ > now.monotonic) wake_at(claim_at_);
+}
+
+// It takes two seconds to notice that this host is cut off, in which its workers could fail the
+// whole backlog. So the coordinator, like any other host, hears from another before it takes jobs.
+bool Group::awaits_echo(bool has_claims, Now now) {
+    if (!has_claims || (echo_ && echo_->has_come) || view_.members().size() == 1 ||
+        !workers_.has_cut_off_wait() ||
+        view_.members().size() + cut_off_.lost().size() <= CutOff::kLostMin ||
+        view_.witnesses().empty()) {
+        echo_.reset();
+        return false;
+    }
+    if (!echo_) echo_ = Echo{serial_ + 1, now.monotonic};
+    if (now.monotonic >= echo_->ask_at) {
+        next_.echo_from = view_.witnesses();
+        echo_->ask_at = now.monotonic + kClaimAgainAfter;
+    }
+    wake_at(echo_->ask_at);
+    return now.monotonic < echo_->asked_at + kSilenceMax;
+}
+
+Instant Group::claimable_at(const Job& job, Now now) const {
+    // A host that has published a job while it was away may have started it too, and is about to
+    // say so.
+    const std::uint64_t age_ms = now.wall.ms - std::min(now.wall.ms, job.message.created_ms);
+    if (age_ms < kReturnWithinMs &&
+        view_.misses_since(job.message.publisher,
+                           now.monotonic - std::chrono::milliseconds(age_ms)))
+        return job.changed_at + kValueLagMax;
+    if (job.failed_by != 0 && view_.other_workers() > 0) return job.changed_at + kRetryHeadStart;
+    return job.changed_at + (view_.is_preferred_for(job.id) ? Duration{} : kHeadStart);
 }
 
 // One for each queue whose workers have room, with the oldest jobs that this host may take now.
@@ -224,13 +335,13 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
             using enum Workers::Fit;
             const Workers::Fit fit = workers_.fit_of(key, *job, now.monotonic);
             if (job->ends_ms <= now.wall.ms || fit == no) continue;
-            // Later jobs wait too, or no worker would ever be idle for this one.
-            if (looks-- == 0 || fit == alone_when_idle || (fit == alone && count > 0)) break;
-            const bool is_retry = job->failed_by != 0 && view_.other_workers() > 0;
-            const Instant due = job->changed_at + if_busy +
-                                (is_retry                          ? kRetryHeadStart
-                                 : view_.is_preferred_for(job->id) ? Duration{}
-                                                                   : kHeadStart);
+            if (fit == alone_when_idle) {
+                if (!workers_.reserve(key, *job, now)) continue;
+                wake_at(now.monotonic);
+                break;
+            }
+            if (looks-- == 0 || (fit == alone && count > 0)) break;
+            const Instant due = claimable_at(*job, now) + if_busy;
             if (due > now.monotonic) {
                 wake_at(due);
                 continue;
@@ -261,23 +372,29 @@ void Group::handle_answer(Now now) {
 void Group::tell(Now now) {
     if (is_snapshot_due_) {
         jobs_.finished().append_to(jobs_.untold, view_.is_spokesman(), now.wall);
+        next_.stopped = workers_.recent_stops(now.wall);
         base_ = serial_ + 1;
     }
     if (is_marker_due_ || is_snapshot_due_) {
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
+        for (const auto& [id, job] : jobs_.open())
+            if (job.lease) jobs_.untold_leases.insert(id);
         next_.marker = {view_.id(), base_};
         next_.asked = view_.take_asked();
     }
     is_marker_due_ = is_snapshot_due_ = false;
-    if (!jobs_.untold.empty() && !tell_at_) tell_at_ = now.monotonic + kTellAfter;
-    const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty();
+    if ((!jobs_.untold.empty() || !jobs_.untold_leases.empty()) && !tell_at_)
+        tell_at_ = now.monotonic + kTellAfter;
+    const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty() ||
+                            !next_.echo_from.empty() || !next_.stopped.empty();
     if (view_.members().size() == 1) {
         jobs_.untold.clear();
+        jobs_.untold_leases.clear();
         jobs_.untold_failures.clear();
         next_ = {};
         tell_at_.reset();
     } else if (is_awaited || (tell_at_ && *tell_at_ <= now.monotonic)) {
-        queue_update(view_.other_hosts());
+        queue_update(view_.other_hosts(), now);
     }
     send_unsent();
     wake_at(tell_at_);
@@ -285,9 +402,11 @@ void Group::tell(Now now) {
 }
 
 // If the jobs need several updates, all else is in the last of them.
-void Group::queue_update(const std::vector<crypto::NodeId>& to, bool is_farewell) {
+void Group::queue_update(const std::vector<crypto::NodeId>& to, Now now) {
     const JobRanges jobs = std::exchange(jobs_.untold, {});
     const JobFailures failures = std::exchange(jobs_.untold_failures, {});
+    const std::vector<ToldLease> leases = jobs_.take_untold_leases(now.monotonic);
+    const JobRanges stopped = std::exchange(next_.stopped, {});
     const bool has_claims = !next_.claims.empty();
     const auto part_of = [](const auto& all, std::size_t from) {
         const auto at = [&](std::size_t index) {
@@ -295,16 +414,21 @@ void Group::queue_update(const std::vector<crypto::NodeId>& to, bool is_farewell
         };
         return std::vector(at(from), at(from + kRangesPerUpdate));
     };
-    const std::size_t count = std::max({jobs.size(), failures.size(), std::size_t{1}});
+    const std::size_t count =
+        std::max({jobs.size(), failures.size(), leases.size(), stopped.size(), std::size_t{1}});
     for (std::size_t from = 0; from < count; from += kRangesPerUpdate) {
         const bool is_last = from + kRangesPerUpdate >= count;
         GroupUpdate update = is_last ? std::exchange(next_, {}) : GroupUpdate{};
         update.sender = view_.self();
-        update.is_farewell = is_farewell;
+        update.is_farewell = has_left_;
+        update.answers_echoes = true;
+        update.has_only_suspects = !workers_.has_healthy();
         update.serial = ++serial_;
         update.doubt_ms = doubt_until_.ms;
         update.jobs = part_of(jobs, from);
         update.failures = part_of(failures, from);
+        update.leases = part_of(leases, from);
+        update.stopped = part_of(stopped, from);
         unsent_.push_back({to, encode_update(update)});
     }
     if (has_claims) claim_serial_ = serial_;
@@ -323,6 +447,7 @@ void Group::send_unsent() {
 // other host has workers, they may be all that the group has, and need a snapshot. The later hosts
 // of a durable queue have its databases instead.
 void Group::leave(Now now) {
+    has_left_ = true;
     workers_.remove_all(now);
     stop_ = last_stop_.value_or(view_.members().size() <= 1 ? Stop::alone : Stop::among_others);
     if (view_.self() == 0 || (jobs_.is_durable() && view_.other_hosts().empty())) return;
@@ -330,7 +455,7 @@ void Group::leave(Now now) {
         jobs_.finished().append_to(jobs_.untold, true, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
-    queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), true);
+    queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), now);
     send_unsent();
 }
 
@@ -349,8 +474,7 @@ void Group::save(ByteWriter& writer) const {
         writer.u32(id.index);
         writer.u64(job.ends_ms);
         writer.u8(job.message.is_addressed ? 1 : 0);
-        writer.u8(static_cast<std::uint8_t>(job.message.topic.size()));
-        writer.bytes(bytes_of(job.message.topic));
+        write_short_text(writer, job.message.topic);
     }
 }
 

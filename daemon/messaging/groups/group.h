@@ -2,7 +2,7 @@
 
 #include <deque>
 
-#include "daemon/messaging/groups/view.h"
+#include "daemon/messaging/groups/cut_off.h"
 #include "daemon/messaging/groups/workers.h"
 
 namespace hearsay::host {
@@ -29,6 +29,8 @@ public:
     // was stopped, and the others may have taken over.
     static constexpr Duration kTick = std::chrono::milliseconds(500);
     static constexpr Duration kPausedAfter = std::chrono::milliseconds(1500);
+    // The jobs and updates of a host that returns may arrive so long before its value does.
+    static constexpr Duration kValueLagMax = std::chrono::seconds(2);
     // These keep an update among the messages that are flooded whole.
     static constexpr std::size_t kRangesPerUpdate = 512;
     static constexpr std::size_t kCandidateRangesMax = 1024;
@@ -60,6 +62,18 @@ public:
     // This host leaves or stops: all jobs go back, and the others are told. serve() must not
     // follow.
     void leave(Now now);
+    bool has_left() const { return has_left_; }
+
+    // These are for the operators of a durable queue, to whom a parked job is running.
+    struct Running {
+        std::uint64_t running = 0;
+        std::uint64_t delayed = 0;  // those of them that databases count as delayed
+    };
+    Running count_running(WallTime now) const;
+    std::vector<JobId> running_jobs() const;
+    std::optional<JobLease> lease_of(const JobId& id, Now now) const;
+    // Finishes the jobs on all hosts. `stops`: their workers are told to end them.
+    void cancel(const std::vector<JobId>& ids, bool stops, Now now);
 
     // What outlasts the daemon. restore() returns false if that is damaged.
     void save(ByteWriter& writer) const;
@@ -70,6 +84,8 @@ public:
     Workers& workers() { return workers_; }
     const Workers& workers() const { return workers_; }
     const GroupView& view() const { return view_; }
+    CutOff& cut_off() { return cut_off_; }
+    const CutOff& cut_off() const { return cut_off_; }
 
     // It is known by other means than their values that the group has more hosts.
     bool expects_others = false;
@@ -86,14 +102,17 @@ private:
     };
 
     void resume_after_restart(Now now);
+    void take_from_failed_host(Job& job, Now now);
     void free_orphans(Now now);
     void answer_claims(Now now);
     std::uint32_t grant(const JobClaim& claim, MemberId member, Now now);
     void claim_jobs(Now now);
     std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
+    Instant claimable_at(const Job& job, Now now) const;
+    bool awaits_echo(bool has_claims, Now now);
     void handle_answer(Now now);
     void tell(Now now);
-    void queue_update(const std::vector<crypto::NodeId>& to, bool is_farewell = false);
+    void queue_update(const std::vector<crypto::NodeId>& to, Now now);
     void send_unsent();
     void wake_at(std::optional<Instant> at);
 
@@ -101,6 +120,8 @@ private:
     GroupView view_;
     JobTable jobs_;
     Workers workers_{jobs_};
+    CutOff cut_off_;
+    bool has_left_ = false;
     WallTime doubt_until_;  // jobs that are older may have been started without this host knowing
     std::optional<Stop> last_stop_;  // until the first view after a restart
     Stop stop_ = Stop::crash;        // what save() says
@@ -110,6 +131,13 @@ private:
     // As the coordinator.
     std::map<MemberId, PendingClaims> pending_;
     bool may_have_orphans_ = false;
+    struct Echo {
+        std::uint64_t serial = 0;  // of the first update that can have asked for it
+        Instant asked_at;
+        Instant ask_at{};
+        bool has_come = false;
+    };
+    std::optional<Echo> echo_;
 
     // As a claimant, with one update of claims under way at a time.
     std::uint64_t claim_serial_ = 0;  // 0: none is

@@ -9,6 +9,8 @@ namespace {
 // Both look at every entry of a table.
 constexpr Duration kSweepPause = std::chrono::milliseconds(500);
 constexpr Duration kForgetPause = std::chrono::seconds(10);
+// A parked job whose time is over is left to its delay if that ends so soon.
+constexpr std::uint64_t kParkingSkewMs = 1000;
 
 // The wall clock may be set meanwhile, so this is never far ahead.
 Instant instant_of(std::uint64_t wall_ms, Now now) {
@@ -17,9 +19,7 @@ Instant instant_of(std::uint64_t wall_ms, Now now) {
     return now.monotonic + std::chrono::milliseconds(std::min(ahead_ms, kAheadMsMax));
 }
 
-bool is_available(const Job& job) {
-    return job.state.status == JobStatus::waiting && !job.is_leased && job.message.is_readable();
-}
+bool is_available(const Job& job) { return !job.is_running() && job.message.is_readable(); }
 
 }  // namespace
 
@@ -47,6 +47,7 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     if (job == nullptr) return void(++dropped);
     if (job->message.is_missing() && message.is_readable()) ++regained;
     dequeue(*job);
+    if (is_durable_ && !job->message.is_readable()) job->order = ++last_order_;
     set_message(*job, std::move(message));
     job->ends_ms = std::max(job->ends_ms, ends_ms);
     job->changed_at = now.monotonic;
@@ -67,13 +68,14 @@ void JobTable::drop_message(Job& job) {
     if (!job.message.is_readable()) return;
     job.message.place = {};
     job.message.batch.reset();
+    job.message.is_outline = false;
     --readable_count_;
     --budget_.readable;
 }
 
 void JobTable::drop_messages() {
     for (auto& [id, job] : open_) {
-        if (!is_available(job)) continue;
+        if (job.state.status != JobStatus::waiting || job.is_leased) continue;
         dequeue(job);
         drop_message(job);
     }
@@ -91,7 +93,7 @@ bool JobTable::is_full(bool more) const {
 void JobTable::make_room(Now now) {
     if (std::exchange(room_made_at_, now.monotonic) == now.monotonic) return;  // once in a turn
     forget_if([&](const Job& job) {
-        if (job.message.is_readable() || job.state.status != JobStatus::waiting) return false;
+        if (job.message.is_readable() || job.is_running()) return false;
         if (job.message.topic.empty() || is_durable_ || job.state.is_set_aside()) return true;
         expired.push_back({job.id, job.message.topic, job.message.is_sealed});
         ++counts_.expired;
@@ -107,6 +109,7 @@ void JobTable::lose_message(Job& job, bool is_forbidden) {
 JobTable::Entry JobTable::erase(Entry entry) {
     dequeue(entry->second);
     drop_message(entry->second);
+    set_parked_until(entry->second, std::nullopt);
     if (entry->second.state.status == JobStatus::held) --held_count_;
     return open_.erase(entry);
 }
@@ -118,9 +121,34 @@ void JobTable::merge(const JobRange& jobs, Now now) {
         if (job == nullptr) continue;
         if (jobs.state > job->state) set_state(*job, jobs.state, now);
         if (jobs.state == job->state) job->changed_at = now.monotonic;
-        const JobState& state = job->state;
-        if (job->is_leased && state.taken_from != 0 && state.taken_from == self_) resume(*job, now);
+        if (self_ == 0 || job->state.taken_from != self_) continue;
+        if (job->is_leased)
+            take_back(*job, now);
+        else if (job->parked_until)
+            unpark(*job, now);
     }
+}
+
+void JobTable::merge_lease(const ToldLease& told, Now now) {
+    merge(JobRange{told.id, 1, kNever, told.state}, now);
+    Job* const job = find(told.id);
+    if (job == nullptr || job->state != told.state || job->is_leased) return;
+    job->lease = std::make_shared<const JobLease>(told.lease);
+    if (!told.state.is_parked()) return;
+    dequeue(*job);
+    set_parked_until(*job, now.monotonic + std::chrono::milliseconds(told.parked_ms));
+}
+
+std::vector<ToldLease> JobTable::take_untold_leases(Instant now) {
+    std::vector<ToldLease> leases;
+    for (const JobId& id : std::exchange(untold_leases, {})) {
+        const Job* const job = find(id);
+        if (job == nullptr || !job->lease || (!job->parked_until && job->state.holder != self_))
+            continue;
+        const Duration left = std::max(job->parked_until.value_or(now), now) - now;
+        leases.push_back({id, job->state, *job->lease, static_cast<std::uint32_t>(whole_ms(left))});
+    }
+    return leases;
 }
 
 void JobTable::merge_and_tell(const JobRange& jobs, Now now) {
@@ -137,7 +165,7 @@ void JobTable::decide(Job& job, JobState state, Now now) {
 }
 
 void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
-    const auto delay_ms = static_cast<std::uint64_t>(delay / std::chrono::milliseconds(1));
+    const std::uint64_t delay_ms = whole_ms(delay);
     JobState state = job.state;
     state.status = JobStatus::waiting;
     state.holder = 0;
@@ -149,12 +177,51 @@ void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     decide(job, state, now);
 }
 
-void JobTable::resume(Job& job, Now now) {
+void JobTable::park(Job& job, Return why, Duration time, Now now) {
+    JobState state = job.state.parked(now.wall.ms + whole_ms(time));
+    state.attempts -= why < Return::failed ? 1 : 0;
+    decide(job, state, now);
+    untold_leases.insert(job.id);
+}
+
+void JobTable::unpark(Job& job, Now now) {
     JobState state = job.state;
-    state.status = JobStatus::held;
-    state.holder = std::exchange(state.taken_from, 0);
+    state.was_parked = false;
     state.due_ms = 0;
     decide(job, state, now);
+}
+
+void JobTable::resume(Job& job, Now now) {
+    decide(job, job.state.held_by(job.state.taken_from), now);
+}
+
+void JobTable::take_back(Job& job, Now now) {
+    JobState state = job.state.held_by(self_);
+    if (job.lease) {
+        JobLease lease = *job.lease;
+        lease.delayed_until_ms = job.state.is_untaken() ? job.state.due_ms : 0;
+        state.attempts = std::max(state.attempts, lease.attempt);
+        job.lease = std::make_shared<const JobLease>(std::move(lease));
+    }
+    decide(job, state, now);
+}
+
+// Precondition: the job is in no queue.
+void JobTable::set_parked_until(Job& job, std::optional<Instant> until) {
+    if (job.parked_until) parked_.erase({*job.parked_until, job.id});
+    job.parked_until = until;
+    if (until) parked_.emplace(*until, job.id);
+}
+
+void JobTable::end_parking(Job& job, Now now) {
+    set_parked_until(job, std::nullopt);
+    if (job.is_leased) return;
+    job.lease.reset();
+    job.changed_at = now.monotonic;
+    if (job.state.due_ms > now.wall.ms + kParkingSkewMs)
+        unpark(job, now);
+    else if (is_available(job))
+        enqueue(job, now);
 }
 
 void JobTable::give_up(Job& job, bool is_provisional, Now now) {
@@ -191,12 +258,19 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
     held_count_ -= was_held ? 1 : 0;
     job.changed_at = now.monotonic;
     ++revision_;
+    set_parked_until(job, std::nullopt);
+    if (state.is_parked() && state.due_ms > now.wall.ms) {
+        const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.wall.ms, UINT32_MAX);
+        set_parked_until(job, now.monotonic + std::chrono::milliseconds(left_ms));
+    }
+    if (!job.parked_until && !job.is_leased) job.lease.reset();
     if (was_held && state.is_set_aside()) {
         failed.push_back({job.id, job.message.topic});
         ++counts_.failed;
     }
     if (is_durable_ && state.status == JobStatus::waiting) {
         append_jobs(unsaved, job.range());
+        if (state.due_ms != 0) job.order = ++last_order_;
         if (state.due_ms > now.wall.ms) drop_message(job);
     }
     if (is_available(job)) enqueue(job, now);
@@ -243,6 +317,8 @@ void JobTable::set_queue(const JobFilter& filter) {
 }
 
 void JobTable::handle_timeout(Now now) {
+    while (!parked_.empty() && parked_.begin()->first <= now.monotonic)
+        end_parking(open_.at(parked_.begin()->second), now);
     while (!delayed_.empty() && delayed_.begin()->first <= now.wall.ms) {
         Job& job = open_.at(delayed_.extract(delayed_.begin()).value().second);
         job.changed_at = now.monotonic;
@@ -261,8 +337,8 @@ void JobTable::handle_timeout(Now now) {
         forget_if([&](const Job& job) {
             if (must_revise && (job.state.is_provisional || job.state.taken_from != 0))
                 return false;
-            return job.state.status == JobStatus::waiting && !job.is_leased &&
-                   !job.message.is_readable() && now.monotonic - job.changed_at >= kStateKeptFor;
+            return !job.is_running() && !job.message.is_readable() &&
+                   now.monotonic - job.changed_at >= kStateKeptFor;
         });
 }
 
@@ -294,6 +370,7 @@ void JobTable::sweep(Now now) {
 std::optional<Instant> JobTable::next_deadline(Now now) const {
     const bool may_forget = !finished_.empty() || (is_durable_ && !open_.empty());
     Instant next = may_forget ? forget_at_ : Instant::max();
+    if (!parked_.empty()) next = std::min(next, parked_.begin()->first);
     if (!delayed_.empty()) next = std::min(next, instant_of(delayed_.begin()->first, now));
     if (!open_.empty() && !is_durable_)
         next = std::min(next, std::max(swept_at_ + kSweepPause,

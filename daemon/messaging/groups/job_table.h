@@ -13,6 +13,10 @@
 
 namespace hearsay::host {
 
+constexpr std::uint64_t whole_ms(Duration time) {
+    return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
+}
+
 // A job's message, as far as this host has it.
 struct JobMessage {
     std::string topic;  // empty: only other hosts have told of it
@@ -21,8 +25,10 @@ struct JobMessage {
     bool is_addressed = false;
     bool is_sealed = false;
     std::shared_ptr<const gossip::OpenedBatch> batch{};  // instead of `place`, in a durable queue
+    std::uint64_t publisher = 0;                         // first_bytes_of() it, in a durable queue
+    bool is_outline = false;  // the batch is fetched once the job has been granted to this host
 
-    bool is_readable() const { return place || batch != nullptr; }
+    bool is_readable() const { return place || batch != nullptr || is_outline; }
     // This host has had it, and has it no longer.
     bool is_missing() const { return !topic.empty() && !is_readable(); }
 };
@@ -32,12 +38,16 @@ struct Job {
     JobState state;
     JobMessage message;
     std::uint64_t ends_ms = 0;
-    std::uint64_t order = 0;      // in which this host has learnt of it
+    std::uint64_t order = 0;      // in which this host has learnt that it is due
     Instant changed_at{};         // when it arrived, became due, or its state was last told
     bool is_leased = false;       // to a worker of this host
     bool began_cut_off = false;   // this host was cut off when that lease began
+    bool is_lease_told = false;   // to the other hosts
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
+    std::shared_ptr<const JobLease> lease{};  // null: it does not run, or its host has not said how
+    std::optional<Instant> parked_until{};
 
+    bool is_running() const { return state.status == JobStatus::held || parked_until || is_leased; }
     JobRange range() const { return {id, 1, ends_ms, state}; }
 };
 
@@ -125,13 +135,19 @@ public:
     // Takes what another host says, as far as it is newer. Resumes a job that was taken from this
     // host while a worker here still has it.
     void merge(const JobRange& jobs, Now now);
+    void merge_lease(const ToldLease& told, Now now);
     // The same for what a database says. What is new is told to the others.
     void merge_and_tell(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
     void decide(Job& job, JobState state, Now now);
     void hand_back(Job& job, Return why, Now now, Duration delay = {});
+    // Keeps a held job for its worker, whose daemon stops or is out of reach.
+    void park(Job& job, Return why, Duration time, Now now);
+    void unpark(Job& job, Now now);
     // Returns a waiting job to the member that it was `taken_from`, whose attempt goes on.
     void resume(Job& job, Now now);
+    // The same for a job that a worker of this host has.
+    void take_back(Job& job, Now now);
     // After its last attempt. If that `is_provisional`, it binds no other host.
     void give_up(Job& job, bool is_provisional, Now now);
     // This host has company again, so what it gave up while it was cut off waits here too.
@@ -157,6 +173,8 @@ public:
 
     // All that differs from a job that nobody has touched.
     JobRanges open_states() const;
+    // Empties `untold_leases`.
+    std::vector<ToldLease> take_untold_leases(Instant now);
     const FinishedJobs& finished() const { return finished_; }
     std::map<JobId, Job>& open() { return open_; }
     const std::map<JobId, Job>& open() const { return open_; }
@@ -172,6 +190,7 @@ public:
 
     // These wait for the owner, who empties them.
     JobRanges untold;
+    std::set<JobId> untold_leases;
     std::vector<JobId> granted;   // to this host, and with no worker yet
     JobRanges unsaved;            // of a durable table: what has ended, or waits in a new state
     JobFailures untold_failures;  // likewise
@@ -193,6 +212,8 @@ private:
     void drop_message(Job& job);
     void make_room(Now now);
     void set_state(Job& job, const JobState& state, Now now);
+    void set_parked_until(Job& job, std::optional<Instant> until);
+    void end_parking(Job& job, Now now);
     void finish(const JobRange& jobs, bool is_own, Now now);
     void enqueue(Job& job, Now now);
     void dequeue(const Job& job);
@@ -205,6 +226,7 @@ private:
     FinishedJobs finished_{is_durable_};
     std::map<std::string, Queue> queues_;
     std::set<std::pair<std::uint64_t, JobId>> delayed_;  // by due_ms
+    std::set<std::pair<Instant, JobId>> parked_;         // by parked_until
     std::size_t readable_count_ = 0;
     std::size_t held_count_ = 0;
     Instant confirmed_at_ = Instant::min();

@@ -33,7 +33,17 @@ bool LocalMember::follow(const Rosters& rosters, Others others, Now now) {
             active_at_.reset();
     }
     group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
+    if (is_listed && group_.cut_off().since() && !knows_lost_host(rosters)) group_.cut_off().end();
     return is_listed;
+}
+
+// An operator who forgets the hosts says that they will not work on the backlog.
+bool LocalMember::knows_lost_host(const Rosters& rosters) const {
+    const auto is_lost = [&](const gossip::MemberSnapshot& host) {
+        return group_.cut_off().lost().contains(host.id);
+    };
+    return std::ranges::any_of(rosters.snapshot.members, is_lost) ||
+           std::ranges::any_of(node_.remembered_hosts(), is_lost, &RememberedHost::member);
 }
 
 void LocalMember::count_held(std::vector<api::GroupHost>& hosts) const {

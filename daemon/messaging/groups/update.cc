@@ -11,6 +11,8 @@ constexpr std::uint8_t kFormat = 1;
 // The flags of an update.
 constexpr std::uint8_t kIsFarewell = 1;
 constexpr std::uint8_t kHasMarker = 2;
+constexpr std::uint8_t kAnswersEchoes = 4;
+constexpr std::uint8_t kHasOnlySuspects = 8;
 // The flags of a range. What it does not have is as in the range before it.
 constexpr std::uint8_t kHasBatch = 1;
 constexpr std::uint8_t kHasState = 2;
@@ -21,14 +23,17 @@ constexpr unsigned kCrashesShift = 1;  // two bits
 constexpr std::uint8_t kHasTimedOut = 8;
 constexpr std::uint8_t kIsRetried = 16;
 constexpr std::uint8_t kIsProvisional = 32;
+constexpr std::uint8_t kWasParked = 64;
+constexpr std::uint8_t kIsOrphaned = 128;
 
 }  // namespace
 
 std::uint8_t JobState::flags() const {
-    return static_cast<std::uint8_t>((is_repeat ? kIsRepeat : 0) | crashes << kCrashesShift |
-                                     (has_timed_out ? kHasTimedOut : 0) |
-                                     (is_retried ? kIsRetried : 0) |
-                                     (is_provisional ? kIsProvisional : 0));
+    return static_cast<std::uint8_t>(
+        (is_repeat ? kIsRepeat : 0) | crashes << kCrashesShift |
+        (has_timed_out ? kHasTimedOut : 0) | (is_retried ? kIsRetried : 0) |
+        (is_provisional ? kIsProvisional : 0) | (was_parked ? kWasParked : 0) |
+        (is_orphaned ? kIsOrphaned : 0));
 }
 
 void JobState::set_flags(std::uint8_t flags) {
@@ -37,6 +42,26 @@ void JobState::set_flags(std::uint8_t flags) {
     has_timed_out = (flags & kHasTimedOut) != 0;
     is_retried = (flags & kIsRetried) != 0;
     is_provisional = (flags & kIsProvisional) != 0;
+    was_parked = (flags & kWasParked) != 0;
+    is_orphaned = (flags & kIsOrphaned) != 0;
+}
+
+JobState JobState::parked(std::uint64_t until_ms) const {
+    JobState state = *this;
+    state.status = JobStatus::waiting;
+    state.holder = 0;
+    state.is_repeat = state.was_parked = true;
+    state.due_ms = until_ms;
+    return state;
+}
+
+JobState JobState::held_by(MemberId member) const {
+    JobState state = *this;
+    state.status = JobStatus::held;
+    state.holder = member;
+    state.was_parked = false;
+    state.due_ms = state.taken_from = 0;
+    return state;
 }
 
 JobState JobState::as_told() const {
@@ -82,6 +107,39 @@ std::string error_line(std::string_view text, std::size_t size_max) {
         text.remove_prefix(std::max<std::size_t>(size, 1));
     }
     return line;
+}
+
+void write_short_text(ByteWriter& writer, std::string_view text) {
+    writer.u8(static_cast<std::uint8_t>(text.size()));
+    writer.bytes(bytes_of(text));
+}
+
+void write_lease(ByteWriter& writer, const ToldLease& told) {
+    writer.bytes(told.id.uid.view());
+    writer.u32(told.id.index);
+    write_job_state(writer, told.state);
+    writer.bytes(told.lease.host.view());
+    write_short_text(writer, told.lease.worker);
+    writer.u64(told.lease.since_ms);
+    writer.u32(told.lease.attempt);
+    writer.u8(told.lease.is_last_attempt ? 1 : 0);
+    writer.u32(told.lease.grace_ms);
+    writer.u64(told.lease.delayed_until_ms);
+    writer.u32(told.parked_ms);
+}
+
+bool read_lease(ByteReader& reader, ToldLease& told) {
+    told.id = {reader.fixed<crypto::Uid>(), reader.u32()};
+    told.state = read_job_state(reader);
+    told.lease.host = reader.fixed<crypto::NodeId>();
+    told.lease.worker = error_line(text_of(reader.bytes(reader.u8())));
+    told.lease.since_ms = std::min(reader.u64(), kNever);
+    told.lease.attempt = reader.u32();
+    told.lease.is_last_attempt = reader.u8() != 0;
+    told.lease.grace_ms = reader.u32();
+    told.lease.delayed_until_ms = reader.u64();
+    told.parked_ms = reader.u32();
+    return reader.ok() && !told.state.is_finished() && told.id.index < JobRange::kIndexEnd;
 }
 
 void append_jobs(JobRanges& ranges, const JobRange& more) {
@@ -138,7 +196,10 @@ Bytes encode_update(const GroupUpdate& update) {
     Bytes bytes;
     ByteWriter writer(bytes);
     writer.u8(kFormat);
-    writer.u8((update.is_farewell ? kIsFarewell : 0) | (update.marker ? kHasMarker : 0));
+    writer.u8(static_cast<std::uint8_t>((update.is_farewell ? kIsFarewell : 0) |
+                                        (update.marker ? kHasMarker : 0) |
+                                        (update.answers_echoes ? kAnswersEchoes : 0) |
+                                        (update.has_only_suspects ? kHasOnlySuspects : 0)));
     writer.u64(update.sender);
     writer.u64(update.serial);
     writer.u64(update.doubt_ms);
@@ -159,14 +220,22 @@ Bytes encode_update(const GroupUpdate& update) {
         write_jobs(writer, claim.candidates);
     }
     write_jobs(writer, update.jobs);
-    if (!update.failures.empty()) writer.u16(static_cast<std::uint16_t>(update.failures.size()));
+    const bool has_tail =
+        !update.echo_from.empty() || !update.leases.empty() || !update.stopped.empty();
+    if (has_tail || !update.failures.empty())
+        writer.u16(static_cast<std::uint16_t>(update.failures.size()));
     for (const auto& [id, failure] : update.failures) {
         writer.bytes(id.uid.view());
         writer.u32(id.index);
         writer.bytes(failure.host.view());
-        writer.u8(static_cast<std::uint8_t>(failure.error.size()));
-        writer.bytes(bytes_of(failure.error));
+        write_short_text(writer, failure.error);
     }
+    if (!has_tail) return bytes;
+    writer.u8(static_cast<std::uint8_t>(update.echo_from.size()));
+    for (const MemberId member : update.echo_from) writer.u64(member);
+    writer.u16(static_cast<std::uint16_t>(update.leases.size()));
+    for (const ToldLease& lease : update.leases) write_lease(writer, lease);
+    write_jobs(writer, update.stopped);
     return bytes;
 }
 
@@ -177,6 +246,8 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
     GroupUpdate update;
     const std::uint8_t flags = reader.u8();
     update.is_farewell = (flags & kIsFarewell) != 0;
+    update.answers_echoes = (flags & kAnswersEchoes) != 0;
+    update.has_only_suspects = (flags & kHasOnlySuspects) != 0;
     update.sender = reader.u64();
     update.serial = reader.u64();
     update.doubt_ms = reader.u64();
@@ -198,6 +269,11 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
         if (!reader.ok()) break;
         update.failures.emplace_back(id, std::move(failure));
     }
+    if (reader.rest().empty()) return update;
+    for (unsigned left = reader.u8(); left > 0; --left) update.echo_from.push_back(reader.u64());
+    for (unsigned left = reader.u16(); left > 0; --left)
+        if (!read_lease(reader, update.leases.emplace_back())) return std::nullopt;
+    if (!read_jobs(reader, update.stopped)) return std::nullopt;
     return update;
 }
 

@@ -42,10 +42,19 @@ struct JobState {
     // It was taken from this member, which seemed to have failed and gets it back if it returns.
     // Others are told only while the job waits, and databases do not keep it.
     MemberId taken_from = 0;
+    bool was_parked = false;  // see is_parked()
+    // Its host has failed during an attempt that may have been the last.
+    bool is_orphaned = false;
 
     bool is_finished() const { return status >= JobStatus::confirmed; }
     // Unlike JobStatus::failed this is not final: a later version or a success replaces it.
     bool is_set_aside() const { return status == JobStatus::waiting && due_ms == kNever; }
+    bool is_untaken() const { return status == JobStatus::waiting && due_ms != kNever; }
+    // A worker is believed to have it, and may resume it until it is due. To 0.4.0 it is delayed.
+    bool is_parked() const { return was_parked && is_untaken() && due_ms != 0; }
+    // Both have the same version.
+    JobState parked(std::uint64_t until_ms) const;
+    JobState held_by(MemberId member) const;
     // What other hosts are told, which differs if the state is provisional.
     JobState as_told() const;
     // The booleans and `crashes`, in the byte in which 0.3.0 has only `is_repeat`.
@@ -70,6 +79,33 @@ struct JobFailure {
 using JobFailures = std::vector<std::pair<JobId, JobFailure>>;
 // One line of UTF-8 within `size_max` bytes, as it is shown to people.
 std::string error_line(std::string_view text, std::size_t size_max = JobFailure::kErrorSizeMax);
+
+// Who runs a job of a durable queue. This never decides which of two states wins.
+struct JobLease {
+    crypto::NodeId host;
+    std::string worker{};  // for people
+    std::uint64_t since_ms = 0;
+    std::uint32_t attempt = 0;
+    bool is_last_attempt = false;
+    std::uint32_t grace_ms = 0;  // for which the job is parked if its host fails
+    // The job was parked and resumed, so databases count it as delayed until then.
+    std::uint64_t delayed_until_ms = 0;
+
+    bool operator==(const JobLease&) const = default;
+};
+struct ToldLease {
+    JobId id;
+    JobState state;
+    JobLease lease;
+    std::uint32_t parked_ms = 0;  // the time that is left, which needs no common clock
+
+    bool operator==(const ToldLease&) const = default;
+};
+void write_lease(ByteWriter& writer, const ToldLease& told);
+// Returns false if it is damaged.
+bool read_lease(ByteReader& reader, ToldLease& told);
+// Precondition: it has at most 255 bytes.
+void write_short_text(ByteWriter& writer, std::string_view text);
 
 // Consecutive messages of one batch that are in the same state.
 struct JobRange {
@@ -123,6 +159,13 @@ struct GroupUpdate {
     std::vector<JobClaim> claims;
     JobRanges jobs;
     JobFailures failures;
+
+    // 0.4.0 ignores the rest.
+    bool answers_echoes = false;
+    bool has_only_suspects = false;     // each of its workers fails job after job
+    std::vector<MemberId> echo_from{};  // these are to send an Answer to this update
+    std::vector<ToldLease> leases{};
+    JobRanges stopped{};  // they are cancelled, and their workers are to end them
 
     bool operator==(const GroupUpdate&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crypto/hash.h"
+#include "daemon/gossip/told/letter.h"
 
 namespace hearsay::host {
 namespace {
@@ -36,8 +37,10 @@ void GroupView::set_members(MemberId self, const std::vector<GroupMember>& membe
             peer.lingers_until = now + kLinger;
         peer.is_listed = false;
     }
+    missing_.clear();
     for (const GroupMember& member : members) {
         Peer& peer = peers_[member.id];
+        if (!member.is_alive) missing_[gossip::first_bytes_of(member.host)] = peer.lingers_until;
         peer.member = member;
         peer.is_listed = true;
         peer.heard_at = now;
@@ -49,6 +52,9 @@ void GroupView::note_update(const GroupUpdate& update, Instant now) {
     peer.heard_at = now;
     peer.is_excluded = false;
     peer.has_said_farewell |= update.is_farewell;
+    peer.answers_echoes = update.answers_echoes;
+    if (peer.serials.all().empty() || update.serial > peer.serials.all().back().last)
+        peer.has_only_suspects = update.has_only_suspects;
     peer.serials.add({update.serial, update.serial, update.serial});
     if (peer.serials.all().size() > kSerialRangesMax) peer.serials.forget(kSerialRangesMax / 2);
     if (update.marker && update.serial > peer.marker_serial) {
@@ -112,6 +118,7 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
         peer.marker.reset();
         change.has_new_hosts = true;
         change.has_failure |= !peer.has_said_farewell;
+        if (!peer.has_said_farewell) change.failed.push_back(member.host);
     }
     shares_ = own_shares_ = 0;
     for (const GroupMember& member : members_) {
@@ -149,6 +156,34 @@ bool GroupView::lists_others() const {
 bool GroupView::has_said_farewell(MemberId member) const {
     const auto found = peers_.find(member);
     return found != peers_.end() && found->second.has_said_farewell;
+}
+
+bool GroupView::has_been_in_view(MemberId member) const {
+    const auto found = peers_.find(member);
+    return found != peers_.end() && found->second.has_been_in_view;
+}
+
+crypto::NodeId GroupView::host_of(MemberId member) const {
+    const auto found = peers_.find(member);
+    return found == peers_.end() ? crypto::NodeId{} : found->second.member.host;
+}
+
+bool GroupView::misses_since(std::uint64_t host, Instant since) const {
+    const auto found = missing_.find(host);
+    return found != missing_.end() && found->second <= since + kLinger;
+}
+
+bool GroupView::has_healthy_workers() const {
+    return std::ranges::any_of(members_, [&](const GroupMember& member) {
+        return member.id != self_ && member.workers > 0 && !peers_.at(member.id).has_only_suspects;
+    });
+}
+
+std::vector<MemberId> GroupView::witnesses() const {
+    std::vector<MemberId> found;
+    for (const GroupMember& member : members_)
+        if (found.size() < 2 && peers_.at(member.id).answers_echoes) found.push_back(member.id);
+    return found;
 }
 
 std::uint64_t GroupView::newest_failed_stamp() const {

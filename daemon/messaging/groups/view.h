@@ -40,7 +40,8 @@ public:
     struct Change {
         bool has_changed = false;
         bool has_new_hosts = false;  // one has come or gone, so not all may know the same
-        bool has_failure = false;   // a host may have started jobs that this one does not know of
+        bool has_failure = false;    // a host may have started jobs that this one does not know of
+        std::vector<crypto::NodeId> failed{};  // they have gone without a farewell
     };
 
     // `members` includes this host, unless it is not in the group for now.
@@ -61,6 +62,15 @@ public:
     // Whether another host has a value, alive or not.
     bool lists_others() const;
     bool has_said_farewell(MemberId member) const;
+    bool has_been_in_view(MemberId member) const;
+    // Zero if no value has named it.
+    crypto::NodeId host_of(MemberId member) const;
+    // Whether a host of the group, given by first_bytes_of(), has been out of the view since then.
+    bool misses_since(std::uint64_t host, Instant since) const;
+    // Whether another host has a worker that is not suspect.
+    bool has_healthy_workers() const;
+    // Up to two other members that answer a request for an echo.
+    std::vector<MemberId> witnesses() const;
     // The newest stamp of a host that has gone without a farewell; 0 if there is none.
     std::uint64_t newest_failed_stamp() const;
     std::vector<crypto::NodeId> other_hosts() const;
@@ -82,6 +92,8 @@ private:
         bool is_excluded = false;
         bool has_been_in_view = false;
         bool has_said_farewell = false;
+        bool answers_echoes = false;
+        bool has_only_suspects = false;
         Instant lingers_until = Instant::min();
         Instant heard_at{};
         NumberRanges serials;  // of the updates that have come
@@ -93,11 +105,12 @@ private:
     bool agrees(const GroupMember& member) const;
 
     MemberId self_ = 0;
-    std::map<MemberId, Peer> peers_;    // with this host
-    std::vector<GroupMember> members_;  // the coordinator is the first
+    std::map<MemberId, Peer> peers_;           // with this host
+    std::vector<GroupMember> members_;         // the coordinator is the first
     std::vector<GroupMember> agreed_members_;  // of the last view that all had adopted
     std::uint64_t id_ = 0;
     std::set<MemberId> asked_;
+    std::map<std::uint64_t, Instant> missing_;  // listed hosts, and when they left the view
     std::optional<Instant> agree_until_;
     std::optional<Instant> deadline_;
     // A job's share is a number below `shares_`. This host has `own_shares_` from `first_share_`

@@ -16,7 +16,7 @@ WorkerPort::Handed WorkerConnection::hand(const Job& job, bool is_repeat) {
 
 void WorkerConnection::enter(Workers& workers,
                              const std::function<void(const std::string&)>& on_withheld) {
-    if (topics.empty() || is_unsaved) return workers.drain(*this);
+    if (topics.empty()) return workers.drain(*this);
     ProgramAccount account = program_.account();
     std::string queue = std::move(account.key);
     for (const std::string& pattern : topics.texts()) queue += '\0' + pattern;
@@ -29,6 +29,7 @@ void WorkerConnection::enter(Workers& workers,
         return false;
     };
     workers.set(*this, {queue, accepts, topics.texts()}, options);
+    if (is_unsaved) workers.drain(*this);
 }
 
 }  // namespace hearsay::host

@@ -17,6 +17,9 @@ public:
 
     bool has_room() const override { return program_.has_room(); }
     Handed hand(const Job& job, bool is_repeat) override;
+    void cancel(const JobId& job) override {
+        if (on_cancel) on_cancel(job);
+    }
     // Tells `workers` what it accepts, by its patterns and by the rights of its user as they are
     // now. `on_withheld` gets the topic of a sealed job that it would take if its user might.
     void enter(Workers& workers, const std::function<void(const std::string&)>& on_withheld);
@@ -29,6 +32,8 @@ public:
     LocalMember* member;  // null: its queue has been deleted
     TopicPatterns topics;
     WorkerOptions options;
+    std::function<void(const JobId&)> on_cancel;
+    bool takes_all = false;   // it has named no pattern, and gets what its user may read
     bool is_unsaved = false;  // its group is new, and not on disk yet
     bool had_room = true;     // when its group was last served
 

@@ -25,11 +25,25 @@ void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMe
     WorkerConnection& worker = entry->second;
     if (is_new && request.group.is_queue) worker.options.attempts = kQueueAttempts;
     add_patterns(worker.topics, request.topics);
-    worker.options = {request.limit.value_or(worker.options.limit),
-                      request.timeout.value_or(worker.options.timeout),
-                      request.attempts.value_or(worker.options.attempts)};
+    if (request.topics.empty()) worker.takes_all = worker.topics.add("*");
+    WorkerOptions& options = worker.options;
+    options.limit = request.limit.value_or(options.limit);
+    options.timeout = request.timeout.value_or(options.timeout);
+    options.attempts = request.attempts.value_or(options.attempts);
+    options.resumes |= request.resumes;
+    options.grace = request.grace.value_or(options.grace);
+    options.cut_off_wait = request.cut_off_wait.value_or(options.cut_off_wait);
+    options.user = client.user();
+    options.name = request.worker_name;
+    worker.on_cancel = request.on_cancel;
     worker.is_unsaved = is_unsaved;
     enter(worker);
+}
+
+std::vector<JobId> WorkerConnections::resume(const std::vector<JobId>& jobs, bool is_all,
+                                             const Program& client) {
+    WorkerConnection& worker = workers_.at(&client);
+    return worker.member->group().workers().resume(worker, jobs, is_all, now_());
 }
 
 void WorkerConnections::when_saved(const Program& client, Confirmations& file, OnSaved on_saved) {
@@ -96,6 +110,7 @@ void WorkerConnections::remove_if_drained(const Program& client) {
 
 void WorkerConnections::expel_all(const LocalMember& member) {
     withheld_.erase(member.name().key());
+    if (member.name().is_queue) leases_.detach(member.name().name);
     for (auto& [client, worker] : workers_) {
         if (worker.member != &member) continue;
         worker.member = nullptr;

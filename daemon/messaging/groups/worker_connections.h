@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/messaging/groups/lease_file.h"
 #include "daemon/messaging/groups/worker_connection.h"
 #include "daemon/messaging/port/confirmations.h"
 #include "daemon/messaging/port/error.h"
@@ -14,6 +15,13 @@ struct WorkRequest {
     std::optional<std::uint64_t> limit{};
     std::optional<Duration> timeout{};
     std::optional<std::uint64_t> attempts{};
+
+    // These are for durable queues: see WorkerOptions and WorkerPort.
+    bool resumes = false;
+    std::optional<Duration> grace{};
+    std::optional<Duration> cut_off_wait{};
+    std::string worker_name{};
+    std::function<void(const JobId&)> on_cancel{};
 };
 
 // The connections that work in this host's groups and queues, and what they say about their jobs.
@@ -38,6 +46,9 @@ public:
     void add(const WorkRequest& request, Program& client, LocalMember& member, JobSource& source,
              bool is_unsaved);
     void when_saved(const Program& client, Confirmations& file, OnSaved on_saved);
+    // Directly after add(): see Workers::resume().
+    std::vector<JobId> resume(const std::vector<JobId>& jobs, bool is_all, const Program& client);
+    LeaseFile& leases() { return leases_; }
 
     // Without patterns: from all. Precondition of these four: it is a worker.
     void unsubscribe(const std::optional<std::vector<std::string>>& patterns,
@@ -80,6 +91,7 @@ private:
 
     NodePort& node_;
     const ApiClock& now_;
+    LeaseFile leases_{now_};
     std::map<const Program*, WorkerConnection> workers_;
     std::map<std::string, std::string> withheld_;  // by the key of a group: why_withheld()
     bool is_changed_ = false;

@@ -15,27 +15,110 @@ Duration time_for(const WorkerOptions& options, std::uint32_t attempt) {
     return options.timeout * (1 << std::min(attempt - 1, Workers::kDoublingsMax));
 }
 
+bool is_published_since(const JobMessage& message, const crypto::NodeId& host, WallTime since) {
+    return message.created_ms >= since.ms && message.publisher == gossip::first_bytes_of(host);
+}
+
+// A job that is still held is saved as it would be after a crash, whose attempt counts.
+SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker, WallTime now) {
+    JobState state = job.state.parked(std::max(job.state.due_ms, now.ms));
+    if (job.state.status == JobStatus::held) ++state.version;
+    return {{job.id, state, *job.lease},
+            {.topic = job.message.topic, .is_sealed = job.message.is_sealed},
+            user,
+            worker};
+}
+
 }  // namespace
 
-std::uint64_t Workers::Worker::room(Instant now) const {
-    if (queue.empty() || now < rests_until || (alone && leases.contains(*alone))) return 0;
-    if (is_blamed) return leases.empty() && now >= failed_at + kSuspectPause ? 1 : 0;
-    return options.limit - std::min<std::uint64_t>(options.limit, leases.size());
+// ---- who takes what -----------------------------------------------------------------------------
+
+std::uint64_t Workers::attempts_of(const Worker& worker) const {
+    return attempts_ != 0 ? attempts_ : worker.options.attempts;
+}
+
+std::uint64_t Workers::room_of(const Worker& worker, Instant now) const {
+    if (is_paused_ || worker.queue.empty() || now < worker.rests_until ||
+        (now < worker.alone_until && worker.has_risky_job()))
+        return 0;
+    const bool is_throttled = worker.streak.is_throttled();
+    if (is_throttled && now < worker.streak.failed_at() + FailureStreak::kPause) return 0;
+    const bool is_reserved = worker.reserved_for && now < worker.reserved_until;
+    const std::uint64_t limit = is_throttled || is_reserved ? 1 : worker.options.limit;
+    return limit - std::min<std::uint64_t>(limit, worker.leases.size());
 }
 
 // One crash proves little, as with a worker that was killed. So a job goes alone after the second,
 // or if it has no attempt to spare.
-Workers::Fit Workers::Worker::fit_of(const Job& job, Instant now) const {
+Workers::Fit Workers::fit_of(const Worker& worker, const Job& job, Instant now) const {
     const std::uint64_t attempt =
         job.state.attempts + (job.state.status == JobStatus::waiting ? 1 : 0);
-    const bool is_last = attempt >= options.attempts;
-    const auto late = overdue.find(job.id);
-    if (room(now) == 0 || (late != overdue.end() && now < late->second) ||
-        (is_blamed && is_last && attempt > 1 && now < failed_at + kLastAttemptWaits))
+    const bool is_last = attempt >= attempts_of(worker);
+    const auto late = worker.overdue.find(job.id);
+    if (room_of(worker, now) == 0 || (late != worker.overdue.end() && now < late->second) ||
+        worker.streak.is_probe(job.id, now) || (is_last && worker.has_risky_job()) ||
+        (worker.own_since && !is_published_since(job.message, host_, *worker.own_since)))
         return Fit::no;
+    if (worker.streak.is_outdone() && is_last && attempt > 1) {
+        const bool has_waited = now >= worker.streak.failed_at() + FailureStreak::kLastAttemptWaits;
+        return has_waited && worker.leases.empty() ? Fit::alone : Fit::no;
+    }
     if (job.state.crashes < (is_last ? 1 : 2)) return Fit::yes;
-    return leases.empty() ? Fit::alone : Fit::alone_when_idle;
+    // A reserved worker that is busy has room only when its reservation has run out.
+    const bool is_overdue =
+        worker.reserved_for == job.id && !worker.has_risky_job() && !has_last_attempt(worker);
+    return worker.leases.empty() || is_overdue ? Fit::alone : Fit::alone_when_idle;
 }
+
+bool Workers::has_last_attempt(const Worker& worker) const {
+    return std::ranges::any_of(worker.leases, [&](const auto& lease) {
+        const Job* const job = jobs_.find(lease.first);
+        return job != nullptr && job->state.attempts >= attempts_of(worker);
+    });
+}
+
+bool Workers::reserve(const std::string& queue, const Job& job, Now now) {
+    if (now.wall.ms < job.state.due_ms + whole_ms(kReserveAfter)) return false;
+    Worker* best = nullptr;
+    for (Worker& worker : workers_) {
+        if (worker.queue != queue) continue;
+        if (worker.reserved_for || worker.has_risky_job()) return false;
+        if (fit_of(worker, job, now.monotonic) == Fit::alone_when_idle &&
+            (best == nullptr || worker.leases.size() < best->leases.size()))
+            best = &worker;
+    }
+    if (best == nullptr) return false;
+    best->reserved_for = job.id;
+    best->reserved_until = now.monotonic + kReservedFor;
+    return true;
+}
+
+void Workers::restrict_to_own(Worker& worker, std::optional<WallTime> cut_off_since, WallTime now) {
+    const std::uint64_t wait_ms = cut_off_since ? whole_ms(worker.options.cut_off_wait) : 0;
+    const std::uint64_t waited_ms = now.ms - std::min(now, cut_off_since.value_or(now)).ms;
+    worker.cut_off_left = std::chrono::milliseconds(wait_ms - std::min(wait_ms, waited_ms));
+    const auto since =
+        std::max(withheld_before_, wait_ms > waited_ms ? cut_off_since : std::nullopt);
+    if (std::exchange(worker.own_since, since) != since && !worker.queue.empty())
+        enter_queue(worker);
+}
+
+// A restricted worker has a queue of its own, so that its jobs are found behind any backlog.
+void Workers::enter_queue(Worker& worker) {
+    drain(*worker.port);
+    JobFilter filter = worker.filter;
+    if (worker.own_since) {
+        filter.key = std::to_string(worker.own_since->ms) + '<' + filter.key;
+        filter.accepts = [this, accepts = worker.filter.accepts,
+                          since = *worker.own_since](const JobMessage& message) {
+            return is_published_since(message, host_, since) && accepts(message);
+        };
+    }
+    worker.queue = filter.key;
+    jobs_.set_queue(filter);
+}
+
+// ---- coming and going ---------------------------------------------------------------------------
 
 Workers::Worker& Workers::at(WorkerPort& port) {
     const auto found = std::ranges::find(workers_, &port, &Worker::port);
@@ -46,12 +129,10 @@ Workers::Worker& Workers::at(WorkerPort& port) {
 }
 
 void Workers::set(WorkerPort& port, const JobFilter& filter, const WorkerOptions& options) {
-    drain(port);
     Worker& worker = at(port);
-    worker.queue = filter.key;
-    worker.accepts = filter.accepts;
+    worker.filter = filter;
     worker.options = options;
-    jobs_.set_queue(filter);
+    enter_queue(worker);
 }
 
 void Workers::drain(WorkerPort& port) {
@@ -59,33 +140,99 @@ void Workers::drain(WorkerPort& port) {
     if (std::ranges::count(workers_, queue, &Worker::queue) == 0) jobs_.remove_queue(queue);
 }
 
-void Workers::remove(WorkerPort& port, Now now, Return why) {
+void Workers::remove(WorkerPort& port, Now now) {
     drain(port);
     Worker& worker = at(port);
     for (const auto& [id, deadline] : worker.leases)
-        end_lease(worker, id, why, now, {.error = "its worker ended before it had confirmed it"});
+        end_lease(worker, id, Return::crashed, now,
+                  {.error = "its worker ended before it had confirmed it"});
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
 
+// The workers stay listed, as one may yet confirm a job before its connection ends.
 void Workers::remove_all(Now now) {
-    while (!workers_.empty()) remove(*workers_.back().port, now, Return::interrupted);
+    for (Worker& worker : workers_) {
+        drain(*worker.port);
+        for (const auto& [id, deadline] : std::exchange(worker.leases, {})) {
+            end_lease(worker, id, Return::interrupted, now);
+            worker.overdue[id] = Instant::max();
+        }
+    }
     hand_out({}, now);
 }
+
+std::vector<JobId> Workers::resume(WorkerPort& port, const std::vector<JobId>& ids, bool is_all,
+                                   Now now) {
+    Worker& worker = at(port);
+    std::vector<JobId> resumed;
+    std::optional<SavedLease> last_saved;
+    for (const JobId& id : ids) {
+        auto saved = parked_.take(id, worker.options.user, worker.filter);
+        if (worker.leases.contains(id) || resume_job(worker, id, saved, now))
+            resumed.push_back(id);
+        else if (saved)
+            worker.overdue[id] = now.monotonic + worker.options.timeout;
+        if (saved) last_saved = std::move(saved);
+    }
+    if (last_saved && is_all) parked_.free_others_of(*last_saved, now);
+    has_untold_stops_ = true;
+    return resumed;
+}
+
+// Without a saved lease, the job has to be one that some worker has lost, and this one may read.
+bool Workers::resume_job(Worker& worker, const JobId& id, const std::optional<SavedLease>& saved,
+                         Now now) {
+    if (saved) jobs_.merge({id, 1, kNever, saved->job.state}, now);
+    Job* const job = jobs_.find(id);
+    if (job == nullptr || job->is_leased || !job->state.is_untaken()) return false;
+    const bool is_parked_for_another =
+        job->parked_until && (!saved || (job->lease && job->lease->host != saved->job.lease.host));
+    if (is_parked_for_another || (!saved && (!job->state.is_repeat || job->message.topic.empty() ||
+                                             !worker.filter.accepts(job->message))))
+        return false;
+    begin_lease(worker, *job, saved ? saved->job.lease.attempt : std::max(job->state.attempts, 1U),
+                now);
+    if (saved) {
+        JobLease lease = *job->lease;
+        lease.host = saved->job.lease.host;
+        lease.since_ms = saved->job.lease.since_ms;
+        job->lease = std::make_shared<const JobLease>(std::move(lease));
+        if (job->message.topic.empty()) job->message = saved->message;
+    }
+    parked_.note_resumed(id);
+    return true;
+}
+
+std::vector<SavedLease> Workers::leases_to_save(WallTime now) const {
+    std::vector<SavedLease> leases;
+    for (const auto& [id, lease] : parked_.absent()) leases.push_back(lease);
+    for (const Worker& worker : workers_) {
+        if (!worker.options.resumes) continue;
+        for (const auto& [id, deadline] : worker.leases)
+            if (const Job* const job = jobs_.find(id); job != nullptr && job->lease &&
+                                                       job->is_lease_told &&
+                                                       (is_own(*job) || job->state.is_untaken()))
+                leases.push_back(saved_lease(*job, worker.options.user, worker.number, now));
+    }
+    return leases;
+}
+
+// ---- how a lease ends ---------------------------------------------------------------------------
 
 bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
-    const bool was_handed = worker.leases.erase(id) + worker.overdue.erase(id) > 0;
-    if (was_handed) {
-        worker.failures.clear();
-        worker.lone_failures = 0;
-    }
+    const bool was_handed =
+        worker.leases.erase(id) + worker.overdue.erase(id) > 0 ||
+        (worker.filter.accepts && parked_.take(id, worker.options.user, worker.filter));
+    if (was_handed) worker.streak = {};
     // A durable table forgets a job that waits for its next attempt.
     Job* const job =
         was_handed && jobs_.is_durable() ? jobs_.find_or_make(id, kNever) : jobs_.find(id);
+    if (was_handed) note_end(worker, id, job);
     if (job == nullptr) return was_handed || jobs_.is_finished(id);
-    if (!was_handed && (job->state.version == 0 || job->message.topic.empty() || !worker.accepts ||
-                        !worker.accepts(job->message)))
+    if (!was_handed && (job->state.version == 0 || job->message.topic.empty() ||
+                        !worker.filter.accepts || !worker.filter.accepts(job->message)))
         return false;
     jobs_.decide(*job, {.status = JobStatus::confirmed}, now);
     return true;
@@ -108,6 +255,7 @@ bool Workers::release(WorkerPort& port, const JobId& id, const JobRelease& how, 
     Worker& worker = at(port);
     worker.rests_until = {};
     worker.overdue.erase(id);
+    worker.cancelled.erase(id);
     if (worker.leases.erase(id) == 0) return false;
     end_lease(worker, id, how.has_failed ? Return::failed : Return::unstarted, now, how);
     return true;
@@ -117,34 +265,49 @@ bool Workers::is_own(const Job& job) const {
     return job.state.status == JobStatus::held && job.state.holder == self_;
 }
 
+void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
+    worker.cancelled.erase(id);
+    if (worker.options.resumes && (job == nullptr || job->is_lease_told)) ++revision_;
+}
+
 // The job may have been finished or taken over meanwhile, if this host was believed dead.
 void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
                         const JobRelease& how) {
-    if (why == Return::failed) {
-        if (worker.failures.empty())
-            worker.failing_since = now.monotonic;
-        else if (jobs_.confirmed_at() > worker.failed_at)
-            ++worker.lone_failures;
-        if (worker.failures.size() < kSuspectAfter) worker.failures.insert(id);
-        worker.failed_at = now.monotonic;
-    }
+    parked_.hold(id, now);
     Job* const job = jobs_.find(id);
+    note_end(worker, id, job);
     if (job == nullptr) return;
+    if (why == Return::failed && !how.is_final) worker.streak.add(id, jobs_, now.monotonic);
     jobs_.set_leased(*job, false, now);
     if (!is_own(*job)) return;
-    if (why < Return::failed)
+    job->state.is_orphaned = false;
+    if (why >= Return::failed) return fail(worker, *job, why, how, now);
+    const WorkerOptions& options = worker.options;
+    if (why == Return::unstarted || !options.resumes)
         return jobs_.hand_back(*job, why, now, how.delay.value_or(Duration{}));
+    jobs_.park(*job, why, std::max(options.grace, std::min(options.timeout, kParkedMax)), now);
+    if (job->lease) parked_.add(saved_lease(*job, options.user, worker.number, now.wall));
+}
 
-    job->failed_by = worker.number;
-    note_failure(*job, how.error);
-    const bool is_last = job->state.attempts >= worker.options.attempts;
-    if (is_last && (jobs_.is_cut_off || !job->began_cut_off))
-        return jobs_.give_up(*job, jobs_.is_cut_off, now);
-    const std::uint32_t doublings = std::min(job->state.attempts - 1, 30U);
+void Workers::fail(Worker& worker, Job& job, Return why, const JobRelease& how, Now now) {
+    job.failed_by = worker.number;
+    note_failure(job, how.error);
+    if (how.is_final) return jobs_.give_up(job, false, now);
+    const bool is_last = job.state.attempts >= attempts_of(worker);
+    if (is_last && (jobs_.is_cut_off || !job.began_cut_off))
+        return jobs_.give_up(job, jobs_.is_cut_off, now);
+    const std::uint32_t doublings = std::min(job.state.attempts - 1, 30U);
     const Duration backoff = std::min(kBackoffMin * (std::int64_t{1} << doublings), kBackoffMax);
     // The outage may have caused this failure, which a worker often reports only after a timeout.
-    if (is_last) --job->state.attempts;
-    jobs_.hand_back(*job, why, now, how.delay.value_or(jobs_.is_durable() ? backoff : Duration{}));
+    if (is_last) --job.state.attempts;
+    if (!jobs_.is_durable()) return jobs_.hand_back(job, why, now, how.delay.value_or(Duration{}));
+    // Only a first attempt is a probe, or two failing workers would hurry a job through all.
+    if (why == Return::failed && job.state.attempts == 1 && !how.delay && has_rivals() &&
+        worker.streak.start_probe(job.id, now.monotonic))
+        return jobs_.hand_back(job, why, now);
+    // Any delay puts the job behind those that are due.
+    jobs_.hand_back(job, why, now,
+                    std::max<Duration>(how.delay.value_or(backoff), std::chrono::milliseconds(1)));
 }
 
 void Workers::note_failure(const Job& job, std::string_view error) {
@@ -154,42 +317,85 @@ void Workers::note_failure(const Job& job, std::string_view error) {
     jobs_.unsaved_failures.emplace_back(job.id, failure);
 }
 
-// If all workers fail, the jobs or something that they share is at fault, and nobody is slowed.
-void Workers::assign_blame(Instant now) {
-    const Instant confirmed_at = jobs_.confirmed_at();
-    for (Worker& worker : workers_)
-        worker.is_blamed =
-            worker.failures.size() >= kSuspectAfter &&
-            (jobs_.held_count() > worker.leases.size() + jobs_.granted.size() ||
-             (confirmed_at > worker.failing_since && now < confirmed_at + kSuccessCountsFor));
+void Workers::end_overdue(Worker& worker, Now now) {
+    worker.first_deadline = Instant::max();
+    // A late success still counts for a job that a durable table has forgotten.
+    if (!jobs_.is_durable() || worker.overdue.size() > worker.options.limit)
+        std::erase_if(worker.overdue,
+                      [&](const auto& late) { return jobs_.find(late.first) == nullptr; });
+    const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
+        const auto& [id, deadline] = lease;
+        if (deadline > now.monotonic) {
+            worker.first_deadline = std::min(worker.first_deadline, deadline);
+            return false;
+        }
+        const Job* const job = jobs_.is_durable() ? jobs_.find(id) : nullptr;
+        worker.overdue[id] =
+            job == nullptr ? Instant::max()
+                           : now.monotonic + time_for(worker.options, job->state.attempts + 1);
+        end_lease(worker, id, Return::timed_out, now, {.error = "it was not confirmed in time"});
+        return true;
+    });
+    if (overdue > 0 && has_rivals()) worker.rests_until = now.monotonic + worker.options.timeout;
 }
 
-void Workers::handle_timeout(bool has_others, Now now) {
+void Workers::stop(const JobRange& jobs) {
+    if (std::ranges::find(stopped_, jobs) != stopped_.end()) return;
+    if (stopped_.size() == kStoppedMax) stopped_.erase(stopped_.begin());
+    stopped_.push_back(jobs);
+    has_untold_stops_ = true;
+}
+
+JobRanges Workers::recent_stops(WallTime now) {
+    std::erase_if(stopped_, [&](const JobRange& jobs) { return jobs.ends_ms < now.ms; });
+    return stopped_;
+}
+
+void Workers::tell_stops(Worker& worker) {
+    for (const JobRange& jobs : stopped_)
+        for (const auto* const held : {&worker.leases, &worker.overdue})
+            for (auto job = held->lower_bound(jobs.first);
+                 job != held->end() && job->first < jobs.at(jobs.count); ++job)
+                if (worker.cancelled.insert(job->first).second) worker.port->cancel(job->first);
+}
+
+// ---- one turn -----------------------------------------------------------------------------------
+
+void Workers::serve(const OtherHosts& others, Now now) {
+    has_others_ = others.have_workers;
+    const bool is_any_healthy = others.have_healthy_workers || has_healthy();
     for (Worker& worker : workers_) {
-        if (now.monotonic < worker.first_deadline) continue;
-        worker.first_deadline = Instant::max();
-        // A late success still counts for a job that a durable table has forgotten.
-        if (!jobs_.is_durable() || worker.overdue.size() > worker.options.limit)
-            std::erase_if(worker.overdue,
-                          [&](const auto& late) { return jobs_.find(late.first) == nullptr; });
-        const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
-            const auto& [id, deadline] = lease;
-            if (deadline > now.monotonic) {
-                worker.first_deadline = std::min(worker.first_deadline, deadline);
-                return false;
-            }
-            const Job* const job = jobs_.is_durable() ? jobs_.find(id) : nullptr;
-            worker.overdue[id] =
-                job == nullptr ? Instant::max()
-                               : now.monotonic + time_for(worker.options, job->state.attempts + 1);
-            end_lease(worker, id, Return::timed_out, now,
-                      {.error = "it was not confirmed in time"});
-            return true;
-        });
-        if (overdue > 0 && (has_others || count() > 1))
-            worker.rests_until = now.monotonic + worker.options.timeout;
+        if (has_untold_stops_) tell_stops(worker);
+        if (now.monotonic >= worker.first_deadline) end_overdue(worker, now);
+        restrict_to_own(worker, others.cut_off_since, now.wall);
+        const bool do_others_work =
+            jobs_.held_count() > worker.leases.size() + jobs_.granted.size();
+        // Without a backoff or a second attempt, the jobs would be lost before there is proof.
+        worker.streak.judge(jobs_, {is_any_healthy, do_others_work},
+                            jobs_.is_durable() && attempts_of(worker) > 1, now.monotonic);
+        const Job* const awaited = worker.reserved_for ? jobs_.find(*worker.reserved_for) : nullptr;
+        if (awaited == nullptr || awaited->is_leased ||
+            (awaited->is_running() && !is_own(*awaited)) || !awaited->message.is_readable())
+            worker.reserved_for.reset();
     }
-    assign_blame(now.monotonic);
+    has_untold_stops_ = false;
+    if (now.monotonic >= tell_leases_at_) tell_leases(now);
+}
+
+void Workers::tell_leases(Now now) {
+    tell_leases_at_ = Instant::max();
+    std::size_t count = 0;
+    for (const Worker& worker : workers_)
+        for (const auto& [id, deadline] : worker.leases) {
+            Job* const job = jobs_.find(id);
+            if (job == nullptr || job->is_lease_told) continue;
+            tell_leases_at_ = now.monotonic + kLeaseToldAfter;
+            if (now.monotonic < job->changed_at + kLeaseToldAfter) continue;
+            if (count++ == kLeasesToldMax) return;
+            job->is_lease_told = true;
+            jobs_.untold_leases.insert(id);
+            if (worker.options.resumes) ++revision_;
+        }
 }
 
 // One that has not read its last jobs, or has failed this one, is chosen only if there is no other.
@@ -200,9 +406,9 @@ Workers::Worker* Workers::choose(const Job& job, Instant now) {
     };
     Worker* best = nullptr;
     for (Worker& worker : workers_) {
-        const Fit fit = worker.fit_of(job, now);
+        const Fit fit = fit_of(worker, job, now);
         if ((fit == Fit::yes || fit == Fit::alone) &&
-            (best == nullptr || load(worker) < load(*best)) && worker.accepts(job.message))
+            (best == nullptr || load(worker) < load(*best)) && worker.filter.accepts(job.message))
             best = &worker;
     }
     return best;
@@ -218,29 +424,54 @@ void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
         }
         return jobs_.hand_back(job, Return::unstarted, now);
     }
-    if (worker.fit_of(job, now.monotonic) == Fit::alone) worker.alone = job.id;
+    if (fit_of(worker, job, now.monotonic) == Fit::alone) {
+        worker.alone = job.id;
+        worker.alone_until = now.monotonic + kAloneFor;
+    }
+    begin_lease(worker, job, job.state.attempts, now);
+}
+
+void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now now) {
+    const WorkerOptions& options = worker.options;
     const Instant deadline =
-        now.monotonic + time_for(worker.options, job.state.has_timed_out ? job.state.attempts : 1);
+        now.monotonic + time_for(options, job.state.has_timed_out ? attempt : 1);
     worker.overdue.erase(job.id);
     jobs_.set_leased(job, true, now);
     job.began_cut_off = jobs_.is_cut_off;
     worker.leases[job.id] = deadline;
     worker.first_deadline = std::min(worker.first_deadline, deadline);
     worker.last_turn = ++turn_;
+    if (!jobs_.is_durable()) return;
+    auto& last = worker.last_lease;
+    if (!last || last->since_ms != now.wall.ms || last->attempt != attempt)
+        last = std::make_shared<const JobLease>(
+            JobLease{host_, options.name, now.wall.ms, attempt, attempt >= attempts_of(worker),
+                     static_cast<std::uint32_t>(whole_ms(options.grace))});
+    job.lease = last;
+    job.is_lease_told = false;
+    if (last->grace_ms > 0) jobs_.untold_leases.insert(job.id);
+    tell_leases_at_ = std::min(tell_leases_at_, now.monotonic + kLeaseToldAfter);
 }
 
 void Workers::hand_out(WallTime doubt_until, Now now) {
     for (const JobId& id : std::exchange(jobs_.granted, {})) {
         Job* const job = jobs_.find(id);
-        if (job == nullptr || job->is_leased || !is_own(*job)) continue;
+        if (job == nullptr || !is_own(*job)) continue;
+        if (job->is_leased) {  // it has been resumed, and has a new version
+            if (job->lease) jobs_.untold_leases.insert(id);
+            ++revision_;
+            continue;
+        }
         Worker* const worker = job->message.is_readable() ? choose(*job, now.monotonic) : nullptr;
         if (worker == nullptr) {
             jobs_.hand_back(*job, Return::unstarted, now);
-        } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
+        } else if (job->state.attempts > attempts_of(*worker) &&
+                   (job->state.is_orphaned || !jobs_.is_durable())) {
             note_failure(*job, "the host of its last attempt failed");
             jobs_.give_up(*job, jobs_.is_cut_off, now);
-        } else if (!worker->port->has_room()) {
-            if (now.monotonic < job->changed_at + kUnreadMax)
+        } else if (job->message.is_outline || !worker->port->has_room()) {
+            if (now.monotonic <
+                job->changed_at + (job->message.is_outline ? kFetchMax : kUnreadMax))
                 jobs_.granted.push_back(id);
             else
                 jobs_.hand_back(*job, Return::unstarted, now);
@@ -256,8 +487,9 @@ Workers::Demand Workers::demand(const std::string& queue, Instant now) const {
     for (const Worker& worker : workers_) {
         if (worker.queue != queue) continue;
         demand.overdue += worker.overdue.size();
-        if (worker.room(now) == 0 || !worker.port->has_room()) continue;
-        demand.jobs += worker.room(now);
+        const std::uint64_t room = room_of(worker, now);
+        if (room == 0 || !worker.port->has_room()) continue;
+        demand.jobs += room;
         demand.is_idle |= worker.leases.empty();
     }
     return demand;
@@ -266,7 +498,7 @@ Workers::Demand Workers::demand(const std::string& queue, Instant now) const {
 Workers::Fit Workers::fit_of(const std::string& queue, const Job& job, Instant now) const {
     Fit best = Fit::no;
     for (const Worker& worker : workers_) {
-        const Fit fit = worker.queue == queue ? worker.fit_of(job, now) : Fit::no;
+        const Fit fit = worker.queue == queue ? fit_of(worker, job, now) : Fit::no;
         if (fit == Fit::yes || fit == Fit::alone) return fit;
         best = std::max(best, fit);
     }
@@ -274,18 +506,19 @@ Workers::Fit Workers::fit_of(const std::string& queue, const Job& job, Instant n
 }
 
 std::optional<Instant> Workers::next_deadline(Instant now) const {
-    Instant next = jobs_.granted.empty() ? Instant::max() : now + kUnreadMax;
+    Instant next =
+        std::min(tell_leases_at_, jobs_.granted.empty() ? Instant::max() : now + kUnreadMax);
     for (const Worker& worker : workers_) {
         if (!worker.leases.empty()) next = std::min(next, worker.first_deadline);
-        if (worker.rests_until > now) next = std::min(next, worker.rests_until);
+        // The wall clock, by which the last is measured, may be set meanwhile.
+        for (const Instant until :
+             {worker.rests_until, worker.alone_until, worker.reserved_until,
+              now + std::min<Duration>(worker.cut_off_left, std::chrono::seconds(10))})
+            if (until > now) next = std::min(next, until);
         if (jobs_.is_durable())
             for (const auto& [id, until] : worker.overdue)
                 if (until > now) next = std::min(next, until);
-        if (!worker.is_blamed) continue;
-        for (const Instant at :
-             {worker.failed_at + kSuspectPause, worker.failed_at + kLastAttemptWaits,
-              jobs_.confirmed_at() + kSuccessCountsFor})
-            if (at > now) next = std::min(next, at);
+        next = std::min(next, worker.streak.next_deadline(jobs_, now));
     }
     return next == Instant::max() ? std::nullopt : std::optional(next);
 }
@@ -296,9 +529,24 @@ std::size_t Workers::count() const {
 }
 
 std::size_t Workers::count_broken() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(workers_, [](const Worker& one) { return one.streak.is_broken(); }));
+}
+
+std::size_t Workers::count_cut_off() const {
     return static_cast<std::size_t>(std::ranges::count_if(workers_, [](const Worker& one) {
-        return one.failures.size() >= kSuspectAfter && one.lone_failures >= kBrokenAfter;
+        return !one.queue.empty() && one.cut_off_left > Duration{};
     }));
+}
+
+bool Workers::has_cut_off_wait() const {
+    return std::ranges::any_of(
+        workers_, [](const Worker& one) { return one.options.cut_off_wait > Duration{}; });
+}
+
+bool Workers::has_healthy() const {
+    return std::ranges::any_of(
+        workers_, [](const Worker& one) { return !one.queue.empty() && !one.streak.is_suspect(); });
 }
 
 }  // namespace hearsay::host

@@ -1,6 +1,7 @@
 #pragma once
 
-#include "daemon/messaging/groups/job_table.h"
+#include "daemon/messaging/groups/failure_streak.h"
+#include "daemon/messaging/groups/parked_jobs.h"
 
 namespace hearsay::host {
 
@@ -8,6 +9,13 @@ struct WorkerOptions {
     std::uint64_t limit = 64;                     // of jobs that it has not confirmed
     Duration timeout = std::chrono::seconds(30);  // to confirm one
     std::uint64_t attempts = 5;                   // after which a job is given up
+
+    // These are for durable queues.
+    bool resumes = false;     // it keeps its jobs while the daemon restarts
+    Duration grace{};         // for which its jobs are parked if this host fails
+    Duration cut_off_wait{};  // for which it leaves the backlog alone if this host is cut off
+    std::uint32_t user = 0;
+    std::string name{};  // for listings
 };
 
 // How a worker gives a job back.
@@ -15,6 +23,7 @@ struct JobRelease {
     std::optional<Duration> delay{};  // by default none, or a durable queue's backoff
     bool has_failed = false;
     std::string_view error{};
+    bool is_final = false;  // no further attempt would help
 };
 
 // The other end of a worker: a connection, or a simulated program.
@@ -24,6 +33,8 @@ public:
     virtual bool has_room() const = 0;
     enum class Handed : std::uint8_t { yes, gone, forbidden };
     virtual Handed hand(const Job& job, bool is_repeat) = 0;
+    // An operator wants the worker to end this job.
+    virtual void cancel(const JobId& /*job*/) {}
 
 protected:
     ~WorkerPort() = default;
@@ -34,18 +45,23 @@ class Workers {
 public:
     // A granted job waits so long for a worker that has not read its last ones, then goes back.
     static constexpr Duration kUnreadMax = std::chrono::seconds(1);
-
-    // A worker is suspect once it has failed so many different jobs in a row. While other workers
-    // do better, it gets one job at a time with kSuspectPause between them, and no last attempt.
-    static constexpr std::size_t kSuspectAfter = 3;
-    static constexpr Duration kSuspectPause = std::chrono::seconds(1);
-    // Others may not take that job, so it gets one all the same so long after its last failure.
-    static constexpr Duration kLastAttemptWaits = std::chrono::seconds(10);
-    // They do better while they hold a job, or have confirmed one within this time.
-    static constexpr Duration kSuccessCountsFor = std::chrono::seconds(10);
-    // A suspect is broken, and needs a person, once it has failed so often while others succeeded.
-    // At its pace that takes ten seconds.
-    static constexpr std::uint32_t kBrokenAfter = 10;
+    // The same for a job whose batch is being fetched.
+    static constexpr Duration kFetchMax = std::chrono::seconds(15);
+    // A lease is told to the other hosts and saved once it is so old, so short jobs cost nothing.
+    static constexpr Duration kLeaseToldAfter = std::chrono::milliseconds(100);
+    // In each such period. With a large limit, short jobs get that old by waiting in their worker.
+    static constexpr std::size_t kLeasesToldMax = 64;
+    // A stop parks a job for its worker's timeout, but no longer than this or its grace.
+    static constexpr Duration kParkedMax = std::chrono::minutes(1);
+    // A job that may crash workers has one to itself for so long. A guess at when most crashes
+    // come.
+    static constexpr Duration kAloneFor = std::chrono::seconds(2);
+    // Once such a job has been due for so long, a worker takes no others until it is idle. If that
+    // takes longer than kReservedFor, the job starts beside the long ones.
+    static constexpr Duration kReserveAfter = std::chrono::minutes(1);
+    static constexpr Duration kReservedFor = std::chrono::seconds(10);
+    // Orders to stop are remembered for an hour, for workers that are away, and at most so many.
+    static constexpr std::size_t kStoppedMax = 8192;
     // In a durable queue the delay after a failure doubles from the first to the second.
     static constexpr Duration kBackoffMin = std::chrono::seconds(1);
     static constexpr Duration kBackoffMax = std::chrono::hours(1);
@@ -67,9 +83,22 @@ public:
     // It gets no more jobs, and keeps those that it has.
     void drain(WorkerPort& port);
     // Its jobs go to others, as repeats.
-    void remove(WorkerPort& port, Now now, JobTable::Return why = JobTable::Return::crashed);
-    // The daemon stops, which costs no job an attempt.
+    void remove(WorkerPort& port, Now now);
+    // The daemon stops, which costs no job an attempt. Those of workers that resume are parked.
     void remove_all(Now now);
+    // The worker has kept these jobs from an earlier connection, and no others if `is_all`. Returns
+    // those that are not known to be finished or with another worker.
+    std::vector<JobId> resume(WorkerPort& port, const std::vector<JobId>& ids, bool is_all,
+                              Now now);
+
+    // What the owner of a durable queue decides for all its workers. Attempts of 0: their own.
+    void set_paused(bool is_paused) { is_paused_ = is_paused; }
+    void set_attempts(std::uint64_t attempts) { attempts_ = attempts; }
+    // They take only jobs that this host has published since then.
+    void withhold_backlog(std::optional<WallTime> since) { withheld_before_ = since; }
+    // Tells the worker that has one of these jobs, or comes back with it, to end it.
+    void stop(const JobRange& jobs);
+    JobRanges recent_stops(WallTime now);
 
     // Each returns false if the worker does not hold the job. As it may have lost the job by a
     // timeout or with its connection, it can confirm any that was handed out and that it accepts.
@@ -77,21 +106,37 @@ public:
     bool extend(WorkerPort& port, const JobId& id, Now now);
     bool release(WorkerPort& port, const JobId& id, const JobRelease& how, Now now);
 
-    // Takes back the jobs that were not confirmed in time. `has_others`: on other hosts.
-    void handle_timeout(bool has_others, Now now);
+    struct OtherHosts {
+        bool have_workers = false;
+        bool have_healthy_workers = false;
+        std::optional<WallTime> cut_off_since;
+    };
+    // Takes back the jobs that were not confirmed in time, and decides what each worker may take.
+    void serve(const OtherHosts& others, Now now);
     // Hands the granted jobs to the least busy workers, and gives back those that none can take.
     // Jobs that were created until `doubt_until` may have been started elsewhere.
     void hand_out(WallTime doubt_until, Now now);
     Demand demand(const std::string& queue, Instant now) const;
     enum class Fit : std::uint8_t { no, yes, alone, alone_when_idle };
     // Whether a worker of that queue would take this job now. One that may have made its workers
-    // crash goes only to an idle worker, which takes no other beside it.
+    // crash goes only to an idle worker.
     Fit fit_of(const std::string& queue, const Job& job, Instant now) const;
+    // For a job that waits for an idle worker. Returns whether that has changed the demand.
+    bool reserve(const std::string& queue, const Job& job, Now now);
     std::optional<Instant> next_deadline(Instant now) const;
     bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
     // Those that take new jobs.
     std::size_t count() const;
     std::size_t count_broken() const;
+    // Those that leave the backlog alone now, as this host is cut off.
+    std::size_t count_cut_off() const;
+    bool has_cut_off_wait() const;
+    bool has_healthy() const;
+
+    ParkedJobs& parked() { return parked_; }
+    std::vector<SavedLease> leases_to_save(WallTime now) const;
+    // Rises when those change.
+    std::uint64_t revision() const { return revision_; }
     void set_self(MemberId self, const crypto::NodeId& host) {
         self_ = self;
         host_ = host;
@@ -101,7 +146,9 @@ private:
     struct Worker {
         WorkerPort* port = nullptr;
         std::string queue;  // empty: it is draining
-        std::function<bool(const JobMessage&)> accepts;
+        JobFilter filter;
+        std::optional<WallTime> own_since;  // it takes only what this host has published since
+        Duration cut_off_left{};
         WorkerOptions options;
         // Jobs that it has let time out. It may still be doing them, so it does not get them again
         // unless it releases them, or until that time: in a queue nothing else would end them.
@@ -115,24 +162,38 @@ private:
 
         std::uint32_t number = 0;
         std::optional<JobId> alone;  // the last job that it got to do alone
-        std::set<JobId> failures;    // since its last success, up to kSuspectAfter
-        Instant failing_since{};
-        Instant failed_at{};
-        std::uint32_t lone_failures = 0;  // since its last success, each after one of another
-        bool is_blamed = false;           // it is suspect, and others do better
+        Instant alone_until{};
+        std::optional<JobId> reserved_for;
+        Instant reserved_until{};
+        FailureStreak streak;
+        std::shared_ptr<const JobLease> last_lease;  // jobs that start together share it
+        std::set<JobId> cancelled;  // those of its jobs that it has been told to end
 
-        std::uint64_t room(Instant now) const;
-        Fit fit_of(const Job& job, Instant now) const;
+        bool has_risky_job() const { return alone && leases.contains(*alone); }
     };
 
     Worker& at(WorkerPort& port);
+    void enter_queue(Worker& worker);
+    void restrict_to_own(Worker& worker, std::optional<WallTime> cut_off_since, WallTime now);
+    std::uint64_t attempts_of(const Worker& worker) const;
+    std::uint64_t room_of(const Worker& worker, Instant now) const;
+    Fit fit_of(const Worker& worker, const Job& job, Instant now) const;
     Worker* choose(const Job& job, Instant now);
+    bool has_last_attempt(const Worker& worker) const;
     bool is_own(const Job& job) const;
     void lease(Worker& worker, Job& job, bool is_repeat, Now now);
+    void begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now now);
+    bool resume_job(Worker& worker, const JobId& id, const std::optional<SavedLease>& saved,
+                    Now now);
+    void note_end(Worker& worker, const JobId& id, const Job* job);
+    void fail(Worker& worker, Job& job, JobTable::Return why, const JobRelease& how, Now now);
     void end_lease(Worker& worker, const JobId& id, JobTable::Return why, Now now,
                    const JobRelease& how = {});
     void note_failure(const Job& job, std::string_view error);
-    void assign_blame(Instant now);
+    bool has_rivals() const { return has_others_ || count() > 1; }
+    void end_overdue(Worker& worker, Now now);
+    void tell_leases(Now now);
+    void tell_stops(Worker& worker);
 
     JobTable& jobs_;
     MemberId self_ = 0;
@@ -140,6 +201,15 @@ private:
     std::uint32_t last_number_ = 0;
     std::vector<Worker> workers_;
     std::uint64_t turn_ = 0;
+    ParkedJobs parked_{jobs_};
+    Instant tell_leases_at_ = Instant::max();
+    std::uint64_t revision_ = 0;
+    JobRanges stopped_;  // `ends_ms`: when each is forgotten
+    bool has_untold_stops_ = false;
+    bool has_others_ = false;  // workers on other hosts
+    bool is_paused_ = false;
+    std::uint64_t attempts_ = 0;
+    std::optional<WallTime> withheld_before_;
 };
 
 }  // namespace hearsay::host

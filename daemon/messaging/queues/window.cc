@@ -5,10 +5,30 @@
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
+namespace {
+
+JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
+                      std::uint32_t index) {
+    const gossip::Delivery& one = batch->messages[index];
+    return {.topic = std::string(one.topic),
+            .created_ms = one.created.ms,
+            .is_addressed = !batch->letter.to.empty(),
+            .is_sealed = batch->letter.is_sealed,
+            .batch = batch,
+            .publisher = gossip::first_bytes_of(one.publisher)};
+}
+
+}  // namespace
+
+// It rises with the clock, so no page for an earlier reader is taken for a later one's.
+std::uint64_t JobWindow::next_number(WallTime now) {
+    return last_number_ = std::max(last_number_ + 1, now.ms << 10);
+}
 
 void JobWindow::read_again() {
     group_.jobs().drop_messages();
     readers_.clear();
+    fetch_.reset();
 }
 
 bool JobWindow::wants_more(const JobTable::Queue& queue, Instant now) const {
@@ -23,28 +43,75 @@ void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alar
     const auto& queues = group_.jobs().queues();
     if (std::ranges::any_of(readers_, [&](const auto& one) { return !queues.contains(one.first); }))
         read_again();
-    if (source && source != source_) readers_.clear();
     if (!source) return;
-    source_ = source;
+    if (std::exchange(source_, source) != source) {
+        readers_.clear();
+        fetch_.reset();
+    }
+    fetch_granted(*source, now, alarm);
+    const bool takes_outlines = group_.view().other_workers() > 0 && *source != node_.identity().id;
     for (const auto& [key, queue] : queues) {
         Reader& reader = readers_[key];
         if (reader.asked_at && now.monotonic >= *reader.asked_at + kPatience)
             reader.asked_at.reset();
         if (!reader.asked_at && wants_more(queue, now.monotonic)) {
             if (reader.number == 0) {
-                // It rises with the clock, so no page for an earlier reader is taken for this
-                // one's.
-                reader.number = last_number_ = std::max(last_number_ + 1, now.wall.ms << 10);
+                reader.number = next_number(now.wall);
                 reader.found_at = now.monotonic;
             }
             reader.asked_at = now.monotonic;
-            send_(*source, JobRead{reader.number, reader.after, queue.patterns});
+            send_(*source, JobRead{reader.number, reader.after, queue.patterns, takes_outlines});
         }
         if (reader.asked_at) alarm.set(*reader.asked_at + kPatience);
     }
 }
 
+void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alarm) {
+    if (!fetch_) {
+        std::set<crypto::Uid> batches;
+        std::vector<JobId> jobs;
+        for (const JobId& id : group_.jobs().granted)
+            if (const Job* const job = group_.jobs().find(id);
+                job != nullptr && job->message.is_outline && jobs.size() < JobServer::kFetchedMax &&
+                batches.insert(id.uid).second)
+                jobs.push_back(id);
+        if (jobs.empty()) return;
+        fetch_ = Fetch{next_number(now.wall), std::move(jobs)};
+    }
+    if (now.monotonic >= fetch_->ask_at) {
+        send_(source, JobRead{.reader = fetch_->number, .fetch = fetch_->jobs});
+        fetch_->ask_at = now.monotonic + fetch_->patience;
+        fetch_->patience = std::min(2 * fetch_->patience, kPatience);
+    }
+    alarm.set(fetch_->ask_at);
+}
+
+// The page has the first few batches in the order asked, without bytes if the holder lacks one. Its
+// jobs then go back, which costs them no attempt.
+void JobWindow::handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now) {
+    JobTable& jobs = group_.jobs();
+    for (std::size_t i = 0; i < std::min(asked.size(), page.batches.size()); ++i) {
+        const auto fetched = open(std::move(page.batches[i].bytes), false);
+        for (auto entry = jobs.open().lower_bound({asked[i].uid, 0});
+             entry != jobs.open().end() && entry->first.uid == asked[i].uid; ++entry) {
+            const JobId& id = entry->first;
+            if (!entry->second.message.is_outline) continue;
+            const bool has_come = fetched != nullptr && find_opened(id) == fetched;
+            jobs.add(id,
+                     has_come ? message_in(fetched, id.index)
+                              : JobMessage{.topic = entry->second.message.topic},
+                     kNever, now);
+        }
+    }
+}
+
 void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now) {
+    if (fetch_ && sender == source_ && page.reader == fetch_->number) {
+        // A holder of 0.4.0 takes a fetch for a read, and finds nothing.
+        if (page.batches.empty()) page.batches.resize(fetch_->jobs.size());
+        handle_fetched(fetch_->jobs, std::move(page), now);
+        return fetch_.reset();
+    }
     const auto found = std::ranges::find_if(
         readers_, [&](const auto& entry) { return entry.second.number == page.reader; });
     if (sender != source_ || found == readers_.end() || found->second.after != page.after) return;
@@ -56,13 +123,17 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
     reader.session = page.session;
     reader.after = page.end;
     reader.asked_at.reset();
-    for (JobBatch& batch : page.batches) {
-        if (!add_jobs(queue->second, std::move(batch), sender == node_.identity().id, now))
-            continue;
+    bool has_found = false;
+    for (JobBatch& batch : page.batches)
+        has_found |= add_jobs(queue->second, std::move(batch), sender == node_.identity().id, now);
+    for (JobOutline& job : page.outlines)
+        has_found |= add_outline(queue->second, std::move(job), now);
+    if (has_found) {
         reader.found_at = now.monotonic;
         reader.rewind_pause = kRewindPauseMin;
     }
-    if (page.batches.empty() && now.monotonic >= reader.found_at + reader.rewind_pause)
+    if (page.batches.empty() && page.outlines.empty() &&
+        now.monotonic >= reader.found_at + reader.rewind_pause)
         reader = {.rewind_pause = std::min(2 * reader.rewind_pause, kRewindPauseMax)};
 }
 
@@ -93,17 +164,38 @@ bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_o
     const auto shared = open(std::move(batch.bytes), is_own);
     if (shared == nullptr) return false;
     bool has_added = false;
-    for (const StoredJob& job : batch.jobs) {
-        if (job.index >= shared->messages.size()) continue;
-        const gossip::Delivery& one = shared->messages[job.index];
-        JobMessage message{std::string(one.topic),     one.created.ms,           {},
-                           !shared->letter.to.empty(), shared->letter.is_sealed, shared};
-        if (!queue.accepts(message)) continue;
-        if (job.state.version > 0) group_.jobs().merge({one.id, 1, kNever, job.state}, now);
-        group_.jobs().add(one.id, std::move(message), kNever, now);
-        has_added = true;
-    }
+    for (const StoredJob& job : batch.jobs)
+        if (job.index < shared->messages.size())
+            has_added |= add_job(queue, shared->messages[job.index].id, job.state,
+                                 message_in(shared, job.index), now);
     return has_added;
+}
+
+// An outline is not signed. A worker is chosen by the fetched message, which is.
+bool JobWindow::add_outline(const JobTable::Queue& queue, JobOutline job, Now now) {
+    if (const auto batch = find_opened(job.id))
+        return add_job(queue, job.id, job.state, message_in(batch, job.id.index), now);
+    return job.id.index < JobRange::kIndexEnd && job.topic.size() <= UINT8_MAX &&
+           add_job(queue, job.id, job.state,
+                   {.topic = std::move(job.topic),
+                    .created_ms = job.created_ms,
+                    .publisher = gossip::first_bytes_of(job.publisher),
+                    .is_outline = true},
+                   now);
+}
+
+bool JobWindow::add_job(const JobTable::Queue& queue, const JobId& id, const JobState& state,
+                        JobMessage message, Now now) {
+    if (!queue.accepts(message)) return false;
+    if (state.version > 0) group_.jobs().merge({id, 1, kNever, state}, now);
+    group_.jobs().add(id, std::move(message), kNever, now);
+    return true;
+}
+
+std::shared_ptr<const gossip::OpenedBatch> JobWindow::find_opened(const JobId& job) const {
+    const auto found = opened_.find(job.uid);
+    const auto batch = found == opened_.end() ? nullptr : found->second.lock();
+    return batch != nullptr && job.index < batch->messages.size() ? batch : nullptr;
 }
 
 // A passing host that has gone loses its admission in time, which says nothing against its jobs.
@@ -118,7 +210,8 @@ bool JobWindow::is_unknown(const crypto::NodeId& publisher) {
 
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
-    return node_.allows(message.publisher, message.topic) || is_unknown(message.publisher)
+    return node_.allows(message.publisher, message.topic) || is_unknown(message.publisher) ||
+                   (is_released && is_released(message))
                ? &message
                : nullptr;
 }
@@ -126,20 +219,26 @@ std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
 // ---- the holder's side --------------------------------------------------------------------------
 
 void JobServer::handle_read(const crypto::NodeId& sender, JobRead read, Instant now) {
-    if (waiting_.size() >= kReadsMax || read.patterns.size() > TopicPatterns::kCountMax) return;
+    if (waiting_.size() >= kReadsMax || read.patterns.size() > TopicPatterns::kCountMax ||
+        read.fetch.size() > kFetchedMax)
+        return;
     const Name name{sender, read.reader};
     const std::uint64_t after = read.after;
     waiting_.try_emplace(name, Waiting{std::move(read), after, now + kWaitMax});
 }
 
-void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm) {
+void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm,
+                      bool serves_others) {
     for (auto entry = waiting_.begin(); entry != waiting_.end();) {
         auto& [name, waiting] = *entry++;
         if (waiting.is_reading) continue;
-        if (now >= waiting.until) {
+        if (!waiting.read.fetch.empty()) {
+            fetch_for(name, waiting);
+        } else if (now >= waiting.until) {
             send_(name.first, JobPage{name.second, session, waiting.read.after, waiting.looked_to});
             waiting_.erase(std::prev(entry));
-        } else if (may_read && waiting.looked_to < database_.status().last_place) {
+        } else if (may_read && (serves_others || name.first == node_.identity().id) &&
+                   waiting.looked_to < database_.status().last_place) {
             read_for(name, waiting, session);
         } else {
             alarm.set(waiting.until);
@@ -162,8 +261,41 @@ void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t sessi
         if (!ready) return;
         asked.looked_to = ready->end;
         if (ready->batches.empty()) return;
-        send_(name.first, JobPage{name.second, session, asked.read.after, ready->end,
-                                  std::move(ready->batches)});
+        JobPage page{name.second, session, asked.read.after, ready->end};
+        for (JobBatch& batch : ready->batches)
+            if (!asked.read.takes_outlines || !add_outlines(batch, page))
+                page.batches.push_back(std::move(batch));
+        send_(name.first, std::move(page));
+        waiting_.erase(name);
+    });
+}
+
+// Returns false if the batch has to go whole. Only its reader can tell whether it is a recipient.
+bool JobServer::add_outlines(const JobBatch& batch, JobPage& page) const {
+    if (batch.bytes.size() < kOutlinedSizeMin * batch.jobs.size()) return false;
+    const auto opened = node_.open_batch(batch.bytes, false);
+    if (opened == nullptr || !opened->letter.to.empty() || opened->letter.is_sealed) return false;
+    for (const StoredJob& job : batch.jobs) {
+        if (job.index >= opened->messages.size()) continue;
+        const gossip::Delivery& one = opened->messages[job.index];
+        page.outlines.push_back({one.id, job.state, std::string(one.topic), one.publisher,
+                                 std::min(one.created.ms, kNever)});
+    }
+    return true;
+}
+
+void JobServer::fetch_for(const Name& name, Waiting& waiting) {
+    waiting.is_reading = true;
+    const auto load = [jobs = waiting.read.fetch](JobStore& store) {
+        std::vector<JobBatch> batches;
+        for (std::size_t size = 0; batches.size() < jobs.size() && size < kFetchedBytesMax;
+             size += batches.back().bytes.size())
+            batches.push_back({{}, store.bytes_of(jobs[batches.size()]), {}});
+        return batches;
+    };
+    database_.query(load, [this, name](std::optional<std::vector<JobBatch>> batches) {
+        if (batches)
+            send_(name.first, JobPage{.reader = name.second, .batches = std::move(*batches)});
         waiting_.erase(name);
     });
 }

@@ -9,6 +9,9 @@ namespace hearsay::host {
 // Keeps the JobTable of a queue filled with the oldest due jobs that this host's workers take. It
 // reads them from one holder, which may be this host. Workers with other patterns have a reader of
 // their own, so a backlog on one topic does not hide the jobs of another.
+//
+// If other hosts have workers too, most jobs will run there. So it reads only the outlines of large
+// jobs, and fetches a batch when one of its jobs has been granted to this host.
 class JobWindow final : public JobSource {
 public:
     // A reader reads on while fewer jobs than this are ready, and all windows have less than
@@ -21,10 +24,15 @@ public:
     // by now. The pause doubles while that finds nothing.
     static constexpr Duration kRewindPauseMin = std::chrono::seconds(30);
     static constexpr Duration kRewindPauseMax = std::chrono::minutes(10);
+    // A fetch is repeated after this, which doubles up to kPatience for the sake of slow links.
+    static constexpr Duration kFetchPatienceMin = std::chrono::seconds(2);
 
     // `bytes`: of the batches in all windows of this host.
     JobWindow(NodePort& node, Group& group, std::shared_ptr<std::size_t> bytes, SendToHost send)
         : node_(node), group_(group), bytes_(std::move(bytes)), send_(std::move(send)) {}
+
+    // Whether an operator lets this job run although its publisher may no longer publish it.
+    std::function<bool(const gossip::Delivery&)> is_released;
 
     // What it has read may be done by now, or other jobs may be wanted.
     void read_again();
@@ -44,10 +52,24 @@ private:
         Duration rewind_pause = kRewindPauseMin;
     };
 
+    struct Fetch {
+        std::uint64_t number = 0;
+        std::vector<JobId> jobs;  // one of each batch
+        Instant ask_at{};
+        Duration patience = kFetchPatienceMin;
+    };
+
+    std::uint64_t next_number(WallTime now);
+    void fetch_granted(const crypto::NodeId& source, Now now, Alarm& alarm);
+    void handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now);
     bool wants_more(const JobTable::Queue& queue, Instant now) const;
     std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own);
     bool is_unknown(const crypto::NodeId& publisher);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
+    bool add_outline(const JobTable::Queue& queue, JobOutline job, Now now);
+    bool add_job(const JobTable::Queue& queue, const JobId& id, const JobState& state,
+                 JobMessage message, Now now);
+    std::shared_ptr<const gossip::OpenedBatch> find_opened(const JobId& job) const;
 
     NodePort& node_;
     Group& group_;
@@ -55,6 +77,7 @@ private:
     SendToHost send_;
     std::optional<crypto::NodeId> source_;
     std::map<std::string, Reader> readers_;  // by the key of their workers
+    std::optional<Fetch> fetch_;             // one is under way at a time
     std::uint64_t last_number_ = 0;
     // Jobs that come back from a delay one by one share their batch.
     std::map<crypto::Uid, std::weak_ptr<const gossip::OpenedBatch>> opened_;
@@ -68,13 +91,19 @@ class JobServer {
 public:
     static constexpr Duration kWaitMax = std::chrono::seconds(10);
     static constexpr std::size_t kReadsMax = 4096;
+    // Smaller jobs come with their page, as fetching them would cost more than it saves.
+    static constexpr std::size_t kOutlinedSizeMin = 1024;
+    // One fetch brings so many batches, and none more once it has so many bytes.
+    static constexpr std::size_t kFetchedMax = 256;
+    static constexpr std::size_t kFetchedBytesMax = std::size_t{1} << 20;
 
-    JobServer(QueueDatabase& database, SendToHost send)
-        : database_(database), send_(std::move(send)) {}
+    JobServer(NodePort& node, QueueDatabase& database, SendToHost send)
+        : node_(node), database_(database), send_(std::move(send)) {}
 
     void handle_read(const crypto::NodeId& sender, JobRead read, Instant now);
     // `may_read`: the database has no jobs that another is known to have finished.
-    void serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm);
+    void serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm,
+               bool serves_others = true);
 
 private:
     using Name = std::pair<crypto::NodeId, std::uint64_t>;  // a host and its reader
@@ -86,7 +115,10 @@ private:
     };
 
     void read_for(const Name& name, Waiting& waiting, std::uint64_t session);
+    void fetch_for(const Name& name, Waiting& waiting);
+    bool add_outlines(const JobBatch& batch, JobPage& page) const;
 
+    NodePort& node_;
     QueueDatabase& database_;
     SendToHost send_;
     std::map<Name, Waiting> waiting_;

@@ -90,6 +90,7 @@ void Daemon::run(host::QueueFile file, Work work, std::function<void(const Outco
 }
 
 void Daemon::run_first_task() {
+    if (disk_.jobs.is_hanging) return after(100ms, [this] { run_first_task(); });
     const DiskTask task = std::move(disk_tasks_.front());
     disk_tasks_.pop_front();
     task.on_done(disk_.jobs.run(task.file, task.work));

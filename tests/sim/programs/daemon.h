@@ -15,6 +15,7 @@ struct Disk {
     File readers;
     File groups;
     File queues;
+    File leases;
     JobDisk jobs;
     Bytes values;
     gossip::KeptRecords kept;
@@ -133,8 +134,9 @@ private:
     config::Config config_;
     std::deque<DiskTask> disk_tasks_;
     host::Messaging messaging_{*this, clock_, this};
-    std::array<Saving, 3> savings_{{{messaging_.feed(), disk_.readers},
+    std::array<Saving, 4> savings_{{{messaging_.feed(), disk_.readers},
                                     {messaging_.groups(), disk_.groups},
+                                    {messaging_.workers().leases(), disk_.leases},
                                     {messaging_.queues(), disk_.queues}}};
     std::map<gossip::PublishTicket, OnAccepted> on_accepted_;
     std::optional<Instant> turn_at_;
