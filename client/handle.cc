@@ -419,8 +419,15 @@ hearsay_code hearsay_client::await_joined(const Deadline& deadline) {
 }
 
 hearsay_code hearsay_client::ask_as_worker(const std::string& request) {
-    const hearsay_code code = await_joined(deadline_in(timeout_ms));
-    return code == HEARSAY_OK ? ask(request) : code;
+    const Deadline deadline = deadline_in(timeout_ms);
+    // A restart that cuts an extension off must not look like the loss of a job that is resumed.
+    const bool may_repeat = work->has_leases && request.starts_with(R"("op":"extend")");
+    while (true) {
+        hearsay_code code = await_joined(deadline);
+        if (code != HEARSAY_OK) return code;
+        code = ask(request);
+        if (code != HEARSAY_CLOSED || !reconnects || !may_repeat) return code;
+    }
 }
 
 // Unlike other requests, one that a restart has cut off is sent again: see Work::send_outcomes().

@@ -25,7 +25,8 @@
  * each process gets every message. A child whose parent has ended keeps the connection as it is.
  * - When the daemon ends, as for an upgrade, calls return HEARSAY_CLOSED. The program then connects
  *   and subscribes again, with `since_id`; or hearsay_set_reconnect() does all that. After
- *   HEARSAY_CLOSED and HEARSAY_TIMEOUT a request may have been done or not: none is sent twice.
+ *   HEARSAY_CLOSED and HEARSAY_TIMEOUT a request may have been done or not: none is sent twice,
+ *   except those about the jobs of a queue.
  */
 
 #include <stddef.h>
@@ -517,7 +518,7 @@ hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
 
 #define HEARSAY_FOREVER UINT32_MAX
 
-/* Zero it, set `size`, then what you need. docs/QUEUES.md explains the two times. */
+/* Zero it, set `size`, then what you need. docs/LEASES.md explains the two times. */
 typedef struct hearsay_queue_options {
     size_t size; /* sizeof(hearsay_queue_options), so that members can be added */
     hearsay_group_options options;

@@ -128,7 +128,7 @@ export interface WorkOptions extends Abortable {
   onGap?: (gap: Gap) => void;
 }
 
-/** Both are off by default. docs/QUEUES.md explains them. */
+/** Both are off by default. docs/LEASES.md explains them. */
 export interface QueueWorkOptions extends WorkOptions {
   /** How long other hosts leave this worker's jobs alone if its host vanishes. */
   graceMs?: number;

@@ -157,6 +157,22 @@ class LaterDaemon(OldDaemon):
         return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
 
 
+class StoppingDaemon(OldDaemon):
+    """It stops in place of reading the next request of the operation `fatal`."""
+    fatal = None
+
+    def __init__(self, host):
+        self.host, self.stopped = host, threading.Event()
+        super().__init__(host)
+
+    def request(self, data):
+        if self.fatal and f'"{self.fatal}"'.encode() in data:
+            self.fatal = None
+            self.host.stop()
+            self.stopped.set()
+        return data
+
+
 def setUpModule():
     build_driver(LANGUAGE)
 
@@ -673,6 +689,20 @@ class Leases(WithQueue):
         self.assertEqual([worker("state"), worker("done"), worker("drain")], ["running", "ok", "ok"])
         eventually(lambda: not self.stored(), "the job to be done")
         self.assertFalse(other.has_answer())
+
+    def test_request_that_a_stop_cuts_off_is_sent_again(self):
+        self.create_queue()
+        daemon = self.old_daemon(StoppingDaemon)
+        worker = self.obeying(daemon, "join q", "publish t/1 1")
+        self.assertEqual(worker("job"), "t/1 1 0 -")
+        by_hand = [("extend", "state", "running")] if LANGUAGE == "c" else []
+        for daemon.fatal, line, answer in [*by_hand, ("confirm", "done", "ok")]:
+            daemon.stopped.clear()
+            worker.tell(line)
+            self.assertTrue(daemon.stopped.wait(PATIENCE))
+            self.host.start()
+            self.assertEqual(worker.answer(), answer)
+        self.assert_done_once(worker)
 
     def test_more_jobs_are_resumed_than_one_request_can_name(self):
         self.create_queue()

@@ -258,6 +258,7 @@ static hearsay_code join(const char* queue, const char* grace_ms) {
     const hearsay_queue_options options = {.size = sizeof options,
                                            .grace_ms = grace_ms ? strtoul(grace_ms, NULL, 10) : 0,
                                            .cut_off_wait_ms = grace_ms ? HEARSAY_FOREVER : 0};
+    hearsay_set_timeout(reader, 60000); /* a busy machine restarts slowly */
     return hearsay_join_queue_with(reader, queue, NULL, 0, &options);
 }
 
