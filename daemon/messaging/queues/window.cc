@@ -188,6 +188,14 @@ bool JobWindow::add_job(const JobTable::Queue& queue, const JobId& id, const Job
                         JobMessage message, Now now) {
     if (!queue.accepts(message)) return false;
     if (state.version > 0) group_.jobs().merge({id, 1, kNever, state}, now);
+    // The holder has missed that failure. With its message the job would stay in the table for
+    // good.
+    if (const Job* const job = group_.jobs().find(id);
+        job != nullptr && job->state.is_set_aside()) {
+        append_jobs(group_.jobs().unsaved, job->range());
+        append_jobs(group_.jobs().untold, job->range());
+        return false;
+    }
     group_.jobs().add(id, std::move(message), kNever, now);
     return true;
 }

@@ -1,0 +1,56 @@
+#pragma once
+
+#include "tests/sim/queues/queue_hosts.h"
+
+namespace hearsay::sim {
+
+// Workers of a simulated queue that behave as the libraries do: they run on while their daemon is
+// away, extend their jobs, and resume them.
+class LeaseWorkers {
+public:
+    struct Worker {
+        std::size_t host = 0;
+        std::uint64_t limit = 1;
+        std::optional<std::uint64_t> attempts{};
+        Duration grace{};
+        Duration cut_off_wait{};
+        Duration reconnects_after = std::chrono::milliseconds(200);
+        bool is_broken = false;
+        bool is_draining = false;
+        bool is_dead = false;
+
+        struct Running {
+            std::size_t number = 0;
+            Instant until;
+        };
+        std::map<host::JobId, Running> jobs{};
+        std::size_t starts = 0;
+        std::size_t cancellations = 0;
+        std::size_t refusals = 0;  // of jobs that it wanted to resume
+        std::optional<Instant> connects_at{};
+        Instant extends_at{};
+        std::unique_ptr<Connection> connection{};
+    };
+
+    explicit LeaseWorkers(QueueHosts& hosts);
+
+    Worker& add(Worker worker);
+    void kill(Worker& worker);
+    // The job takes a healthy worker that long.
+    void publish(std::size_t host, Duration time, QueueHosts::Job job = {});
+    std::size_t count_starts() const;
+    std::size_t count_done() const;
+
+    std::list<Worker> all;
+
+private:
+    void take_turn(Worker& worker, Daemon& daemon);
+    void connect(Worker& worker, Daemon& daemon);
+    void start(Worker& worker, const Connection::Item& item);
+    void wake_after(Duration delay, const Worker& worker);
+
+    QueueHosts& hosts_;
+    std::map<std::size_t, Duration> times_;
+};
+
+}  // namespace hearsay::sim

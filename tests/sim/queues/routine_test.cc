@@ -1,0 +1,202 @@
+// A random ordinary week of one durable queue, all from one seed. Nothing fails in it, so each job
+// starts exactly once. No rule has an exemption.
+#include <iostream>
+
+#include "tests/catch.h"
+#include "tests/sim/chaos/chaos.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/queues/lease_workers.h"
+
+namespace hearsay::sim {
+namespace {
+
+class RoutineStory {
+public:
+    explicit RoutineStory(std::uint64_t seed)
+        : seed_(seed),
+          random_(plan_random("routine", seed)),
+          hosts_(ethernet(1 + random_.below(5), seed)) {}
+
+    void tell() {
+        static constexpr std::array kEpisodes{&RoutineStory::restart_in_turn,
+                                              &RoutineStory::restart_all,
+                                              &RoutineStory::boot_before_network,
+                                              &RoutineStory::deploy,
+                                              &RoutineStory::scale,
+                                              &RoutineStory::pause};
+        for (const std::size_t host : network_.running())
+            hosts_.disk(host).sync_time = random_.between(100us, one_in(4) ? 80ms : 5ms);
+        hosts_.create(any_host());
+        network_.run_for(1s);
+        for (const std::size_t host : hosts_.holders(0)) trace(host, "is a holder");
+        for (std::uint64_t left = 2 + random_.below(3); left > 0; --left) add_worker(any_host());
+        // Consecutive seeds begin with different episodes, so that a few of them have all.
+        for (std::size_t turn = 0; turn < 3; ++turn) {
+            work_for(random_.between(1s, 3s));
+            (this->*kEpisodes.at((turn == 0 ? seed_ : random_.next()) % kEpisodes.size()))();
+        }
+        workers_.add({.host = any_host(), .limit = 256});
+        CHECK(network_.run_until([&] { return is_through(); }, 2min));
+        CHECK(workers_.count_done() > 0);
+        for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
+            const QueueHosts::Job& job = hosts_.jobs[number];
+            if (job.starts.size() > 1 || (job.copies > 0 && !job.confirmed))
+                FAIL_CHECK("job " << number << " has started " << job.starts.size() << " times");
+        }
+        for (const LeaseWorkers::Worker& worker : workers_.all) CHECK(worker.refusals == 0);
+    }
+
+private:
+    bool one_in(std::uint64_t count) { return random_.below(count) == 0; }
+    std::size_t any_host() {
+        return network_.running().at(random_.below(network_.running_count()));
+    }
+    void trace(std::size_t host, const char* what) const {
+        if (is_verbose())
+            std::cout << network_.elapsed() / 1ms << " ms: host " << host << ' ' << what << '\n';
+    }
+    bool is_through() {
+        network_.run_for(500ms);
+        return std::ranges::all_of(
+            network_.running(), [&](std::size_t host) { return hosts_.stored(host).jobs() == 0; });
+    }
+    void add_worker(std::size_t host) {
+        trace(host, "gets a worker");
+        workers_.add({.host = host,
+                      .limit = one_in(3) ? 1U : 8U,
+                      .grace = one_in(4) ? 40s : 0s,
+                      .cut_off_wait = one_in(4) ? 5min : 0min,
+                      .reconnects_after = random_.between(1ms, 1s)});
+    }
+    void publish_some() {
+        if (network_.running_count() == 0) return;
+        const std::size_t host = any_host();
+        trace(host, "publishes");
+        for (std::uint64_t left = 1 + random_.below(3); left > 0; --left)
+            workers_.publish(host, random_.between(1ms, one_in(2) ? 15s : 50ms),
+                             {one_in(5) ? 4000U : 0U});
+    }
+    void work_for(Duration duration) {
+        for (const Instant end = network_.time() + duration; network_.time() < end;) {
+            publish_some();
+            network_.run_for(std::min(random_.between(1ms, 2s), end - network_.time()));
+        }
+    }
+    // Some jobs are just being handed out.
+    void stop(std::size_t host) {
+        work_for(random_.between(0ms, 60ms));
+        trace(host, "stops");
+        hosts_.stop_and_wait(host);
+    }
+    void start(std::size_t host) {
+        trace(host, "starts");
+        network_.restart(host);
+    }
+    // A host that has just started answers `busy`.
+    void set_paused(std::size_t host, bool is_paused) {
+        const auto is_taken = [&] {
+            const auto error = hosts_.queues(host).set_paused(QueueHosts::kQueue, is_paused);
+            network_.settle(host);
+            return !error;
+        };
+        REQUIRE(network_.run_until(is_taken, 10s));
+    }
+
+    // ---- episodes
+
+    void restart_in_turn() {
+        for (const std::size_t host : network_.running()) {
+            stop(host);
+            work_for(random_.between(0s, 1s));
+            start(host);
+            work_for(random_.between(0s, 2s));
+        }
+    }
+    void restart_all() {
+        std::vector<std::size_t> all = network_.running();
+        const Duration apart = one_in(2) ? 2ms : 1s;
+        for (const std::size_t host : all) {
+            trace(host, "stops with all");
+            hosts_.stop(host);
+            network_.run_for(random_.between(0s, apart));
+        }
+        REQUIRE(network_.run_until([&] { return network_.running_count() == 0; }, 10s));
+        if (one_in(2)) std::ranges::reverse(all);
+        for (const std::size_t host : all) {
+            start(host);
+            work_for(random_.between(0s, apart));
+        }
+    }
+    void boot_before_network() {
+        const std::size_t host = any_host();
+        stop(host);
+        network_.partition({{host}, network_.running()});
+        start(host);
+        work_for(one_in(4) ? 25s : random_.between(1s, 25s));
+        trace(host, "gets its network");
+        network_.heal();
+        REQUIRE(network_.run_until([&] { return network_.members_agree(); }, 1min));
+        trace(host, "has found the others");
+    }
+    void deploy() {
+        std::vector<LeaseWorkers::Worker*> old;
+        for (LeaseWorkers::Worker& worker : workers_.all)
+            if (!worker.is_draining) old.push_back(&worker);
+        for (LeaseWorkers::Worker* const worker : old) {
+            worker->is_draining = true;
+            hosts_.wake(worker->host);
+            work_for(random_.between(0s, 1s));
+            add_worker(worker->host);
+        }
+    }
+    // A host comes, and another goes once its workers have finished.
+    void scale() {
+        const std::size_t old = any_host();
+        add_worker(network_.add_node(network_.running()));
+        work_for(3s);
+        if (one_in(2)) return;
+        for (LeaseWorkers::Worker& worker : workers_.all) worker.is_draining |= worker.host == old;
+        hosts_.wake(old);
+        trace(old, "retires");
+        const auto may_go = [&] {
+            network_.run_for(500ms);
+            std::uint64_t left = 0;
+            const bool is_refused = hosts_.queues(old).retire(true, left).has_value();
+            network_.settle(old);
+            return !is_refused && left == 0 &&
+                   std::ranges::all_of(workers_.all, [&](const auto& one) {
+                       return one.host != old || one.is_dead;
+                   });
+        };
+        REQUIRE(network_.run_until(may_go, 1min));
+        stop(old);
+    }
+    void pause() {
+        const std::size_t host = any_host();
+        trace(host, "pauses the queue");
+        set_paused(host, true);
+        work_for(1s);
+        const std::size_t starts = workers_.count_starts();
+        one_in(2) ? restart_in_turn() : work_for(2s);
+        CHECK(workers_.count_starts() == starts);
+        set_paused(host, false);
+    }
+
+    std::uint64_t seed_;
+    crypto::Random random_;
+    QueueHosts hosts_;
+    Network& network_ = hosts_.network();
+    LeaseWorkers workers_{hosts_};
+};
+
+TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 12);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO("replay with HEARSAY_SIM_SEED=" << seed
+                                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+        RoutineStory(seed).tell();
+    }
+}
+
+}  // namespace
+}  // namespace hearsay::sim
