@@ -73,7 +73,7 @@ MAY_INCLUDE = {
     "daemon/messaging/durable": messaging("port"),
     "daemon/messaging/groups": messaging("port hosts durable"),
     "daemon/messaging/queues": messaging("port hosts durable groups"),
-    "daemon/job_store": rooms("") | messaging("port groups queues"),
+    "daemon/job_store": rooms("gossip/engine") | messaging("port groups queues"),
     "daemon/messaging/requests": messaging("port hosts"),
     "daemon/messaging": messaging("port hosts durable groups queues requests"),
     "daemon/node": rooms("net net/udp state loop gossip/engine") | messaging("port hosts"),
@@ -105,8 +105,10 @@ MAY_INCLUDE = {
     "cli/shared": above("os/process addons/files/local"),
     "cli/doctor": above("os/process cli/shared"),
     "cli/exec": above("os/process addons/duties cli/shared"),
+    "cli/image": above("os/process addons/files/local cli/shared"),
+    "cli/backup": above("crypto cli/image cli/shared"),
     "cli": above("os/process platform/metrics addons/duties addons/files/local addons/services/view "
-                 "cli/doctor cli/exec cli/shared"),
+                 "cli/backup cli/doctor cli/exec cli/image cli/shared"),
 }
 # Mechanisms that exist once: their calls, and the folder that has them.
 ONLY_IN = {

@@ -1,9 +1,8 @@
 #pragma once
 
 #include <map>
-#include <memory>
 
-#include "daemon/job_store/sqlite_job_store.h"
+#include "daemon/job_store/job_file.h"
 
 namespace hearsay::host {
 
@@ -11,21 +10,26 @@ namespace hearsay::host {
 // disk.
 class JobFiles {
 public:
-    // New jobs are refused below this, so that there is still room to finish the old ones.
-    static constexpr std::uint64_t kFreeBytesMin = std::uint64_t{32} << 20;
+    // `free_bytes` replaces the file system's word on its room.
+    explicit JobFiles(const std::string& state_folder,
+                      std::function<std::uint64_t()> free_bytes = nullptr);
 
-    explicit JobFiles(const std::string& state_folder) : folder_(state_folder + "/jobs") {}
-
-    // A damaged database is renamed, and the next work begins a new one.
     QueueDisk::Outcome run(const QueueFile& file, const QueueDisk::Work& work);
+    std::string path_of(const QueueFile& file) const;
+    // Null: it is not open.
+    SqliteJobStore* find(const QueueFile& file) const;
+
+    // Until thaw(), no database file changes and logs only grow. So another process can copy them
+    // while work goes on. That ends early if the logs would fill the disk.
+    void freeze();
+    // False: it has ended early.
+    bool thaw();
 
 private:
-    // Null: there is none, and none is to be made.
-    SqliteJobStore* open(const QueueFile& file, const std::string& path);
-    void create(const std::string& path) const;
-
     std::string folder_;
-    std::map<std::string, std::unique_ptr<SqliteJobStore>> open_;  // by path
+    std::function<std::uint64_t()> free_bytes_;
+    std::map<std::string, JobFile> files_;  // by path
+    bool is_frozen_ = false;
 };
 
 }  // namespace hearsay::host

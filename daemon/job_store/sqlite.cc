@@ -2,17 +2,48 @@
 
 #include <sqlite3.h>
 
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
 namespace hearsay::host {
 namespace {
 
+// SQLite's default.
+constexpr int kLogPagesMax = 1000;
+
 SqliteError last_error_of(sqlite3* database) {
+    using enum SqliteError::Cause;
     const int code = sqlite3_errcode(database);
-    // A generic error or a broken constraint means that the tables are not what was written.
-    return {sqlite3_errmsg(database), code == SQLITE_CORRUPT || code == SQLITE_NOTADB ||
-                                          code == SQLITE_ERROR || code == SQLITE_CONSTRAINT};
+    const char* const what = sqlite3_errmsg(database);
+    if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB) return SqliteError::damage(what);
+    if (code == SQLITE_ERROR || code == SQLITE_CONSTRAINT || code == SQLITE_TOOBIG ||
+        code == SQLITE_MISMATCH)
+        return SqliteError(what, errno == EIO ? unreadable : statement);
+    const bool is_read = sqlite3_extended_errcode(database) == SQLITE_IOERR_READ;
+    return SqliteError(what, is_read ? unreadable : other);
 }
 
 }  // namespace
+
+// SQLite reports a read that fails with EIO or ENXIO as corruption, and its integrity check does so
+// with any error. Only errno tells them apart, so it is cleared before each call.
+SqliteError SqliteError::damage(const std::string& what) {
+    for (const int error : {EIO, ENXIO, EBADMSG, EUCLEAN, ESTALE, ETIMEDOUT, ENOTCONN})
+        if (errno == error) return SqliteError(std::strerror(error), Cause::unreadable);
+    return SqliteError(what, Cause::damaged);
+}
+
+void insist_on(std::error_code error) {
+    if (error) throw SqliteError(error.message());
+}
+
+bool is_there(const std::string& path) {
+    std::error_code error;
+    const bool is_found = std::filesystem::exists(path, error);
+    insist_on(error);
+    return is_found;
+}
 
 SqliteRows::~SqliteRows() {
     if (statement_ == nullptr) return;
@@ -21,6 +52,7 @@ SqliteRows::~SqliteRows() {
 }
 
 bool SqliteRows::next() {
+    errno = 0;
     const int result = sqlite3_step(statement_);
     if (result != SQLITE_ROW && result != SQLITE_DONE)
         throw last_error_of(sqlite3_db_handle(statement_));
@@ -61,7 +93,7 @@ Sqlite::Sqlite(const std::string& path) {
         return;
     const std::string why = sqlite3_errmsg(database_);
     sqlite3_close(database_);
-    throw SqliteError(why, false);
+    throw SqliteError(why);
 }
 
 Sqlite::~Sqlite() {
@@ -69,13 +101,25 @@ Sqlite::~Sqlite() {
     sqlite3_close(database_);
 }
 
+void Sqlite::freeze(bool is_on) {
+    is_frozen_ = is_on;
+    sqlite3_db_config(database_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, is_on ? 1 : 0, nullptr);
+    sqlite3_wal_autocheckpoint(database_, is_on ? 0 : kLogPagesMax);
+}
+
+void Sqlite::empty_log() {
+    sqlite3_wal_checkpoint_v2(database_, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+}
+
 void Sqlite::run_script(const char* sql) {
+    errno = 0;
     if (sqlite3_exec(database_, sql, nullptr, nullptr, nullptr) != SQLITE_OK)
         throw last_error_of(database_);
 }
 
 sqlite3_stmt* Sqlite::prepared(const char* sql) {
     sqlite3_stmt*& statement = statements_[sql];
+    errno = 0;
     if (statement == nullptr && sqlite3_prepare_v3(database_, sql, -1, SQLITE_PREPARE_PERSISTENT,
                                                    &statement, nullptr) != SQLITE_OK)
         throw last_error_of(database_);

@@ -3,6 +3,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <unordered_map>
 #include <utility>
 
@@ -15,11 +16,25 @@ struct sqlite3_stmt;
 namespace hearsay::host {
 
 struct SqliteError : std::runtime_error {
-    SqliteError(const std::string& what, bool damaged)
-        : std::runtime_error(what), is_damaged(damaged) {}
+    enum class Cause : std::uint8_t {
+        other,        // such as a full disk
+        unreadable,   // the disk has failed a read, which says nothing about the file
+        statement,    // SQLite has refused it, perhaps because of damage
+        damaged,      // what was read is not what was written
+        rolled_back,  // transactions that were on disk are missing
+    };
 
-    bool is_damaged;  // the file is, so trying again does not help
+    explicit SqliteError(const std::string& what, Cause why = Cause::other)
+        : std::runtime_error(what), cause(why) {}
+    // For what the last statement has found. That is no damage if a read has failed in it.
+    static SqliteError damage(const std::string& what);
+
+    Cause cause;
 };
+
+// For the files beside a database. Both throw SqliteError if the disk fails.
+void insist_on(std::error_code error);
+bool is_there(const std::string& path);
 
 // The rows of one statement. Texts and bytes are valid until the next row.
 class SqliteRows {
@@ -58,11 +73,19 @@ private:
 
 class Sqlite {
 public:
+    static constexpr std::uint32_t kPageSize = 4096;
+
     // The file has to exist. ":memory:" is a database without one.
     explicit Sqlite(const std::string& path);
     ~Sqlite();
     Sqlite(const Sqlite&) = delete;
     Sqlite& operator=(const Sqlite&) = delete;
+
+    // While it is on, the log is not moved into the file, not even when the database is closed.
+    void freeze(bool is_on);
+    bool is_frozen() const { return is_frozen_; }
+    // Moves the log into the file, if the disk allows.
+    void empty_log();
 
     // Any number of statements, without parameters.
     void run_script(const char* sql);
@@ -94,6 +117,7 @@ private:
     sqlite3_stmt* prepared(const char* sql);
 
     sqlite3* database_ = nullptr;
+    bool is_frozen_ = false;
     std::unordered_map<const char*, sqlite3_stmt*> statements_;
 };
 

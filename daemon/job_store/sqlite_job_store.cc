@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "crypto/short_hash.h"
+#include "daemon/gossip/engine/stored_batches.h"
 #include "daemon/gossip/told/kept.h"
 #include "daemon/messaging/port/unset_clock.h"
 
@@ -20,36 +20,18 @@ constexpr const char* kSettings = R"(
     PRAGMA temp_store = MEMORY;
 )";
 
-// A job has a `place` while it is due. Without one it is delayed until `due`, or has failed if that
-// is kNever. It has a `revision` once it has a state or a failure that other hosts have to learn.
-// `batch` needs its type, or SQLite scans the table to compare it with a batch's `number`.
-constexpr const char* kTables = R"(
-    CREATE TABLE totals(created, revision, last_batch, last_place, waiting, delayed, failed, bytes,
-                        done, done_floor, keys_floor);
-    INSERT INTO totals VALUES (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
-    CREATE TABLE batches(number INTEGER PRIMARY KEY, stream, seq, after, count, uid UNIQUE, size,
-                         publisher, created, UNIQUE(stream, seq));
-    CREATE TABLE bodies(batch INTEGER PRIMARY KEY, checksum, bytes);
-    CREATE TABLE jobs(batch INTEGER, idx, topic, place, expires, key, revision, version, attempts,
-                      flags, due, host, error, PRIMARY KEY(batch, idx)) WITHOUT ROWID;
-    CREATE INDEX jobs_by_place ON jobs(place) WHERE place IS NOT NULL;
-    CREATE INDEX jobs_by_due ON jobs(due) WHERE place IS NULL;
-    CREATE INDEX jobs_by_expiry ON jobs(expires)
-        WHERE expires IS NOT NULL AND due < 9223372036854775807;
-    CREATE INDEX jobs_by_key ON jobs(key) WHERE key IS NOT NULL;
-    CREATE INDEX jobs_by_revision ON jobs(revision) WHERE revision IS NOT NULL;
-    CREATE TABLE done(stream, first, last, at, revision, PRIMARY KEY(stream, first)) WITHOUT ROWID;
-    CREATE INDEX done_by_revision ON done(revision);
-    CREATE TABLE keys(key PRIMARY KEY, at, revision) WITHOUT ROWID;
-    CREATE INDEX keys_by_revision ON keys(revision);
-    PRAGMA user_version = 1;
+// 0.4.0 leaves these columns alone, so they are valid only while `checked` equals `revision`.
+constexpr const char* kFurtherTotals = R"(
+    BEGIN;
+    ALTER TABLE totals ADD open_bytes;
+    ALTER TABLE totals ADD checked;
+    ALTER TABLE totals ADD checksum;
+    COMMIT;
 )";
+constexpr std::size_t kCheckedTopicsMax = 1024;
 
 constexpr auto kKeyKeptForMs =
     static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
-
-// SQLite does not notice damage within a value.
-std::uint64_t checksum_of(ByteView bytes) { return crypto::short_hash({}, bytes); }
 
 // Keys go by the times at which their jobs were published, so all hosts decide alike, whenever they
 // hear of them and whatever their clocks say.
@@ -74,26 +56,100 @@ constexpr std::uint64_t kCopiedPagesOnFullDiskMax = 256;
 
 }  // namespace
 
-// ---- how jobs enter and leave the tables --------------------------------------------------------
+// ---- opening, and transactions ------------------------------------------------------------------
+
+SqliteJobStore::SqliteJobStore(const std::string& path, Options options)
+    : database_(path), options_(std::move(options)) {
+    database_.freeze(true);
+    try {
+        open();
+    } catch (const SqliteError& error) {
+        // These statements work on every intact database.
+        if (error.cause == SqliteError::Cause::statement) throw SqliteError::damage(error.what());
+        throw;
+    }
+}
 
 SqliteJobStore::SqliteJobStore(const std::string& path, std::function<bool()> has_room,
                                std::size_t remembered_max)
-    : database_(path), has_room_(std::move(has_room)), remembered_max_(remembered_max) {
-    database_.run_script(kSettings);
-    const std::uint64_t version = database_.number("PRAGMA user_version").value_or(0);
-    if (version > kSchemaVersion) throw SqliteError("a newer hearsay has written it", false);
-    if (version == 0) create_tables();
-    SqliteRows row = database_.query("SELECT * FROM totals");
-    if (!row.next()) throw SqliteError("its totals are missing", true);
-    totals_ = {row.number(0), row.number(1), row.number(2), row.number(3),
-               row.number(4), row.number(5), row.number(6), row.number(7),
-               row.number(8), row.number(9), row.number(10)};
+    : SqliteJobStore(
+          path, Options{.free_bytes = [takes_jobs = std::move(
+                                           has_room)] { return takes_jobs() ? kFreeBytesMin : 0; },
+                        .remembered_max = remembered_max}) {
+    database_.freeze(false);
 }
 
-void SqliteJobStore::create_tables() {
-    database_.run("BEGIN");
-    database_.run_script(kTables);
-    database_.run("COMMIT");
+// Nothing is written before the database is known to be whole, as that would overwrite its log.
+void SqliteJobStore::open() {
+    database_.run_script(kSettings);
+    const bool exists = tables_.exist();
+    const bool is_counted = exists && read_totals();
+    if (progress().is_behind(options_.reached))
+        throw SqliteError("its last transactions are missing", SqliteError::Cause::rolled_back);
+    if (!exists) tables_.create();
+    tables_.check_definitions();
+    const bool checks_all =
+        options_.is_suspect ||
+        *database_.number("PRAGMA page_count") - free_pages() <= kCheckedPagesMax;
+    if (checks_all) tables_.check_indexes();
+    if (checks_all || !is_counted) recount();
+    tables_.add_copies(options_.free_bytes());
+    if (!database_.number("SELECT 1 FROM pragma_table_info('totals') WHERE name = 'checksum'"))
+        database_.run_script(kFurtherTotals);
+    database_.run(
+        "SELECT created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done, "
+        "done_floor, keys_floor, open_bytes, checked FROM totals");  // their names are intact
+}
+
+std::uint64_t SqliteJobStore::Totals::checksum() const {
+    Bytes all;
+    for (const std::uint64_t number :
+         {created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done,
+          done_floor_ms, keys_floor_ms, open_bytes})
+        ByteWriter(all).u64(number);
+    return checksum_of(all);
+}
+
+bool SqliteJobStore::read_totals() {
+    SqliteRows row = database_.query("SELECT *, NULL, NULL, NULL FROM totals");
+    if (!row.next()) throw SqliteError::damage("its totals are missing");
+    totals_ = {row.number(0), row.number(1), row.number(2),  row.number(3),
+               row.number(4), row.number(5), row.number(6),  row.number(7),
+               row.number(8), row.number(9), row.number(10), row.number(11)};
+    // Such a database would be taken for that of a deleted queue.
+    if (totals_.created == 0 && options_.reached.revision != 0 && totals_.revision != 0)
+        throw SqliteError::damage("its totals are incomplete");
+    if (row.is_null(12) || row.number(12) != totals_.revision) return false;
+    if (row.number(13) != totals_.checksum())
+        throw SqliteError::damage("its totals are not as they were written");
+    return true;
+}
+
+void SqliteJobStore::recount() {
+    SqliteRows found = database_.query(
+        "SELECT count(*), count(place), max(batch), max(place), sum((size - 1) / count + 1) "
+        "FROM jobs CROSS JOIN batches ON number = batch");
+    if (!found.next() || found.number(0) != progress().jobs || found.number(1) != totals_.waiting ||
+        found.number(2) > totals_.last_batch || found.number(3) > totals_.last_place ||
+        totals_.revision > kNever)
+        throw SqliteError::damage("its jobs do not match its totals");
+    totals_.open_bytes = found.number(4);
+}
+
+StoreProgress SqliteJobStore::progress() const {
+    return {totals_.revision, totals_.last_batch,
+            totals_.waiting + totals_.delayed + totals_.failed};
+}
+
+std::uint64_t SqliteJobStore::free_pages() { return *database_.number("PRAGMA freelist_count"); }
+
+bool SqliteJobStore::has_room() {
+    const std::uint64_t on_disk = options_.free_bytes();
+    if (on_disk >= kFreeBytesMin) return true;
+    const std::uint64_t in_file = free_pages() * Sqlite::kPageSize;
+    return on_disk + in_file >= kFreeBytesMin ||
+           (on_disk >= kFreeBytesFloor &&
+            (in_file >= kReservedBytes || totals_.bytes < kReservedBytes));
 }
 
 // The first transaction writes in any case, so it shows whether a disk that has failed works again.
@@ -106,34 +162,89 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
     if (const Totals& now = totals_; now != before)
         database_.run(
             "UPDATE totals SET (created, revision, last_batch, last_place, waiting, "
-            "delayed, failed, bytes, done, done_floor, keys_floor) = "
-            "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            "delayed, failed, bytes, done, done_floor, keys_floor, open_bytes, checked, checksum) "
+            "= "
+            "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?2, ?)",
             now.created, now.revision, now.last_batch, now.last_place, now.waiting, now.delayed,
-            now.failed, now.bytes, now.done, now.done_floor_ms, now.keys_floor_ms);
+            now.failed, now.bytes, now.done, now.done_floor_ms, now.keys_floor_ms, now.open_bytes,
+            now.checksum());
     database_.run("COMMIT");
     shrink_if_mostly_free();
 }
 
-SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column) {
-    return {row.number(column),
-            {row.number(column + 1), row.number(column + 2), row.number(column + 3),
-             static_cast<std::uint32_t>(row.number(column + 4))},
-            row.fixed<crypto::Uid>(column + 5),
-            row.number(column + 6),
-            row.number(column + 8)};
+bool SqliteJobStore::carry_over(const QueueFile& file) {
+    if (file.created <= file.deleted ||
+        !database_.number("SELECT 1 FROM batches WHERE created >= ?", file.created))
+        return false;
+    transact(file.created, [&](JobStore&) {
+        for (Batch batch;; erase(batch, 0, batch.head.count, Erasure::dropped)) {
+            SqliteRows row = database_.query(
+                "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
+                batch.number, file.created);
+            if (!row.next()) break;
+            batch = batch_in(row);
+        }
+        database_.run_script("DELETE FROM done; DELETE FROM keys");
+        key_hashes_.reset();
+        totals_.done = 0;
+    });
+    return true;
 }
 
-// Of the columns version, attempts, flags and due.
-JobState SqliteJobStore::state_in(const SqliteRows& row, int column) {
-    JobState state{.version = static_cast<std::uint32_t>(row.number(column)),
-                   .attempts = static_cast<std::uint32_t>(row.number(column + 1)),
-                   .due_ms = row.number(column + 3)};
-    state.set_flags(static_cast<std::uint8_t>(row.number(column + 2)));
+// ---- reading rows that may be damaged -----------------------------------------------------------
+
+SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column) {
+    const Batch batch = batch_row_in(row, column);
+    if (!row.is_null(column)) tables_.check(batch);
+    return batch;
+}
+
+JobState SqliteJobStore::state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row,
+                                  int column) {
+    const JobState state = state_in(row, column);
+    tables_.check(batch, index, state);
     return state;
 }
 
-JobFailure SqliteJobStore::failure_in(const SqliteRows& row, int column) {
-    return {row.fixed<crypto::NodeId>(column), error_line(row.text(column + 1))};
+JobChanges::Done SqliteJobStore::range_in(const SqliteRows& row) {
+    tables_.check(done_in(row), row.number(4));
+    return done_in(row);
+}
+
+// Jobs are confirmed by the uid of their batch. If that leads nowhere, they would run for ever.
+void SqliteJobStore::check_uid(std::uint64_t batch) {
+    Batch own;
+    if (SqliteRows row = database_.query("SELECT * FROM batches WHERE number = ?", batch);
+        row.next())
+        own = batch_row_in(row, 0);
+    if (database_.number("SELECT number FROM batches WHERE uid = ?", own.uid.view()) != batch)
+        throw SqliteError::damage("a batch cannot be found by its uid");
+}
+
+// The job was found in the index of keys. The plus makes SQLite read the table.
+void SqliteJobStore::check_key(const Batch& batch, std::uint32_t index, const crypto::Uid& key) {
+    if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? AND idx = ? AND +key = ?",
+                          batch.number, index, key.view()))
+        throw SqliteError::damage("an id leads to another job");
+}
+
+// A job that has expired in the table alone would be neither handed out nor failed.
+void SqliteJobStore::check_expiry(std::uint64_t batch, std::uint64_t index,
+                                  std::uint64_t expires_ms) {
+    if (!database_.number("SELECT 1 FROM jobs INDEXED BY jobs_by_expiry WHERE expires = ? AND "
+                          "batch = ? AND idx = ? AND due < 9223372036854775807",
+                          expires_ms, batch, index))
+        throw SqliteError::damage("a deadline is not as it was written");
+}
+
+// A job with a damaged topic would wait for a worker for ever.
+void SqliteJobStore::check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic) {
+    if (checked_topics_.size() >= kCheckedTopicsMax || !checked_topics_.emplace(topic).second)
+        return;
+    const auto opened = gossip::open_portable(body_of(batch), {}, nullptr);
+    if (opened != nullptr && (index >= opened->messages.size() ||
+                              opened->messages[static_cast<std::size_t>(index)].topic != topic))
+        throw SqliteError::damage("a topic is not as it was written");
 }
 
 std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const crypto::Uid& uid) {
@@ -150,9 +261,11 @@ std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const BatchHead& head)
 Bytes SqliteJobStore::body_of(std::uint64_t batch) {
     SqliteRows row = database_.query("SELECT checksum, bytes FROM bodies WHERE batch = ?", batch);
     if (!row.next() || checksum_of(row.bytes(1)) != row.number(0))
-        throw SqliteError("a job is not as it was written", true);
+        throw SqliteError::damage("a job is not as it was written");
     return {row.bytes(1).begin(), row.bytes(1).end()};
 }
+
+// ---- how jobs enter and leave the tables --------------------------------------------------------
 
 std::uint64_t& SqliteJobStore::count_of(bool has_place, std::uint64_t due_ms) {
     return has_place ? totals_.waiting : due_ms == kNever ? totals_.failed : totals_.delayed;
@@ -176,12 +289,14 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
                                             earlier->number, job.index));
     };
     if (earlier && std::ranges::all_of(batch.jobs, is_known)) return Added::is_known;
-    if (!has_room_()) return Added::no_room;
+    if (!has_room()) return Added::no_room;
     const std::uint64_t number = totals_.last_batch + 1;
+    const Batch row = earlier.value_or(Batch{number, head, batch.uid, batch.bytes.size()});
     bool has_jobs = false;
     for (const StoredJob& job : batch.jobs) {
         if (is_known(job) || (job.key && is_duplicate(batch, job))) continue;
         insert(number, job);
+        totals_.open_bytes += row.bytes_per_job();
         has_jobs = true;
     }
     if (!has_jobs) return Added::is_new;
@@ -225,8 +340,19 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
                               std::tuple(batch.created_ms, batch.head.stream, batch.head.seq))
             return true;
     }
+    check_key(twins, index, *job.key);
     erase(twins, index, index, Erasure::dropped);
     return false;
+}
+
+bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
+    if (!job.key) return false;
+    SqliteRows open = database_.query(
+        "SELECT uid, idx FROM jobs CROSS JOIN batches ON number = batch WHERE key = ?",
+        job.key->view());
+    if (open.next()) return open.fixed<crypto::Uid>(0) != batch.uid || open.number(1) != job.index;
+    const auto used_ms = key_used_at(*job.key);
+    return used_ms && *used_ms != batch.created_ms && are_twins(*used_ms, batch.created_ms);
 }
 
 void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
@@ -250,10 +376,12 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
     const bool is_finished = why != Erasure::dropped;
     std::uint64_t count = 0;
     std::vector<crypto::Uid> keys;
-    for (SqliteRows job = database_.query("SELECT idx, place, due, key FROM jobs "
+    for (SqliteRows job = database_.query("SELECT idx, place, due, key, batch FROM jobs "
                                           "WHERE batch = ? AND idx BETWEEN ? AND ?",
                                           batch.number, first, last);
          job.next(); ++count) {
+        if (job.number(0) < first || job.number(4) != batch.number)
+            throw SqliteError::damage("its jobs are out of order");
         --count_of(!job.is_null(1), job.number(2));
         if (why == Erasure::confirmed && !job.is_null(3)) keys.push_back(job.fixed<crypto::Uid>(3));
         if (is_finished && !job.is_null(1) && job.number(1) <= read_to_)
@@ -262,9 +390,15 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
                                 kNever,
                                 {.status = JobStatus::finished}});
     }
+    // A damaged neighbour can end that scan early, and the job would run for ever.
+    if (count == 0 &&
+        database_.number("SELECT 1 FROM jobs WHERE batch = ? AND idx = ?", batch.number, first))
+        throw SqliteError::damage("its jobs are out of order");
     if (count == 0) return 0;
+    totals_.open_bytes -= count * batch.bytes_per_job();
     database_.run("DELETE FROM jobs WHERE batch = ? AND idx BETWEEN ? AND ?", batch.number, first,
                   last);
+    if (database_.changes() != count) throw SqliteError::damage("its jobs are out of order");
     if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? LIMIT 1", batch.number)) {
         database_.run("DELETE FROM batches WHERE number = ?", batch.number);
         database_.run("DELETE FROM bodies WHERE batch = ?", batch.number);
@@ -283,14 +417,14 @@ void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32
 bool SqliteJobStore::drop(std::uint64_t until) {
     for (std::uint64_t rows = 0; rows < kRowsPerStep;) {
         Batch batch;
-        if (SqliteRows row =
-                database_.query("SELECT * FROM batches WHERE number <= ? LIMIT 1", until);
+        if (SqliteRows row = database_.query(
+                "SELECT * FROM batches NOT INDEXED WHERE number <= ? LIMIT 1", until);
             row.next())
             batch = batch_in(row);
         else
             return true;
         const std::uint64_t count = erase(batch, 0, batch.head.count, Erasure::dropped);
-        if (count == 0) throw SqliteError("a batch has lost its jobs", true);
+        if (count == 0) throw SqliteError::damage("a batch has lost its jobs");
         rows += count;
     }
     return false;
@@ -321,7 +455,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
             batch.number, index);
         if (!job.next()) return;
         place = job.number(0);
-        before = state_in(job, 1);
+        before = state_of(batch.number, index, job, 1);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
@@ -354,22 +488,25 @@ void SqliteJobStore::note_failure(const JobId& id, const JobFailure& failure) {
 // ---- what is done, and how databases learn from each other --------------------------------------
 
 bool SqliteJobStore::is_done(std::uint64_t stream, std::uint64_t first, std::uint64_t last) {
-    return database_.number(
-               "SELECT last FROM done WHERE stream = ? AND first <= ? ORDER BY first DESC LIMIT 1",
-               stream, first) >= last;
+    SqliteRows range = database_.query(
+        "SELECT * FROM done WHERE stream = ? AND first <= ? ORDER BY first DESC LIMIT 1", stream,
+        first);
+    return range.next() && range.number(2) >= last && range_in(range).first <= first;
 }
 
 // Ranges that touch become one, with a new revision.
 void SqliteJobStore::note_done(JobChanges::Done done) {
-    for (SqliteRows range = database_.query("SELECT first, last, at FROM done WHERE stream = ? "
-                                            "AND first <= ? ORDER BY first DESC",
-                                            done.stream, done.last + 1);
-         range.next() && range.number(1) + 1 >= done.first;) {
-        if (range.number(0) <= done.first && range.number(1) >= done.last &&
-            range.number(2) >= done.at_ms)
+    for (SqliteRows row = database_.query("SELECT * FROM done WHERE stream = ? "
+                                          "AND first <= ? ORDER BY first DESC",
+                                          done.stream, done.last + 1);
+         row.next() && row.number(2) + 1 >= done.first;) {
+        const JobChanges::Done range = range_in(row);
+        if (range.stream != done.stream || range.first > done.last + 1)
+            throw SqliteError::damage("its done jobs are out of order");
+        if (range.first <= done.first && range.last >= done.last && range.at_ms >= done.at_ms)
             return;
-        done = {done.stream, std::min(done.first, range.number(0)),
-                std::max(done.last, range.number(1)), std::max(done.at_ms, range.number(2))};
+        done = {done.stream, std::min(done.first, range.first), std::max(done.last, range.last),
+                std::max(done.at_ms, range.at_ms)};
     }
     database_.run("DELETE FROM done WHERE stream = ? AND first BETWEEN ? AND ?", done.stream,
                   done.first, done.last);
@@ -411,7 +548,10 @@ bool SqliteJobStore::is_complete(const Batch& batch) {
 }
 
 std::optional<std::uint64_t> SqliteJobStore::key_used_at(const crypto::Uid& key) {
-    return database_.number("SELECT at FROM keys WHERE key = ?", key.view());
+    SqliteRows row = database_.query("SELECT at, revision FROM keys WHERE key = ?", key.view());
+    if (!row.next()) return std::nullopt;
+    tables_.check(JobChanges::UsedKey{key, row.number(0)}, row.number(1));
+    return row.number(0);
 }
 
 // Another host may have done a twin of the job that is open here.
@@ -429,7 +569,24 @@ void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
         index = static_cast<std::uint32_t>(twin.number(0));
         batch = batch_in(twin, 1);
     }
+    check_key(batch, index, key);
     if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
+}
+
+// After a restart holders send each other all their keys, and hand out no job meanwhile. One scan
+// of the table then replaces a search for each key, on both sides.
+bool SqliteJobStore::was_in_table(const JobChanges::UsedKey& used, const JobChanges& page) {
+    const auto hash_of = [](const crypto::Uid& key, std::uint64_t at_ms) {
+        return checksum_of(key.view()) + at_ms;
+    };
+    if (!key_hashes_ && !page.is_last) {
+        key_hashes_.emplace();
+        for (SqliteRows row = database_.query("SELECT key, at FROM keys ORDER BY key"); row.next();)
+            key_hashes_->push_back(hash_of(row.fixed<crypto::Uid>(0), row.number(1)));
+        std::sort(key_hashes_->begin(), key_hashes_->end());
+    }
+    return key_hashes_ && std::binary_search(key_hashes_->begin(), key_hashes_->end(),
+                                             hash_of(used.key, used.at_ms));
 }
 
 JobChanges SqliteJobStore::changes(std::uint64_t after) {
@@ -444,11 +601,14 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
     for (SqliteRows row = database_.query("SELECT * FROM done WHERE revision > ? AND revision <= ?",
                                           after, found.end);
          row.next();)
-        found.done.push_back({row.number(0), row.number(1), row.number(2), row.number(3)});
+        found.done.push_back(range_in(row));
     for (SqliteRows row = database_.query("SELECT * FROM keys WHERE revision > ? AND revision <= ?",
                                           after, found.end);
-         row.next();)
+         row.next();) {
         found.keys.push_back({row.fixed<crypto::Uid>(0), row.number(1)});
+        if (!was_in_table(found.keys.back(), found))
+            tables_.check(found.keys.back(), row.number(2));
+    }
     for (SqliteRows row = database_.query(
              "SELECT uid, idx, version, attempts, flags, due, host, error, batch FROM jobs "
              "CROSS JOIN batches ON number = batch WHERE revision > ? AND revision <= ?",
@@ -457,7 +617,7 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
         found.last_batch = std::max(found.last_batch, row.number(8));
         found.states.push_back(
             {{row.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(row.number(1))},
-             state_in(row, 2),
+             state_of(row.number(8), row.number(1), row, 2),
              failure_in(row, 6)});
     }
     return found;
@@ -476,6 +636,8 @@ void SqliteJobStore::merge_done(const JobChanges::Done& done) {
     std::uint64_t count = 0;
     for (const Batch& batch : batches) {
         const std::uint64_t base = batch.head.seq << kJobIndexBits;
+        if (batch.head.stream != done.stream || base > done.last || base + kIndexMask < done.first)
+            throw SqliteError::damage("its batches are out of order");
         count += erase(batch, static_cast<std::uint32_t>(std::max(done.first, base) - base),
                        static_cast<std::uint32_t>(std::min(done.last - base, kIndexMask)),
                        Erasure::finished);
@@ -487,17 +649,20 @@ void SqliteJobStore::merge_done(const JobChanges::Done& done) {
 void SqliteJobStore::merge(const JobChanges& changes) {
     for (const JobChanges::Done& done : changes.done) merge_done(done);
     for (const auto& [key, at_ms] : changes.keys)
-        if (at_ms > totals_.keys_floor_ms) use_key(key, at_ms);
+        if (at_ms > totals_.keys_floor_ms && !was_in_table({key, at_ms}, changes))
+            use_key(key, at_ms);
     for (const auto& [id, state, failure] : changes.states)
         if (const auto batch = find(id.uid)) set_state(*batch, id.index, state, &failure);
 }
 
 void SqliteJobStore::forget_oldest() {
     if (const auto floor = database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?",
-                                            remembered_max_))
+                                            options_.remembered_max))
         database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
+    key_hashes_.reset();
+    if (database_.number("SELECT count(*) FROM keys") <= options_.remembered_max) return;
     if (const auto floor = database_.number("SELECT at FROM keys ORDER BY at DESC LIMIT 1 OFFSET ?",
-                                            remembered_max_))
+                                            options_.remembered_max))
         database_.run("DELETE FROM keys WHERE at <= ?", totals_.keys_floor_ms = *floor);
 }
 
@@ -511,8 +676,8 @@ std::optional<JobBatch> SqliteJobStore::load(const BatchHead& head) {
                                           "FROM jobs WHERE batch = ?",
                                           batch->number);
          job.next();)
-        loaded.jobs.push_back(
-            {static_cast<std::uint32_t>(job.number(0)), state_in(job, 1), failure_in(job, 5)});
+        loaded.jobs.push_back({static_cast<std::uint32_t>(job.number(0)),
+                               state_of(batch->number, job.number(0), job, 1), failure_in(job, 5)});
     return loaded;
 }
 
@@ -521,7 +686,8 @@ std::vector<std::pair<std::uint64_t, BatchHead>> SqliteJobStore::heads(std::uint
                                                                        std::size_t limit) {
     std::vector<std::pair<std::uint64_t, BatchHead>> found;
     for (SqliteRows row = database_.query(
-             "SELECT * FROM batches WHERE number > ? AND number <= ? LIMIT ?", after, until, limit);
+             "SELECT * FROM batches NOT INDEXED WHERE number > ? AND number <= ? LIMIT ?", after,
+             until, limit);
          row.next();)
         found.emplace_back(row.number(0), batch_in(row).head);
     return found;
@@ -548,15 +714,23 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             page.end = std::max(after, totals_.last_place);
             break;
         }
-        if (wants(job.text(3)) && (job.is_null(4) || job.number(4) > now_ms_)) {
+        if (job.number(0) <= page.end || job.number(0) > totals_.last_place)
+            throw SqliteError::damage("its jobs are out of order");
+        if (!wants(job.text(3))) {
+            check_topic(job.number(1), job.number(2), job.text(3));
+        } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
+            check_expiry(job.number(1), job.number(2), job.number(4));
+        } else {
             if (!entries.contains(job.number(1))) {
                 if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
+                check_uid(job.number(1));
                 entries[job.number(1)] = page.batches.size();
                 page.batches.push_back({{}, body_of(job.number(1)), {}});
                 bytes += page.batches.back().bytes.size();
             }
             page.batches[entries[job.number(1)]].jobs.push_back(
-                {static_cast<std::uint32_t>(job.number(2)), state_in(job, 5)});
+                {static_cast<std::uint32_t>(job.number(2)),
+                 state_of(job.number(1), job.number(2), job, 5)});
             ++jobs;
         }
         page.end = job.number(0);
@@ -584,7 +758,7 @@ std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
                  job.number(4),
                  std::string(job.text(5)),
                  static_cast<JobPhase>(job.number(6)),
-                 state_in(job, 7),
+                 state_of(job.number(2), job.number(1), job, 7),
                  failure_in(job, 11)});
     };
     if (query.ids.empty()) add(query.after + 1, totals_.last_batch, query.limit);
@@ -595,6 +769,9 @@ std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
         add(batch->number << kJobIndexBits | id.index, batch->number, 1);
         if (listed.size() > count && listed.back().id != id) listed.pop_back();
     }
+    for (std::uint64_t last = 0; const ListedJob& job : listed)
+        if (const auto batch = job.position >> kJobIndexBits; std::exchange(last, batch) != batch)
+            check_uid(batch);
     return listed;
 }
 
@@ -618,14 +795,17 @@ api::Entries<std::uint64_t> SqliteJobStore::causes() {
 StoreStatus SqliteJobStore::status() {
     const auto oldest_ms = database_.number(
         "SELECT max(created, due) FROM jobs CROSS JOIN batches ON number = batch "
-        "WHERE place IS NOT NULL ORDER BY place LIMIT 1");
+        "WHERE place > 0 ORDER BY place LIMIT 1");
+    if (oldest_ms.has_value() != (totals_.waiting > 0))
+        throw SqliteError::damage("waiting jobs are missing");
     return {{totals_.waiting, totals_.delayed, totals_.failed, totals_.bytes, totals_.done,
              oldest_ms.value_or(0)},
             totals_.revision,
             totals_.last_batch,
             totals_.last_place,
             next_chores_ms(),
-            has_room_()};
+            has_room(),
+            std::min(totals_.open_bytes, totals_.bytes)};
 }
 
 // ---- what time asks of a database ---------------------------------------------------------------
@@ -633,24 +813,29 @@ StoreStatus SqliteJobStore::status() {
 // SQLite's incremental vacuum searches its list of free pages for each page. That takes time in the
 // square of the file's size, and halved the rate at which a million jobs were done.
 void SqliteJobStore::shrink_if_mostly_free() {
-    const std::uint64_t unused = *database_.number("PRAGMA freelist_count");
-    if (unused <= kFreePagesMin) return;
+    const std::uint64_t unused = free_pages();
+    if (unused <= kFreePagesMin || database_.is_frozen()) return;
     const std::uint64_t used = *database_.number("PRAGMA page_count") - unused;
     if (unused <= 3 * used || used >= shrink_below_ ||
-        used > (has_room_() ? kCopiedPagesMax : kCopiedPagesOnFullDiskMax))
+        used >
+            (options_.free_bytes() >= kFreeBytesMin ? kCopiedPagesMax : kCopiedPagesOnFullDiskMax))
         return;
     try {
         database_.run_script("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
         shrink_below_ = UINT64_MAX;
     } catch (const SqliteError& error) {
-        if (error.is_damaged) throw;
+        if (error.cause == SqliteError::Cause::damaged) throw;
         shrink_below_ = used / 2;  // the work is on disk all the same
     }
 }
 
 std::uint64_t SqliteJobStore::next_chores_ms() {
-    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4) return now_ms_;
-    const auto due_ms = database_.number("SELECT min(due) FROM jobs WHERE place IS NULL");
+    if (totals_.revision - trimmed_at_revision_ > options_.remembered_max / 4) return now_ms_;
+    // The topic makes SQLite find the job in the table too.
+    const auto due_ms =
+        database_.number("SELECT due, topic FROM jobs WHERE place IS NULL ORDER BY due LIMIT 1");
+    if (due_ms.has_value() != (totals_.delayed + totals_.failed > 0))
+        throw SqliteError::damage("delayed or failed jobs are missing");
     const auto expires_ms = database_.number(
         "SELECT min(expires) FROM jobs WHERE expires IS NOT NULL AND due < 9223372036854775807");
     return std::min(due_ms.value_or(kNever), expires_ms.value_or(kNever));
@@ -662,11 +847,11 @@ void SqliteJobStore::do_chores() {
         std::uint32_t index = 0;
         JobState state;
     };
-    const auto all_of = [](SqliteRows rows) {
+    const auto all_of = [this](SqliteRows rows) {
         std::vector<Found> found;
         while (rows.next())
-            found.push_back(
-                {batch_in(rows, 5), static_cast<std::uint32_t>(rows.number(0)), state_in(rows, 1)});
+            found.push_back({batch_in(rows, 5), static_cast<std::uint32_t>(rows.number(0)),
+                             state_of(rows.number(5), rows.number(0), rows, 1)});
         return found;
     };
 
@@ -700,7 +885,7 @@ void SqliteJobStore::do_chores() {
             set_state(batch, index, state, nullptr);
         }
 
-    if (totals_.revision - trimmed_at_revision_ > remembered_max_ / 4) {
+    if (totals_.revision - trimmed_at_revision_ > options_.remembered_max / 4) {
         forget_oldest();
         trimmed_at_revision_ = totals_.revision;
     }

@@ -1,7 +1,8 @@
 #pragma once
 
-#include "daemon/job_store/sqlite.h"
-#include "daemon/messaging/queues/job_store.h"
+#include <set>
+
+#include "daemon/job_store/job_tables.h"
 
 namespace hearsay::host {
 
@@ -9,7 +10,6 @@ namespace hearsay::host {
 // After that the object is to be destroyed, which rolls its transaction back.
 class SqliteJobStore : public JobStore {
 public:
-    static constexpr std::uint64_t kSchemaVersion = 1;
     // One step of anything looks at so many rows, which takes some tens of milliseconds at most.
     static constexpr std::size_t kRowsPerStep = 2048;
     // A page of due jobs ends at the first of these.
@@ -17,7 +17,25 @@ public:
     static constexpr std::size_t kPageBatches = 128;
     static constexpr std::size_t kPageBytes = std::size_t{256} << 10;
 
-    // `has_room`: whether the disk takes new jobs. Finishing jobs needs some room too.
+    // New jobs are refused below this, so that there is still room to finish the old ones.
+    static constexpr std::uint64_t kFreeBytesMin = std::uint64_t{32} << 20;
+    // But down to this, which is the size of a log, a queue may have kReservedBytes of jobs, so
+    // that no other queue locks it out. It may also fill the free pages of its own file.
+    static constexpr std::uint64_t kFreeBytesFloor = std::uint64_t{8} << 20;
+    static constexpr std::uint64_t kReservedBytes = std::uint64_t{1} << 20;
+    // A database with no more pages in use is checked whole when it is opened, in about 0.2 s.
+    static constexpr std::uint64_t kCheckedPagesMax = 1024;
+
+    struct Options {
+        std::function<std::uint64_t()> free_bytes;  // of the disk
+        StoreProgress reached{};                    // the database is known to have got so far
+        bool is_suspect = false;                    // it is checked whole, however large it is
+        std::size_t remembered_max = kRememberedMax;
+    };
+
+    // It is frozen at first, so that a damaged file stays as it was found.
+    SqliteJobStore(const std::string& path, Options options);
+    // For a database in memory. `has_room`: whether it takes new jobs.
     SqliteJobStore(const std::string& path, std::function<bool()> has_room,
                    std::size_t remembered_max = kRememberedMax);
 
@@ -25,9 +43,17 @@ public:
     std::uint64_t created() const { return totals_.created; }
     // When it returns, the work is on disk.
     void transact(std::uint64_t created, const QueueDisk::Work& work);
+    StoreProgress progress() const;
+    // Its queue has been deleted. If it was created again, the jobs that this host has accepted
+    // since then stay, and all else goes. False: there are none, and nothing was changed.
+    bool carry_over(const QueueFile& file);
+    // See Sqlite.
+    void freeze(bool is_on) { database_.freeze(is_on); }
+    void empty_log() { database_.empty_log(); }
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
     Added add(const JobBatch& batch) override;
+    bool is_twin(const JobBatch& batch, const StoredJob& job) override;
     bool has(const BatchHead& head) override;
     std::optional<JobBatch> load(const BatchHead& head) override;
     std::vector<std::pair<std::uint64_t, BatchHead>> heads(std::uint64_t after, std::uint64_t until,
@@ -62,26 +88,32 @@ private:
         // What is no newer has been forgotten, and is not taken from other hosts again.
         std::uint64_t done_floor_ms = 0;
         std::uint64_t keys_floor_ms = 0;
+        std::uint64_t open_bytes = 0;
 
+        std::uint64_t checksum() const;
         bool operator==(const Totals&) const = default;
     };
-    struct Batch {
-        std::uint64_t number = 0;
-        BatchHead head;
-        crypto::Uid uid;
-        std::uint64_t size = 0;
-        std::uint64_t created_ms = 0;
-    };
+    using Batch = BatchRow;
     // Only a job that a worker has confirmed uses up its key. One that another database calls
     // finished may have been cancelled, and that database brings the key if it was not.
     enum class Erasure : std::uint8_t { confirmed, finished, dropped };
 
-    // The columns of a Batch from that one on.
-    static Batch batch_in(const SqliteRows& row, int column = 0);
-    static JobState state_in(const SqliteRows& row, int column);
-    static JobFailure failure_in(const SqliteRows& row, int column);
+    void open();
+    // Returns whether this release has written them last.
+    bool read_totals();
+    void recount();
+    std::uint64_t free_pages();
+    bool has_room();
 
-    void create_tables();
+    // These check what they read.
+    Batch batch_in(const SqliteRows& row, int column = 0);
+    JobState state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row, int column);
+    JobChanges::Done range_in(const SqliteRows& row);
+    void check_uid(std::uint64_t batch);
+    void check_expiry(std::uint64_t batch, std::uint64_t index, std::uint64_t expires_ms);
+    void check_key(const Batch& batch, std::uint32_t index, const crypto::Uid& key);
+    void check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic);
+
     std::optional<Batch> find(const crypto::Uid& uid);
     std::optional<Batch> find(const BatchHead& head);
     Bytes body_of(std::uint64_t batch);
@@ -102,14 +134,18 @@ private:
     void merge_done(const JobChanges::Done& done);
     void use_key(const crypto::Uid& key, std::uint64_t at_ms);
     std::optional<std::uint64_t> key_used_at(const crypto::Uid& key);
+    // False also if that is not known cheaply.
+    bool was_in_table(const JobChanges::UsedKey& used, const JobChanges& page);
     void forget_oldest();
 
     std::uint64_t next_chores_ms();
     void shrink_if_mostly_free();
 
     Sqlite database_;
-    std::function<bool()> has_room_;
-    std::size_t remembered_max_;
+    JobTables tables_{database_};
+    Options options_;
+    std::set<std::string, std::less<>> checked_topics_;
+    std::optional<std::vector<std::uint64_t>> key_hashes_;  // sorted; about 1 MiB at most
     Totals totals_;
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/insist.h"
 #include "daemon/gossip/messages/older_hosts.h"
+#include "daemon/gossip/messages/opening.h"
 #include "daemon/gossip/messages/portable.h"
 #include "daemon/gossip/told/sealed.h"
 
@@ -16,17 +17,20 @@ bool is_beyond_words(const Letter* letter) {
     return letter != nullptr && (!letter->more_hosts.empty() || !letter->named.empty());
 }
 
-template <typename Visit>
-void for_each_message(const BatchContent& content, Delivery delivery, const Section& section,
-                      const Visit& visit) {
-    delivery.topic = section.topic;
-    delivery.body_headers = section.headers;
-    for (std::size_t i = section.begin; i < section.end; ++i) {
-        delivery.id.index = static_cast<std::uint32_t>(i);
-        delivery.payload = content.payloads[i];
-        delivery.changes_topic = i > 0 && i == section.begin;
-        visit(delivery);
-    }
+bool unseal_in(const crypto::NetworkId& network, const Core& core, Delivery& delivery, Bytes& text,
+               Letter& letter) {
+    Bytes headers;
+    auto opened = open_sealed({network, delivery.publisher, delivery.topic, *delivery.letter},
+                              delivery.payload, *core.signer, &headers);
+    if (!opened) return false;
+    text = std::move(*opened);
+    letter = *delivery.letter;
+    letter.headers = std::move(headers);
+    letter.recipients = {first_bytes_of(core.self_id)};
+    if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core.self_id)};
+    delivery.payload = text;
+    delivery.letter = &letter;
+    return true;
 }
 
 }  // namespace
@@ -196,19 +200,7 @@ Letter Deliverer::for_this_host(Letter letter) const {
 
 // Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
 bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
-    Bytes headers;
-    auto opened =
-        open_sealed({core_.network.id, delivery.publisher, delivery.topic, *delivery.letter},
-                    delivery.payload, *core_.signer, &headers);
-    if (!opened) return false;
-    text = std::move(*opened);
-    letter = *delivery.letter;
-    letter.headers = std::move(headers);
-    letter.recipients = {first_bytes_of(core_.self_id)};
-    if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core_.self_id)};
-    delivery.payload = text;
-    delivery.letter = &letter;
-    return true;
+    return unseal_in(core_.network.id, core_, delivery, text, letter);
 }
 
 // Into replayed_. Rights are those of this moment, as they may have changed since the delivery.
@@ -291,54 +283,18 @@ std::optional<Bytes> Deliverer::export_batch(const crypto::Uid& uid) const {
     return kept != nullptr && kept->is_message() ? std::optional(to_portable(*kept)) : std::nullopt;
 }
 
-// Fills in the messages as they were published. False: the bytes are damaged or forged.
-bool Deliverer::list_messages(OpenedBatch& batch, const crypto::Verifier* verifier) const {
-    const auto first_of = [&](const crypto::Uid& uid, const auto& says) {
-        return Delivery{.id = {uid, 0},
-                        .publisher = says.publisher,
-                        .epoch = says.epoch,
-                        .seq = says.seq,
-                        .topic = says.topic,
-                        .payload = {},
-                        .created = {says.created_ms},
-                        .lifetime_ms = says.lifetime_ms,
-                        .hops = static_cast<std::uint8_t>(says.publisher == core_.self_id ? 0 : 1)};
-    };
-    if (const auto kept = read_portable_kept(batch.bytes, core_.network.id, verifier)) {
-        // The statement has a copy of the bytes, which ends here.
-        const auto own = [&](ByteView view) {
-            const auto offset = static_cast<std::size_t>(view.data() - kept->bytes->data());
-            return ByteView(batch.bytes).subspan(1 + offset, view.size());
-        };
-        Delivery& message = batch.messages.emplace_back(first_of(kept->says.uid, kept->says));
-        message.topic = text_of(own(bytes_of(kept->says.topic)));
-        message.publisher_name = text_of(own(bytes_of(kept->says.name)));
-        message.payload = own(kept->says.payload);
-        message.letter = &(batch.letter = kept->says.letter);
-        return batch.is_kept = true;
-    }
-    const auto portable = read_portable_batch(batch.bytes, core_.network.id, verifier);
-    BatchContent content;
-    if (!portable || !content.read(portable->header, portable->header.topic, portable->body))
-        return false;
-    Delivery first = first_of(portable->uid, portable->header);
-    if (content.letter) first.letter = &(batch.letter = std::move(*content.letter));
-    for (const Section& section : content.sections)
-        for_each_message(content, first, section,
-                         [&](const Delivery& one) { batch.messages.push_back(one); });
-    return batch.letter.kind == Letter::Kind::message;
-}
-
 std::unique_ptr<const OpenedBatch> Deliverer::open_batch(Bytes bytes,
                                                          const crypto::Verifier* verifier) const {
-    auto batch = std::make_unique<OpenedBatch>();
-    batch->bytes = std::move(bytes);
-    if (!list_messages(*batch, verifier)) return nullptr;
+    auto batch = open_portable(std::move(bytes), core_.network.id, verifier);
+    if (batch == nullptr) return nullptr;
+    for (Delivery& message : batch->messages)
+        message.hops = message.publisher == core_.self_id ? 0 : 1;
     Letter& letter = batch->letter;
     batch->is_readable = batch->messages.front().letter == nullptr || is_for_us(letter);
     if (batch->is_readable && letter.is_sealed) {
         Letter opened;
-        batch->is_readable = unseal(batch->messages.front(), batch->text, opened);
+        batch->is_readable = unseal_in(former_network_of(batch->bytes).value_or(core_.network.id),
+                                       core_, batch->messages.front(), batch->text, opened);
         if (batch->is_readable) letter = std::move(opened);
         batch->messages.front().letter = &letter;
     }

@@ -7,6 +7,8 @@ namespace {
 
 // The wall clock may be set, and somebody may remove a damaged file.
 constexpr std::uint64_t kLookAgainMs = 10'000;
+// A guess: no disk that works takes so long for one transaction.
+constexpr Duration kStuckAfter = std::chrono::seconds(30);
 
 template <typename List>
 void move_to_end(List& to, List& from) {
@@ -30,8 +32,9 @@ void QueueDatabase::run(QueueDisk::Work work, OnDone on_done, std::size_t size) 
 }
 
 void QueueDatabase::apply(JobRanges jobs, JobFailures failures, Instant now) {
+    const bool is_stuck = has_failed() || (is_busy_ && now >= begun_at_ + kStuckAfter);
     if ((jobs.empty() && failures.empty()) || (is_known_ && !exists_ && !file_.may_create) ||
-        (!failure_.empty() && next_.jobs.size() + next_.failures.size() > kUnsavedMax))
+        (is_stuck && next_.jobs.size() + next_.failures.size() > kUnsavedMax))
         return;
     move_to_end(next_.jobs, jobs);
     move_to_end(next_.failures, failures);
@@ -103,6 +106,8 @@ void QueueDatabase::end(Transaction& transaction, const QueueDisk::Outcome& outc
         status_ = std::move(transaction.status);
         move_to_end(news_, transaction.news);
     }
+    is_salvaging_ = outcome.is_salvaging;
+    needs_look_ |= is_salvaging_ && status_.has_room;
     failure_.clear();
     if (!outcome.problem.empty())
         apply(std::move(transaction.jobs), std::move(transaction.failures), begun_at_);

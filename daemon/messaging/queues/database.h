@@ -22,7 +22,7 @@ public:
     static constexpr Duration kPauseAfterFailure = std::chrono::seconds(1);
     // Of batches that wait to be written. Beyond it no more are taken from other hosts.
     static constexpr std::size_t kBacklogMax = std::size_t{8} << 20;
-    // Changes of jobs that wait for a disk that fails. Other holders bring the rest later.
+    // Changes of jobs that wait for a disk that fails or hangs. Other holders bring the rest.
     static constexpr std::size_t kUnsavedMax = 100'000;
 
     using OnDone = std::function<void(bool is_saved)>;
@@ -63,6 +63,14 @@ public:
     bool exists() const { return exists_; }
     const StoreStatus& status() const { return status_; }
     bool is_failing() const { return !failure_.empty() || !status_.has_room; }
+    // Whether the last transaction has failed, which a full disk alone does not cause.
+    bool has_failed() const { return !failure_.empty(); }
+    // When the transaction that is under way began.
+    std::optional<Instant> busy_since() const {
+        return is_busy_ ? std::optional(begun_at_) : std::nullopt;
+    }
+    // Whether jobs of a damaged database have yet to come back. No count includes them.
+    bool is_salvaging() const { return is_salvaging_; }
     // For people; also of earlier damage.
     std::string problem() const;
     // How often it has lost all that it had.
@@ -99,6 +107,7 @@ private:
     std::string notice_;
     bool is_known_ = false;
     bool exists_ = false;
+    bool is_salvaging_ = false;
     std::uint64_t resets_ = 0;
     std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
 };

@@ -83,8 +83,8 @@ struct JobChanges {
     std::vector<Done> done;
     std::vector<UsedKey> keys;
     std::vector<State> states;
-    bool is_last = false;   // there are no more
-    std::uint64_t end = 0;  // the revision up to which they go
+    bool is_last = false;          // there are no more
+    std::uint64_t end = 0;         // the revision up to which they go
     std::uint64_t last_batch = 0;  // the highest number of a batch of `states`
 
     static void fields(auto& io, auto& self) {
@@ -126,6 +126,8 @@ struct StoreStatus {
     std::uint64_t last_place = 0;      // jobs get a place as they become due, also once more
     std::uint64_t chores_ms = kNever;  // when do_chores() has work
     bool has_room = true;              // for new batches
+    // The share of counts.bytes that belongs to jobs which are not done. The limit counts this.
+    std::uint64_t open_bytes = 0;
 };
 
 // All calls of one piece of work are one transaction. If one fails, the work ends there.
@@ -149,6 +151,8 @@ public:
 
     // Leaves out the jobs that are here or done, and those whose key has been used.
     virtual Added add(const JobBatch& batch) = 0;
+    // After add(): whether that job was left out because another one has its key.
+    virtual bool is_twin(const JobBatch& batch, const StoredJob& job) = 0;
     // Whether each message of the batch is here as a job, or done. Of any other message, another
     // holder may know that it is a job.
     virtual bool has(const BatchHead& head) = 0;
@@ -201,7 +205,8 @@ public:
         bool is_saved = false;  // otherwise there is no database, or a problem
         bool is_reset = false;  // the database was damaged, and has been set aside
         std::string problem = {};
-        std::string notice = {};  // of earlier damage
+        std::string notice = {};    // of earlier damage
+        bool is_salvaging = false;  // further work brings back more jobs of a damaged database
     };
     // It may touch only what it owns.
     using Work = std::function<void(JobStore&)>;

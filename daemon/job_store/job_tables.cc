@@ -1,0 +1,184 @@
+#include "daemon/job_store/job_tables.h"
+
+#include <map>
+
+#include "crypto/short_hash.h"
+
+namespace hearsay::host {
+namespace {
+
+// These are the tables of 0.4.0. Files are compared with this text, so even its spaces must stay.
+//
+// A job has a `place` while it is due. Without one it is delayed until `due`, or has failed if that
+// is kNever. It has a `revision` once it has a state or a failure that other hosts have to learn.
+// `batch` needs its type, or SQLite scans the table to compare it with a batch's `number`.
+constexpr const char* kTables = R"(
+    CREATE TABLE totals(created, revision, last_batch, last_place, waiting, delayed, failed, bytes,
+                        done, done_floor, keys_floor);
+    INSERT INTO totals VALUES (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+    CREATE TABLE batches(number INTEGER PRIMARY KEY, stream, seq, after, count, uid UNIQUE, size,
+                         publisher, created, UNIQUE(stream, seq));
+    CREATE TABLE bodies(batch INTEGER PRIMARY KEY, checksum, bytes);
+    CREATE TABLE jobs(batch INTEGER, idx, topic, place, expires, key, revision, version, attempts,
+                      flags, due, host, error, PRIMARY KEY(batch, idx)) WITHOUT ROWID;
+    CREATE INDEX jobs_by_place ON jobs(place) WHERE place IS NOT NULL;
+    CREATE INDEX jobs_by_due ON jobs(due) WHERE place IS NULL;
+    CREATE INDEX jobs_by_expiry ON jobs(expires)
+        WHERE expires IS NOT NULL AND due < 9223372036854775807;
+    CREATE INDEX jobs_by_key ON jobs(key) WHERE key IS NOT NULL;
+    CREATE INDEX jobs_by_revision ON jobs(revision) WHERE revision IS NOT NULL;
+    CREATE TABLE done(stream, first, last, at, revision, PRIMARY KEY(stream, first)) WITHOUT ROWID;
+    CREATE INDEX done_by_revision ON done(revision);
+    CREATE TABLE keys(key PRIMARY KEY, at, revision) WITHOUT ROWID;
+    CREATE INDEX keys_by_revision ON keys(revision);
+    PRAGMA user_version = 1;
+)";
+
+// An index also has the primary key of its table. 0.4.0 needs these names.
+constexpr const char* kCopies = R"(
+    BEGIN;
+    DROP INDEX jobs_by_revision;
+    CREATE INDEX jobs_by_revision ON jobs(revision, version, attempts, flags, due)
+        WHERE revision IS NOT NULL;
+    DROP INDEX done_by_revision;
+    CREATE INDEX done_by_revision ON done(revision, last, at);
+    DROP INDEX keys_by_revision;
+    CREATE INDEX keys_by_revision ON keys(revision, at);
+    CREATE INDEX batches_copy ON batches(number, stream, seq, after, count, uid, size, created);
+    COMMIT;
+)";
+// The largest copy has 70 bytes, and is written to the log and to the file.
+constexpr std::uint64_t kRoomPerCopy = 200;
+
+using Definitions = std::map<std::string, std::string>;
+
+// The table `totals` is left out, as it gains columns.
+Definitions definitions_in(Sqlite& database) {
+    Definitions found;
+    for (SqliteRows row = database.query("SELECT name, sql FROM sqlite_master"); row.next();)
+        if (row.text(0) != "totals") found.emplace(row.text(0), row.text(1));
+    return found;
+}
+
+// Without the copies, and with them.
+std::array<Definitions, 2> expected_definitions() {
+    Sqlite model(":memory:");
+    model.run_script(kTables);
+    Definitions released = definitions_in(model);
+    model.run_script(kCopies);
+    return {std::move(released), definitions_in(model)};
+}
+
+}  // namespace
+
+BatchRow batch_row_in(const SqliteRows& row, int column) {
+    return {row.number(column),
+            {row.number(column + 1), row.number(column + 2), row.number(column + 3),
+             static_cast<std::uint32_t>(row.number(column + 4))},
+            row.fixed<crypto::Uid>(column + 5),
+            row.number(column + 6),
+            row.number(column + 8)};
+}
+
+JobState state_in(const SqliteRows& row, int column) {
+    JobState state{.version = static_cast<std::uint32_t>(row.number(column)),
+                   .attempts = static_cast<std::uint32_t>(row.number(column + 1)),
+                   .due_ms = row.number(column + 3)};
+    state.set_flags(static_cast<std::uint8_t>(row.number(column + 2)));
+    return state;
+}
+
+JobFailure failure_in(const SqliteRows& row, int column) {
+    return {row.fixed<crypto::NodeId>(column), error_line(row.text(column + 1))};
+}
+
+JobChanges::Done done_in(const SqliteRows& row) {
+    return {row.number(0), row.number(1), row.number(2), row.number(3)};
+}
+
+std::uint64_t checksum_of(ByteView bytes) { return crypto::short_hash({}, bytes); }
+
+bool JobTables::exist() {
+    const std::uint64_t version = database_.number("PRAGMA user_version").value_or(0);
+    if (version > kJobSchemaVersion) throw SqliteError("a newer hearsay has written it");
+    return version != 0;
+}
+
+void JobTables::create() {
+    database_.run("BEGIN");
+    database_.run_script(kTables);
+    database_.run("COMMIT");
+}
+
+// Further tables are allowed, such as the statistics that an operator's ANALYZE leaves.
+void JobTables::check_definitions() {
+    static const std::array<Definitions, 2> kExpected = expected_definitions();
+    if (!std::ranges::includes(definitions_in(database_), kExpected.at(find_copies() ? 1 : 0)))
+        throw SqliteError::damage("its tables are not defined as they were");
+}
+
+void JobTables::check_indexes() {
+    SqliteRows verdict = database_.query("PRAGMA integrity_check(1)");
+    if (verdict.next() && verdict.text(0) != "ok")
+        throw SqliteError::damage(error_line(verdict.text(0)));
+}
+
+bool JobTables::find_copies() {
+    has_copies_ =
+        database_.number("SELECT 1 FROM sqlite_master WHERE name = 'batches_copy'").has_value();
+    return has_copies_;
+}
+
+// A range that is damaged already must not get a copy. It shows by covering a job that is open.
+void JobTables::add_copies(std::uint64_t free_bytes) {
+    if (has_copies_) return;
+    if (database_.number("SELECT 1 FROM done CROSS JOIN batches ON batches.stream = done.stream "
+                         "AND seq BETWEEN first >> ?1 AND last >> ?1 CROSS JOIN jobs ON batch = "
+                         "number AND idx BETWEEN first - (seq << ?1) AND last - (seq << ?1)",
+                         kJobIndexBits))
+        throw SqliteError::damage("a job is both open and done");
+    const std::uint64_t rows = *database_.number(
+        "SELECT (SELECT count(*) FROM batches) + (SELECT count(*) FROM done) + "
+        "(SELECT count(*) FROM keys) + (SELECT count(*) FROM jobs WHERE revision IS NOT NULL)");
+    if (rows * kRoomPerCopy > free_bytes) return;
+    database_.run_script(kCopies);
+    has_copies_ = true;
+}
+
+void JobTables::check(const BatchRow& batch) {
+    const BatchHead& head = batch.head;
+    require_row(
+        "SELECT 1 FROM batches INDEXED BY batches_copy WHERE (number, stream, seq, after, count, "
+        "uid, size, created) = (?, ?, ?, ?, ?, ?, ?, ?)",
+        batch.number, head.stream, head.seq, head.after, head.count, batch.uid.view(), batch.size,
+        batch.created_ms);
+}
+
+// These three may have been read from either copy, so both are looked up.
+void JobTables::check(const JobChanges::Done& done, std::uint64_t revision) {
+    require_row(
+        "SELECT 1 FROM done WHERE (stream, first, last, at) = (?1, ?2, ?3, ?4) AND EXISTS "
+        "(SELECT 1 FROM done INDEXED BY done_by_revision "
+        "WHERE (stream, first, last, at, revision) = (?1, ?2, ?3, ?4, ?5))",
+        done.stream, done.first, done.last, done.at_ms, revision);
+}
+
+void JobTables::check(const JobChanges::UsedKey& used, std::uint64_t revision) {
+    require_row(
+        "SELECT 1 FROM keys WHERE (key, at) = (?1, ?2) AND EXISTS (SELECT 1 FROM keys "
+        "INDEXED BY keys_by_revision WHERE (key, at, revision) = (?1, ?2, ?3))",
+        used.key.view(), used.at_ms, revision);
+}
+
+// A state of version 0 follows from the message, and no other host takes it.
+void JobTables::check(std::uint64_t batch, std::uint64_t index, const JobState& state) {
+    if (state.version == 0) return;
+    require_row(
+        "SELECT 1 FROM jobs AS own CROSS JOIN jobs AS copy INDEXED BY jobs_by_revision "
+        "USING (revision, version, attempts, flags, due, batch, idx) "
+        "WHERE copy.revision IS NOT NULL AND (own.batch, own.idx, own.version, own.attempts, "
+        "own.due) = (?, ?, ?, ?, ?)",
+        batch, index, state.version, state.attempts, state.due_ms);
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,81 @@
+#pragma once
+
+#include "daemon/job_store/sqlite.h"
+#include "daemon/messaging/queues/job_store.h"
+
+// The tables of a queue's database, and how damage in them is found (docs/decisions/0098).
+//
+// SQLite does not notice damage within a value. So a body has a checksum, and each row that can end
+// a job, here or on another host, has a second copy in an index. SQLite maintains those copies also
+// while 0.4.0 runs, which would not update a checksum.
+namespace hearsay::host {
+
+inline constexpr std::uint64_t kJobSchemaVersion = 1;
+
+struct BatchRow {
+    std::uint64_t number = 0;
+    BatchHead head;
+    crypto::Uid uid;
+    std::uint64_t size = 0;
+    std::uint64_t created_ms = 0;
+
+    // Its size, shared evenly among its messages.
+    std::uint64_t bytes_per_job() const {
+        return head.count == 0 ? 0 : (size - 1) / head.count + 1;
+    }
+};
+
+// How far a database has got. The first two never fall.
+struct StoreProgress {
+    std::uint64_t revision = 0;
+    std::uint64_t last_batch = 0;
+    std::uint64_t jobs = 0;
+
+    bool is_behind(const StoreProgress& other) const {
+        return revision < other.revision || last_batch < other.last_batch;
+    }
+    bool operator==(const StoreProgress&) const = default;
+};
+
+// Each reads its columns from that one on.
+BatchRow batch_row_in(const SqliteRows& row, int column);
+JobState state_in(const SqliteRows& row, int column);  // version, attempts, flags and due
+JobFailure failure_in(const SqliteRows& row, int column);
+JobChanges::Done done_in(const SqliteRows& row);
+std::uint64_t checksum_of(ByteView bytes);
+
+// A check that fails throws SqliteError. Rows of a database without copies always pass.
+class JobTables {
+public:
+    explicit JobTables(Sqlite& database) : database_(database) {}
+
+    // False: the database has no tables yet.
+    bool exist();
+    void create();
+    // Whether they are defined as create() does it.
+    void check_definitions();
+    // Compares all indexes with their tables, which takes about a second for 200,000 rows.
+    void check_indexes();
+
+    // To be called once before rows are checked. A database of 0.4.0 has none.
+    bool find_copies();
+    // Does nothing unless they fit into `free_bytes`.
+    void add_copies(std::uint64_t free_bytes);
+
+    void check(const BatchRow& batch);
+    void check(const JobChanges::Done& done, std::uint64_t revision);
+    void check(const JobChanges::UsedKey& used, std::uint64_t revision);
+    void check(std::uint64_t batch, std::uint64_t index, const JobState& state);
+
+private:
+    template <typename... Values>
+    void require_row(const char* sql, const Values&... values) {
+        if (has_copies_ && !database_.number(sql, values...))
+            throw SqliteError::damage("a row differs from its copy");
+    }
+
+    Sqlite& database_;
+    bool has_copies_ = false;
+};
+
+}  // namespace hearsay::host
