@@ -13,6 +13,7 @@
 #include "api/service_record.h"
 #include "api/status.h"
 #include "api/topics.h"
+#include "api/transfer.h"
 #include "api/values.h"
 
 namespace hearsay::api {
@@ -44,6 +45,7 @@ HEARSAY_API_STRUCT(GroupState);
 HEARSAY_API_STRUCT(Groups);
 HEARSAY_API_STRUCT(Health);
 HEARSAY_API_STRUCT(HolderState);
+HEARSAY_API_STRUCT(ImportedJobs);
 HEARSAY_API_STRUCT(Keeper);
 HEARSAY_API_STRUCT(Kept);
 HEARSAY_API_STRUCT(Links);
@@ -62,6 +64,7 @@ HEARSAY_API_STRUCT(Runs);
 HEARSAY_API_STRUCT(Scan);
 HEARSAY_API_STRUCT(Selection);
 HEARSAY_API_STRUCT(ServiceRecord);
+HEARSAY_API_STRUCT(StatePlace);
 HEARSAY_API_STRUCT(Status);
 HEARSAY_API_STRUCT(Sync);
 HEARSAY_API_STRUCT(Topics);

@@ -43,7 +43,7 @@ void group_verbs(CLI::App& app) {
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},
         {"File distribution", "share files"},
-        {"This host", "setup key leave version config rights reload prepare-image"}};
+        {"This host", "setup key leave version config rights reload backup restore prepare-image"}};
     for (const auto& [group, verbs] : kGroups) {
         std::istringstream names(verbs);
         for (std::string name; names >> name;) app.get_subcommand(name)->group(group);
@@ -86,6 +86,7 @@ void build(CLI::App& app, Globals& globals) {
     add_setup(app, globals);
     add_config(app, globals);
     add_rights(app, globals);
+    add_backup(app, globals);
     add_prepare_image(app, globals);
     add_doctor(app, globals);
     add_handlers(app, globals);

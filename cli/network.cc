@@ -22,6 +22,7 @@ struct NetworkOptions {
     std::string name;
     std::string file;  // with the token
     std::string plan_file;
+    bool with_queues = false;
     bool replaces = false;
     std::vector<std::string> roles;
     std::string expires;
@@ -55,7 +56,13 @@ void create(const Globals& globals, const NetworkOptions& options) {
             "hearsay network keeper --recover` on another asks for this key.\n"
             "Admin recovery key. Store it offline: anyone who has it controls the network.\n  " +
             reply["recovery"].get<std::string>() + "\n";
+    const std::string problems = create_planned_queues(visit, plan);
     print_token(reply, options.is_json, advice);
+    if (!problems.empty())
+        throw Stop{kExitRefused,
+                   "the network exists, but these queues need `hearsay queue create` on a host "
+                   "that may hold them:" +
+                       problems};
 }
 
 void open(const Globals& globals, const NetworkOptions& options) {
@@ -69,8 +76,11 @@ void open(const Globals& globals, const NetworkOptions& options) {
 void join(const Globals& globals, const NetworkOptions& options) {
     for (const std::string& seed : options.seeds) tell_port_doubt(seed);
     const std::string token = read_token(options.file);
-    const Json reply = Visit(globals).ask(options.replaces ? "network.replace" : "network.join",
-                                          {{"token", token}, {"seeds", options.seeds}});
+    Visit visit(globals);
+    const std::string about_jobs = options.replaces ? advice_on_jobs(visit) : "";
+    const Json reply = visit.ask(options.replaces ? "network.replace" : "network.join",
+                                 {{"token", token}, {"seeds", options.seeds}});
+    if (reply.contains("next")) advise(about_jobs);
     if (options.is_json) return print_json(reply);
     if (reply.contains("next"))
         return advise("Saved. This host moves to the network \"" +
@@ -96,9 +106,9 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
     if (!network->id.empty()) std::printf("id       %s\n", printable(network->id).c_str());
 }
 
-void export_network(const Globals& globals, const NetworkOptions&) {
+void export_network(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
-    std::fputs(export_plan(visit).c_str(), stdout);
+    std::fputs(export_plan(visit, options.with_queues).c_str(), stdout);
 }
 
 using Run = void (*)(const Globals&, const NetworkOptions&);
@@ -172,7 +182,9 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
 // Until the goodbye is said: then the host can join another network.
 void leave(const Globals& globals, const NetworkOptions&) {
     Visit visit(globals);
+    const std::string about_jobs = advice_on_jobs(visit);
     visit.ask("network.leave");
+    advise(about_jobs);
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;
     while (visit.ask<api::NetworkState>().is_leaving && std::chrono::steady_clock::now() < end)
         std::this_thread::sleep_for(kLeavingPause);
@@ -223,7 +235,8 @@ void add_network(CLI::App& app, Globals& globals) {
     add(parent, globals, "show", "Show the network that this host is in", show_network, &options,
         true);
     add(parent, globals, "export", "Print the hosts, names, roles and ACLs as a file",
-        export_network, &options, false);
+        export_network, &options, false)
+        .add_flag("--queues", options->with_queues, "Also the durable queues, without their jobs");
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
         false);
     add(parent, globals, "trust", "Trust the roles of the current network on this host",

@@ -1,11 +1,13 @@
 #include "cli/network_plan.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
 
 #include "api/rules.h"
 #include "api/status.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -34,9 +36,56 @@ void admit_now(Visit& visit, const config::NetworkPlan::Host& host) {
         visit.ask("network.role", {{"member", host.key}, {"name", role}});
 }
 
+// A daemon before 0.4.0 has none.
+api::Queues queues_of_daemon(Visit& visit) try {
+    return visit.ask<api::Queues>();
+} catch (const Stop&) {
+    if (visit.client().last_code() != "unknown_op") throw;
+    return {};
+}
+
+std::string table_of_queue(const api::Queue& queue) {
+    std::string text = "\n";
+    if (queue.has_named_holders) {
+        std::string command = "hearsay queue create " + printable(queue.name);
+        for (const api::QueueHolder& holder : queue.holders)
+            command += " --holder " + printable(holder.label);
+        const std::string advice =
+            "Once the hosts have moved, name the holders again: " + command + "\n";
+        advise(advice);
+        text += "# " + advice;
+    }
+    const auto expires = std::chrono::ceil<std::chrono::seconds>(queue.expires).count();
+    return text +
+           config::to_text(config::NetworkPlan::Queue{
+               queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
+               static_cast<std::uint64_t>(expires), queue.has_fixed_topics, queue.is_paused});
+}
+
+void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
+    const Json name{{"queue", queue.name}};
+    Json created = name;
+    created["topics"] = queue.topics;
+    if (queue.max_jobs != 0) created["max_jobs"] = queue.max_jobs;
+    if (queue.max_bytes != 0) created["max_bytes"] = queue.max_bytes;
+    if (queue.expires_seconds != 0) created["expires"] = queue.expires_seconds;
+    visit.ask("queue.create", created);
+    Json fixed = name;
+    if (queue.has_fixed_topics) fixed["topics"] = queue.topics;
+    if (queue.attempts != 0) fixed["attempts"] = queue.attempts;
+    if (fixed != name) visit.ask("queue.set", fixed);
+    if (queue.is_paused) visit.ask("queue.pause", name);
+}
+
+std::string how_to_bring_jobs() {
+    const std::string command = config::hint::sudo() + "hearsay ";
+    return "after the move run `" + command + "backup FILE`, then `" + command +
+           "queue import FILE`.\n";
+}
+
 }  // namespace
 
-std::string export_plan(Visit& visit) {
+std::string export_plan(Visit& visit, bool with_queues) {
     const auto network = visit.ask<api::NetworkState>().network;
     if (!network) throw Stop{kExitRefused, "this host is in no network"};
     const auto rules = visit.ask<api::Rules>();
@@ -56,6 +105,15 @@ std::string export_plan(Visit& visit) {
     }
     for (const api::TopicRule& rule : rules.topics)
         text.append("\n").append(config::to_text(config::NetworkPlan::Acl{rule.topic, rule.roles}));
+    const api::Queues queues = queues_of_daemon(visit);
+    if (with_queues && !queues.is_complete.value_or(true))
+        warn_once("this host has not caught up, so it may not know all queues");
+    if (with_queues)
+        for (const api::Queue& queue : queues.queues) text += table_of_queue(queue);
+    if (!queues.queues.empty())
+        advise(with_queues ? "The jobs are not in this file. On one holder of each queue, " +
+                                 how_to_bring_jobs()
+                           : "The network's queues are not in this file; --queues adds them.\n");
     return text;
 }
 
@@ -104,6 +162,31 @@ Json create_from_plan(Visit& visit, const std::string& name, const config::Netwo
         throw;
     }
     return is_atomic ? create() : created;
+}
+
+std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan) {
+    std::string problems;
+    for (const config::NetworkPlan::Queue& queue : plan.queues) {
+        try {
+            create_planned(visit, queue);
+        } catch (const Stop& stop) {
+            problems += "\n  " + printable(queue.name) + ": " + stop.text;
+        }
+    }
+    return problems;
+}
+
+std::string advice_on_jobs(Visit& visit) {
+    std::string names;
+    for (const api::Queue& queue : queues_of_daemon(visit).queues) {
+        const std::string self = visit.ask("key").value("node", "");
+        const bool is_holder = std::ranges::count(queue.holders, self, &api::QueueHolder::id) > 0;
+        if (queue.only_here > 0 || (is_holder && queue.counts && queue.counts->jobs() > 0))
+            names += (names.empty() ? "" : ", ") + printable(queue.name);
+    }
+    if (names.empty()) return "";
+    return "The jobs of the queue " + names +
+           " stay behind on this disk. To bring them into another network, " + how_to_bring_jobs();
 }
 
 }  // namespace hearsay::client

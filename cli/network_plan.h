@@ -9,11 +9,15 @@
 namespace hearsay::client {
 
 // With comments that help to review it.
-std::string export_plan(Visit& visit);
+std::string export_plan(Visit& visit, bool with_queues);
 // This and create_from_plan() throw Stop.
 config::NetworkPlan load_plan(const std::string& file);
 // Returns the reply of `network.create`. The network admits nobody but the hosts of the plan.
 Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
                       const std::string& file);
+// In that network. Returns a line for each queue that could not be created.
+std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan);
+// How to bring along the jobs that this host holds in its current network; empty: it has none.
+std::string advice_on_jobs(Visit& visit);
 
 }  // namespace hearsay::client

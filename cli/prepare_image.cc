@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <system_error>
 
@@ -14,7 +13,6 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/load.h"
 #include "config/text/hint.h"
 
 namespace hearsay::client {
@@ -28,27 +26,6 @@ struct ImageOptions {
     bool deletes_jobs = false;
     bool is_dry_run = false;
 };
-
-config::Config config_of_template(const Globals& globals, const ImageOptions& options) {
-    config::Loaded loaded =
-        options.config_file.empty()
-            ? config::load_files(Installation::current().config_file(), config::MainFile::optional)
-            : config::load_files(options.config_file);
-    for (const config::Problem& problem : loaded.problems) advise(config::to_text(problem) + "\n");
-    if (!loaded.is_good())
-        throw Stop{
-            kExitRefused,
-            "nothing was deleted: the configuration says where the state is, so fix it first"};
-    // Who names a socket means its daemon, whose state may be elsewhere.
-    const char* const variable = std::getenv("HEARSAY_SOCKET");
-    const std::string named =
-        globals.socket.empty() && variable != nullptr ? variable : globals.socket;
-    if (!named.empty() && named != loaded.config.api.socket)
-        throw Stop{kExitUsage, "nothing was deleted: " + printable(named) +
-                                   " is not the socket of this configuration; give that daemon's "
-                                   "file with --config, or --user"};
-    return std::move(loaded.config);
-}
 
 void refuse_keeper_keys(const Inventory& inventory, const ImageOptions& options) {
     if (inventory.keeper_keys.empty() || options.deletes_keeper_key) return;
@@ -149,7 +126,8 @@ void choose_installation(const ImageOptions& options) {
 void prepare_image(const Globals& globals, const ImageOptions& options) {
     choose_installation(options);
     const Installation& installation = Installation::current();
-    const config::Config config = config_of_template(globals, options);
+    const config::Config config =
+        config_of_stopped_daemon(globals, options.config_file, "nothing was deleted: ");
     // Before anything is stopped: exporting the keeper key needs the daemon.
     Inventory inventory = take_inventory(installation, config, options.keeps_token);
     const std::set<std::string> copied =

@@ -20,8 +20,13 @@ public:
         : file_(file), problems_(problems) {}
 
     void read(const Value& tables) {
+        if (tables.name == "queue" && tables.type == ValueType::list) {
+            for (const Value& table : tables.items) read_queue(table);
+            return;
+        }
         if ((tables.name != "host" && tables.name != "acl") || tables.type != ValueType::list)
-            return report(tables, "this file has only [[host]] and [[acl]] tables");
+            return report(tables,
+                          "this file has only [[host]] and [[acl]] tables, and [[queue]] tables");
         for (const Value& table : tables.items)
             tables.name == "host" ? read_host(table) : read_acl(table);
     }
@@ -50,14 +55,24 @@ private:
         return found == table.items.end() ? "" : text_of(*found);
     }
 
-    std::vector<std::string> roles_in(const Value& table) {
-        std::vector<std::string> roles;
-        const auto found = std::ranges::find(table.items, "roles", &Value::name);
-        if (found == table.items.end()) return roles;
+    std::vector<std::string> texts_at(const Value& table, const std::string& key) {
+        std::vector<std::string> texts;
+        const auto found = std::ranges::find(table.items, key, &Value::name);
+        if (found == table.items.end()) return texts;
         if (found->type != ValueType::list) report(*found, R"(is a list, such as ["ops"])");
-        roles.reserve(found->items.size());
-        for (const Value& item : found->items) roles.push_back(text_of(item));
-        return roles;
+        texts.reserve(found->items.size());
+        for (const Value& item : found->items) texts.push_back(text_of(item));
+        return texts;
+    }
+
+    // An empty value if the key is missing.
+    Value value_at(const Value& table, const std::string& key, ValueType type) {
+        const auto found = std::ranges::find(table.items, key, &Value::name);
+        if (found == table.items.end()) return {};
+        if (found->type != type)
+            report(*found, "is " + describe(*found) + ", not " + std::string(to_text(type)));
+        if (found->integer < 0) report(*found, "must not be negative");
+        return *found;
     }
 
     void require_once(const Value& table, const std::string& kind, const std::string& word) {
@@ -68,7 +83,7 @@ private:
     void read_host(const Value& table) {
         check_keys(table, {"key", "name", "roles"});
         NetworkPlan::Host host{small_letters(trimmed(text_at(table, "key"))),
-                               text_at(table, "name"), roles_in(table), table.line};
+                               text_at(table, "name"), texts_at(table, "roles"), table.line};
         if (!crypto::node_id_from_text(host.key))
             report(table, "a [[host]] needs its full key, as `hearsay key show` prints it there");
         require_once(table, "key", host.key);
@@ -78,11 +93,31 @@ private:
 
     void read_acl(const Value& table) {
         check_keys(table, {"topic", "roles"});
-        NetworkPlan::Acl acl{text_at(table, "topic"), roles_in(table), table.line};
+        NetworkPlan::Acl acl{text_at(table, "topic"), texts_at(table, "roles"), table.line};
         if (acl.topic.empty() || acl.roles.empty())
             report(table, "an [[acl]] needs a topic and roles");
         require_once(table, "topic", acl.topic);
         plan_.acls.push_back(std::move(acl));
+    }
+
+    void read_queue(const Value& table) {
+        check_keys(table, {"name", "topics", "max_jobs", "max_bytes", "attempts", "expires_seconds",
+                           "fixed_topics", "paused"});
+        const auto number = [&](const char* key) {
+            return static_cast<std::uint64_t>(value_at(table, key, ValueType::integer).integer);
+        };
+        NetworkPlan::Queue queue{text_at(table, "name"),
+                                 texts_at(table, "topics"),
+                                 number("max_jobs"),
+                                 number("max_bytes"),
+                                 number("attempts"),
+                                 number("expires_seconds"),
+                                 value_at(table, "fixed_topics", ValueType::boolean).flag,
+                                 value_at(table, "paused", ValueType::boolean).flag};
+        if (queue.name.empty() || queue.topics.empty())
+            report(table, "a [[queue]] needs a name and topics");
+        require_once(table, "queue", queue.name);
+        plan_.queues.push_back(std::move(queue));
     }
 
     const std::string& file_;
@@ -91,11 +126,11 @@ private:
     std::set<std::pair<std::string, std::string>> seen_;
 };
 
-std::string roles_line(const std::vector<std::string>& roles) {
+std::string list_line(const std::string& key, const std::vector<std::string>& texts) {
     std::string list;
-    for (const std::string& role : roles)
-        list.append(list.empty() ? "" : ", ").append(toml_string(role));
-    return roles.empty() ? "" : "roles = [" + list + "]\n";
+    for (const std::string& text : texts)
+        list.append(list.empty() ? "" : ", ").append(toml_string(text));
+    return texts.empty() ? "" : key + " = [" + list + "]\n";
 }
 
 }  // namespace
@@ -118,11 +153,23 @@ NetworkPlan read_network_plan(std::string_view text, const std::string& file,
 std::string to_text(const NetworkPlan::Host& host) {
     return "[[host]]\nkey = " + toml_string(host.key) + "\n" +
            (host.name.empty() ? "" : "name = " + toml_string(host.name) + "\n") +
-           roles_line(host.roles);
+           list_line("roles", host.roles);
 }
 
 std::string to_text(const NetworkPlan::Acl& acl) {
-    return "[[acl]]\ntopic = " + toml_string(acl.topic) + "\n" + roles_line(acl.roles);
+    return "[[acl]]\ntopic = " + toml_string(acl.topic) + "\n" + list_line("roles", acl.roles);
+}
+
+std::string to_text(const NetworkPlan::Queue& queue) {
+    const auto line = [](const std::string& key, std::uint64_t number) {
+        return number == 0 ? "" : key + " = " + std::to_string(number) + "\n";
+    };
+    return "[[queue]]\nname = " + toml_string(queue.name) + "\n" +
+           list_line("topics", queue.topics) + line("max_jobs", queue.max_jobs) +
+           line("max_bytes", queue.max_bytes) + line("attempts", queue.attempts) +
+           line("expires_seconds", queue.expires_seconds) +
+           (queue.has_fixed_topics ? "fixed_topics = true\n" : "") +
+           (queue.is_paused ? "paused = true\n" : "");
 }
 
 }  // namespace hearsay::config

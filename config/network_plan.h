@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,9 +22,21 @@ struct NetworkPlan {
         std::vector<std::string> roles;
         unsigned line = 0;
     };
+    // A number that is 0 has its default.
+    struct Queue {
+        std::string name;
+        std::vector<std::string> topics;
+        std::uint64_t max_jobs = 0;
+        std::uint64_t max_bytes = 0;
+        std::uint64_t attempts = 0;
+        std::uint64_t expires_seconds = 0;
+        bool has_fixed_topics = false;
+        bool is_paused = false;
+    };
 
     std::vector<Host> hosts;
     std::vector<Acl> acls;
+    std::vector<Queue> queues = {};
 };
 
 // The plan is of no use if any problem was added.
@@ -32,5 +45,6 @@ NetworkPlan read_network_plan(std::string_view text, const std::string& file,
 // Each as one table of that file.
 std::string to_text(const NetworkPlan::Host& host);
 std::string to_text(const NetworkPlan::Acl& acl);
+std::string to_text(const NetworkPlan::Queue& queue);
 
 }  // namespace hearsay::config

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <memory>
 #include <system_error>
 #include <utility>
@@ -73,17 +74,56 @@ std::optional<struct stat> Directory::status_of(const std::string& name) const {
 }
 
 std::string Directory::start_of(const std::string& name, std::size_t size) const {
-    const auto status = status_of(name);
-    if (!status || !S_ISREG(status->st_mode)) return "";
+    const os::FileDescriptor file = open_file(name);
+    if (!file.is_open()) return "";
     const std::string path = path_of(name);
     std::string text(size, '\0');
-    const os::FileDescriptor file(
-        openat(fd_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    if (!file.is_open() && errno == ENOENT) return "";  // a running daemon has renamed its draft
-    const ssize_t count = file.is_open() ? read(file.get(), text.data(), size) : -1;
+    const ssize_t count = read(file.get(), text.data(), size);
     if (count < 0) throw_errno("cannot read ", path);
     text.resize(static_cast<std::size_t>(count));
     return text;
+}
+
+os::FileDescriptor Directory::open_file(const std::string& name) const {
+    const auto status = status_of(name);
+    if (!status || !S_ISREG(status->st_mode)) return os::FileDescriptor();
+    const std::string path = path_of(name);
+    os::FileDescriptor file(
+        openat(fd_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    // A running daemon may have renamed its draft.
+    if (!file.is_open() && errno != ENOENT) throw_errno("cannot read ", path);
+    return file;
+}
+
+os::FileDescriptor Directory::create_file(const std::string& name) const {
+    const std::string path = path_of(name);
+    os::FileDescriptor file(
+        openat(fd_.get(), name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    if (!file.is_open()) throw_errno("cannot create ", path);
+    give_to_owner(file.get());
+    return file;
+}
+
+Directory Directory::make_inside(const std::string& name) const {
+    if (auto existing = open_inside(name)) return std::move(*existing);
+    const std::string path = path_of(name);
+    if (mkdirat(fd_.get(), name.c_str(), 0700) != 0) throw_errno("cannot create ", path);
+    Directory made = open_inside(name).value();
+    give_to_owner(made.fd_.get());
+    sync();
+    return made;
+}
+
+void Directory::give_to_owner(int file) const {
+    const struct stat own = status_of(".").value();
+    if (geteuid() == 0 && own.st_uid != 0 && fchown(file, own.st_uid, own.st_gid) != 0)
+        throw_errno("cannot give a file to the owner of ", path_);
+}
+
+void Directory::move(const std::string& name, const Directory& to) const {
+    const std::string path = path_of(name);
+    if (renameat(fd_.get(), name.c_str(), to.fd_.get(), name.c_str()) != 0)
+        throw_errno("cannot move ", path);
 }
 
 bool Directory::try_lock() const {

@@ -28,6 +28,14 @@ public:
     std::optional<struct stat> status_of(const std::string& name) const;
     // The first bytes of a regular file; empty for anything else.
     std::string start_of(const std::string& name, std::size_t size) const;
+    // Not open: it does not exist, or is no regular file.
+    os::FileDescriptor open_file(const std::string& name) const;
+
+    // What these make is private to the owner of this directory. The directory may exist already.
+    os::FileDescriptor create_file(const std::string& name) const;
+    Directory make_inside(const std::string& name) const;
+    void give_to_owner(int file) const;
+    void move(const std::string& name, const Directory& to) const;
 
     // Takes flock(2) until this object ends. False: another process holds it.
     bool try_lock() const;

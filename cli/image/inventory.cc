@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "addons/files/local/line.h"
 #include "cli/image/queued_jobs.h"
 #include "cli/shared/visit.h"
+#include "config/load.h"
 
 namespace hearsay::client {
 namespace {
@@ -123,10 +125,11 @@ private:
             const bool is_keeper_key =
                 start.starts_with(kKeeperKeyMark) || start.starts_with(kRecoveryLineMark) ||
                 (name.starts_with("keeper-") && (is_ours || name.size() == kKeeperKeyNameSize));
-            const auto begins_it = [&](std::string_view mark) { return start.starts_with(mark); };
             const JobDatabases jobs =
                 name == kJobsFolder ? job_databases_in(directory) : JobDatabases();
-            const bool is_marked = is_keeper_key || std::ranges::any_of(kStateMarks, begins_it) ||
+            const bool is_marked = is_keeper_key || is_state_file(directory, name) ||
+                                   name == kUnpackedStateFolder ||
+                                   name.starts_with(kReplacedStateFolder) ||
                                    (!jobs.paths.empty() && !jobs.has_foreign_files);
             const bool is_seeds = name == "seeds" && is_marked && path == state_dir_;
             if (is_token_file(directory, name)) {
@@ -212,6 +215,32 @@ private:
 };
 
 }  // namespace
+
+bool is_state_file(const Directory& directory, const std::string& name) {
+    const std::string start = directory.start_of(name, kMarkSizeMax);
+    return std::ranges::any_of(kStateMarks,
+                               [&](std::string_view mark) { return start.starts_with(mark); });
+}
+
+config::Config config_of_stopped_daemon(const Globals& globals, const std::string& file,
+                                        const std::string& outcome) {
+    config::Loaded loaded = file.empty() ? config::load_files(Installation::current().config_file(),
+                                                              config::MainFile::optional)
+                                         : config::load_files(file);
+    for (const config::Problem& problem : loaded.problems) advise(config::to_text(problem) + "\n");
+    if (!loaded.is_good())
+        throw Stop{kExitRefused,
+                   outcome + "the configuration says where the state is, so fix it first"};
+    // Who names a socket means its daemon, whose state may be elsewhere.
+    const char* const variable = std::getenv("HEARSAY_SOCKET");
+    const std::string named =
+        globals.socket.empty() && variable != nullptr ? variable : globals.socket;
+    if (!named.empty() && named != loaded.config.api.socket)
+        throw Stop{kExitUsage, outcome + printable(named) +
+                                   " is not the socket of this configuration; give that daemon's "
+                                   "file with --config, or --user"};
+    return std::move(loaded.config);
+}
 
 Inventory take_inventory(const Installation& installation, const config::Config& config,
                          bool keeps_token) {

@@ -4,14 +4,11 @@
 #include "client/replies.h"
 
 namespace hearsay::client {
-namespace {
 
 std::optional<Directory> folder_in(const Directory& parent, const std::string& name) {
     const auto status = parent.status_of(name);
     return status && S_ISDIR(status->st_mode) ? parent.open_inside(name) : std::nullopt;
 }
-
-}  // namespace
 
 JobDatabases job_databases_in(const Directory& state) {
     JobDatabases found;
@@ -23,8 +20,8 @@ JobDatabases job_databases_in(const Directory& state) {
         for (const std::string& name : folder ? folder->names() : std::vector<std::string>()) {
             // SQLite's own files beside it have longer names.
             found.has_foreign_files |= name.find(".db") == name.npos;
-            if (name.ends_with(".db") ||
-                (name.find(".db.damaged") != name.npos && !name.ends_with("-wal")))
+            if (name.ends_with(".db") || (name.find(".db.damaged") != name.npos &&
+                                          !name.ends_with("-wal") && !name.ends_with("-mark")))
                 found.paths.push_back(folder->path_of(name));
         }
     }

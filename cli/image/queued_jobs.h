@@ -11,6 +11,9 @@ namespace hearsay::client {
 
 inline constexpr const char* kJobsFolder = "jobs";
 
+// nullopt: it does not exist, or is no directory.
+std::optional<Directory> folder_in(const Directory& parent, const std::string& name);
+
 struct JobDatabases {
     std::vector<std::string> paths;  // of each jobs/NETWORK/NAME.db, and of damaged ones
     bool has_foreign_files = false;

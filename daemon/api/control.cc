@@ -18,6 +18,7 @@
 #include "daemon/api/places.h"
 #include "daemon/api/queue_thread.h"
 #include "daemon/api/runs/runs_file.h"
+#include "daemon/api/state_transfer.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 
@@ -30,11 +31,11 @@ constexpr int kAcceptsPerTurn = 16;
 constexpr Duration kRatesInterval = Messaging::kHousekeepingInterval;
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
+// A stop usually waits for one round trip and one sync.
+constexpr Duration kHandoverInterval = std::chrono::milliseconds(5);
 
 // Of a socket that does not block: nothing is wrong, there is only nothing to do.
-bool would_block(int error) {
-    return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
-}
+bool would_block(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
 // One program at the local API: its socket, and the bytes between that and its conversation.
 struct Connection {
@@ -158,6 +159,7 @@ struct Control::Parts {
     void resume_soon();
     void resume_all();
     void leave_soon();
+    void stop_node_when_ready();
     void handle_room();
     void serve_letters_soon();
 
@@ -169,6 +171,7 @@ struct Control::Parts {
     Background spooler;  // not the same, or a slow disk would hold up sealing
     QueueThread queue_thread;
     ApiHub hub;
+    StateTransfer transfer{loop, node, hub.queues(), queue_thread};
     ApiPlaces places;
     std::unique_ptr<ControlSocket> socket;
     std::string warned;  // of, since the last connection was accepted
@@ -182,11 +185,13 @@ struct Control::Parts {
     RunsFile runs_file;
     MessagingFile readers_file;
     MessagingFile groups_file;
+    MessagingFile leases_file;
     MessagingFile queues_file;
     std::optional<Poll> listening;
     Timer file_timer;
     Timer rates_timer;
     Timer letters_timer;
+    Timer stop_timer;
     Timer retry_timer;  // for room that nobody told of, and for accepting again
     TurnEnd turn_end;
 };
@@ -210,6 +215,8 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, hub.feed(), config.node.state_dir, MessagingFile::kReaders, warn),
       groups_file(loop, hub.groups(), config.node.state_dir, MessagingFile::kGroups, warn),
+      leases_file(loop, hub.workers().leases(), config.node.state_dir, MessagingFile::kLeases,
+                  warn),
       queues_file(loop, hub.queues(), config.node.state_dir, MessagingFile::kQueues, warn),
       file_timer(loop, [this] { keep_file(); }),
       rates_timer(loop,
@@ -219,12 +226,14 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                       rates_timer.start_in(kRatesInterval);
                   }),
       letters_timer(loop, [this] { hub.serve_letters(); }),
+      stop_timer(loop, [this] { stop_node_when_ready(); }),
       retry_timer(loop,
                   [this] {
                       if (listening) listening->watch(true, false);
                       resume_all();
                   }),
       turn_end(loop, [this] { end_turn(); }) {
+    hub.transfer = &transfer;
     hub.workers().on_warning = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon
     for (const std::string& problem : hub.access().rights().problems())
@@ -259,7 +268,7 @@ void Control::Parts::keep_file() {
 
 std::string Control::Parts::disk_problem() const {
     for (std::string problem : {runs_file.problem(), readers_file.problem(), groups_file.problem(),
-                                queues_file.problem()})
+                                leases_file.problem(), queues_file.problem()})
         if (!problem.empty()) return problem;
     return "";
 }
@@ -335,6 +344,7 @@ void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer)
 void Control::Parts::end_turn() {
     readers_file.save_if_due();
     groups_file.save_if_due();
+    leases_file.save_if_due();
     queues_file.save_if_due();
     serve_letters_soon();
     hub.messaging().end_turn();
@@ -392,8 +402,12 @@ void Control::Parts::leave_soon() {
     loop.post([this, alive = std::weak_ptr(is_alive)] {
         if (alive.expired()) return;
         hub.messaging().leave();
-        node.stop();
+        stop_node_when_ready();
     });
+}
+
+void Control::Parts::stop_node_when_ready() {
+    hub.queues().has_handed_over() ? node.stop() : stop_timer.start_in(kHandoverInterval);
 }
 
 void Control::Parts::handle_room() {
@@ -440,11 +454,16 @@ void Control::take_no_more() {
     }
 }
 
+void Control::stop_node() {
+    if (parts_) parts_->stop_node_when_ready();
+}
+
 void Control::stop() {
     if (!parts_) return;
     parts_->hub.access().audit().end_interval();
     parts_->readers_file.save_now();
     parts_->groups_file.save_now();
+    parts_->leases_file.save_now();
     parts_->hub.queues().flush();
     parts_->queue_thread.finish();
     parts_->queues_file.save_now();

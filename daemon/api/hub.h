@@ -15,6 +15,8 @@
 
 namespace hearsay::host {
 
+class StateTransfer;
+
 // What the connections of the local API share. It hands them what the engine says, and knows no
 // more of each than its SubscriberConnection. No sockets: control.h has them.
 class ApiHub {
@@ -44,6 +46,9 @@ public:
     ApiHub(NodeCommands& target, Environment environment);
     ApiHub(const ApiHub&) = delete;
     ApiHub& operator=(const ApiHub&) = delete;
+
+    // Null where there is no state directory.
+    StateTransfer* transfer = nullptr;
 
     // What the engine says. Only queue.
     void handle_delivery(gossip::DeliveryRun run);
@@ -105,10 +110,10 @@ private:
     QueueOperations queue_operations_{target_, messaging_};
     Publishing publishing_{
         {target_, questions(), queues(), runs_, sealed_, environment_.now, environment_.run_aside}};
-    std::list<Client> clients_;  // connections, and their channels
+    std::list<Client> clients_;                          // connections, and their channels
     std::map<SubscriberConnection*, bool> with_events_;  // true: also sync_changed
-    std::map<uid_t, std::size_t> channels_;  // by user
-    std::map<uid_t, std::size_t> patterns_;  // likewise
+    std::map<uid_t, std::size_t> channels_;              // by user
+    std::map<uid_t, std::size_t> patterns_;              // likewise
     RecentTopics topics_;
     ApiRates rates_;
     std::uint64_t lagged_before_ = 0;  // of connections that have gone

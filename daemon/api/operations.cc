@@ -7,6 +7,7 @@
 #include "daemon/api/answers/selecting.h"
 #include "daemon/api/conversation.h"
 #include "daemon/api/lines/sync.h"
+#include "daemon/api/state_transfer.h"
 
 namespace hearsay::host {
 namespace {
@@ -72,6 +73,21 @@ Handler by_queues() {
 }
 
 template <auto Serve>
+Handler by_transfer() {
+    return handler<Serve>([](ApiChannel& from, const ApiRequest& request) {
+        if (!from.caller().is_service("")) {
+            from.caller().record_refusal(AuditEntry::of(request));
+            return from.output().reply_error(
+                request, {"forbidden", "only root and the daemon's user may back up or import"});
+        }
+        StateTransfer* const transfer = from.hub().transfer;
+        if (transfer == nullptr)
+            return from.output().reply_error(request, {"cannot_write_state", "it has no disk"});
+        (transfer->*Serve)(typed<Serve>(request), from.output());
+    });
+}
+
+template <auto Serve>
 Handler by_channels() {
     return handler<Serve>([](Conversation& from, const ApiRequest& request) {
         (from.channels().*Serve)(typed<Serve>(request));
@@ -84,6 +100,11 @@ bool is_worker(ApiChannel& from) {
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
 void subscribe(ApiChannel& from, const SubscribeRequest& request) {
+    if (!request.queue && !request.given_topics)
+        return from.output().reply_error(request, {"bad_request", R"(subscribe needs "topics")"});
+    if (!request.queue && request.has_lease_keys())
+        return from.output().reply_error(
+            request, {"bad_request", R"("resume", "grace" and "cut_off_wait" need a "queue")"});
     from.hub().workers().remove_if_drained(from.program());
     const bool works = request.group || request.queue;
     if (works ? !from.subscriber().patterns().empty() : is_worker(from))
@@ -210,11 +231,20 @@ ApiOperations api_operations() {
         // It asks for the right to the topic of each job.
         {"queue.jobs", inspect, by_queues<&QueueOperations::list_jobs>()},
         {"queue.create", manage, by_queues<&QueueOperations::create>()},
+        {"queue.set", manage, by_queues<&QueueOperations::set>()},
+        {"queue.pause", manage, by_queues<&QueueOperations::pause>()},
+        {"queue.resume", manage, by_queues<&QueueOperations::resume>()},
         {"queue.delete", manage, by_queues<&QueueOperations::remove>()},
         {"queue.retry", manage, by_queues<&QueueOperations::retry>()},
         {"queue.cancel", manage, by_queues<&QueueOperations::cancel>()},
         {"queue.purge", manage, by_queues<&QueueOperations::purge>()},
+        {"queue.release", keep, by_queues<&QueueOperations::release>(), "values"},
         {"queue.retire", administer, by_queues<&QueueOperations::retire>(), "values"},
+        // These four are for root and the daemon's user alone, which no configuration changes.
+        {"backup.begin", inspect, by_transfer<&StateTransfer::begin_backup>()},
+        {"backup.end", inspect, by_transfer<&StateTransfer::end_backup>()},
+        {"import.begin", inspect, by_transfer<&StateTransfer::begin_import>()},
+        {"import.page", inspect, by_transfer<&StateTransfer::import_page>()},
         {"events", inspect, by_channel<switch_events>()},
         {"channel.open", inspect, by_channels<&ApiChannels::open>()},
         {"channel.credit", inspect, by_channels<&ApiChannels::credit>()},

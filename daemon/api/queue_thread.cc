@@ -15,12 +15,26 @@ void QueueThread::finish() {
 }
 
 void QueueThread::run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) {
+    post([this, file = std::move(file), work = std::move(work)] { return files_.run(file, work); },
+         std::move(on_done));
+}
+
+void QueueThread::freeze(bool is_on, std::function<void(bool)> on_done) {
+    const auto task = [this, is_on] {
+        if (is_on) files_.freeze();
+        return Outcome{.is_saved = is_on || files_.thaw()};
+    };
+    post(task,
+         [on_done = std::move(on_done)](const Outcome& outcome) { on_done(outcome.is_saved); });
+}
+
+void QueueThread::post(Task task, std::function<void(const Outcome&)> on_done) {
     on_done_.push_back(std::move(on_done));
     if (!thread_) thread_ = start_thread([this] { serve(); });
     {
         const std::lock_guard lock(mutex_);
         if (thread_)
-            tasks_.push_back({std::move(file), std::move(work)});
+            tasks_.push_back(std::move(task));
         else
             outcomes_.push_back({.problem = "the system gives no thread for the database"});
     }
@@ -35,7 +49,7 @@ void QueueThread::serve() {
         Task task = std::move(tasks_.front());
         tasks_.pop_front();
         lock.unlock();
-        Outcome outcome = files_.run(task.file, std::exchange(task.work, nullptr));
+        Outcome outcome = std::exchange(task, nullptr)();
         lock.lock();
         outcomes_.push_back(std::move(outcome));
         wakeup_.signal();

@@ -20,15 +20,15 @@ public:
     QueueThread& operator=(const QueueThread&) = delete;
 
     void run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) override;
+    // See JobFiles::freeze(). After switching it off, `on_done` is told whether it has lasted.
+    void freeze(bool is_on, std::function<void(bool)> on_done);
     // For the end: waits until all work is on disk.
     void finish();
 
 private:
-    struct Task {
-        QueueFile file;
-        Work work;
-    };
+    using Task = std::function<Outcome()>;
 
+    void post(Task task, std::function<void(const Outcome&)> on_done);
     void serve();
     void report();
 

@@ -47,6 +47,17 @@ def durable_queues(old: Build, new: Build) -> str:
     return f"{JOBS} jobs of the release's publisher outlasted a stop of both hosts, and its subscriber got them too"
 
 
+def downgrade_and_upgrade(holder: FullHost, old: Build, new: Build, number: signal.Signals) -> None:
+    """Each version adds two jobs and cancels one, in what the other has left."""
+    for build in (old, new):
+        before = contents_of(holder.daemon)
+        holder.stop(number)
+        holder.build = build
+        assert contents_of(holder.start().daemon) == before
+        jobs = publish(holder.daemon, range(2), delay=3600)["messages"]
+        assert holder.call("queue.cancel", queue="work", messages=jobs[:1])["count"] == 1
+
+
 def queue_upgrade(old: Build, new: Build) -> str:
     """The publisher has gone, so the database has the only copy of each job."""
     if not old.has_queues:
@@ -60,7 +71,9 @@ def queue_upgrade(old: Build, new: Build) -> str:
             holder.build = new
             after = as_recorded(contents_of(holder.start().daemon), before)
             assert after == before, f"{before} has become {after}"
+            downgrade_and_upgrade(holder, old, new, number)
             require_work_goes_on(holder.daemon)
+            assert "damaged" not in holder.daemon.log
     return "after a stop and after a crash, this tree had the release's settings, jobs of every state, and used ids"
 
 

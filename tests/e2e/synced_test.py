@@ -87,7 +87,9 @@ OPERATIONS = [
 # On a worker's connection. What it says about a job is saved later, and promised to nobody.
 WORKER_OPERATIONS = ["extend", "release", "confirm"]
 QUEUE_OPERATIONS = ["queue.create", "queue.jobs", "queue.retry", "queue.cancel", "queue.purge", "queue.retire",
-                    "queue.delete"]
+                    "queue.set", "queue.pause", "queue.resume", "queue.release", "queue.delete"]
+# An import stores jobs as a publish does, and a backup promises nothing of the daemon's disk.
+QUEUE_OPERATIONS += ["import.begin", "import.page", "backup.begin", "backup.end"]
 # The loop may wait for the disk only while it has no neighbours.
 WITHOUT_NEIGHBOURS = {"network.leave", "network.open", "network.create", "network.join", "leave"}
 
@@ -194,8 +196,14 @@ class Synced(RunCase):
             for op, keys in (("retry", {"messages": [job]}), ("cancel", {"messages": [job]}), ("purge", {})):
                 with self.promise(disk, op, logs[0]):
                     self.assertEqual(api.call(f"queue.{op}", queue="work", **keys)["count"], 1)
+            for op, keys in (("set", {"attempts": 3}), ("pause", {}), ("resume", {})):
+                with self.promise(disk, op, "alpha/state/queues"):
+                    api.call(f"queue.{op}", queue="work", **keys)
             with self.promise(disk, "queue.retire", "alpha/state/values"):
                 api.call("queue.retire")
+            api.call("network.ban", member="beta")
+            with self.promise(disk, "queue.release", "alpha/state/values"):
+                api.call("queue.release", queue="work", member="beta")
             with self.promise(disk, "queue.delete", "alpha/state/queues"):
                 api.call("queue.delete", queue="work")
             self.assertFalse({a.process.pid, b.process.pid} & {thread for thread, _ in disk.read().syncs})

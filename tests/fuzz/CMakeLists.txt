@@ -5,6 +5,7 @@ target_link_libraries(fuzz_seeded PRIVATE hearsay_options)
 # CI runs them in ./dev test --asan. Inputs for about a second without sanitizers.
 # A number, not a time: every machine is to try the same ones.
 set(RUNS_acks 5000)
+set(RUNS_backup 3000)
 set(RUNS_chunks 1000)
 set(RUNS_config 5000)
 set(RUNS_delivery 500)
@@ -62,6 +63,7 @@ endforeach()
 target_link_libraries(services_fuzz PRIVATE hearsay_duties hearsay_services)
 target_link_libraries(names_fuzz PRIVATE hearsay_names ${LDNS_LDFLAGS})
 target_sources(names_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/addons/services/dns/answer.cc")
+target_sources(backup_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/cli/backup/archive.cc")
 target_sources(web_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/addons/web/host_header.cc")
 if(NOT HEARSAY_FUZZ)
   set_property(TEST fuzz_transfer APPEND PROPERTY LABELS clock)  # its connections have real timeouts

@@ -1,0 +1,42 @@
+#pragma once
+
+#include "api/reply.h"
+
+// The replies by which the command and the daemon make a backup or import jobs.
+namespace hearsay::api {
+
+// In the state directory: the copy of the database that is being imported.
+inline constexpr const char* kImportFile = "import.db";
+
+struct StatePlace {
+    std::string directory;
+    // Its inode, by which a command in another container sees that its directory is not this one.
+    std::string inode;
+    std::string network = {};  // for a backup: the content of the file with the token
+
+    static void fields(auto& field, auto& self) {
+        field.required("directory", self.directory);
+        field.required("inode", self.inode);
+        field.sparse("network", self.network);
+    }
+};
+
+struct ImportedJobs {
+    static constexpr const char* kOperation = "import.page";
+
+    std::uint64_t imported = 0;
+    std::uint64_t not_admitted = 0;  // those of them that are kept as failed for their publisher
+    std::uint64_t known = 0;         // they were there, done or cancelled
+    std::uint64_t unreadable = 0;
+    std::uint64_t left = 0;
+
+    static void fields(auto& field, auto& self) {
+        field.required("imported", self.imported);
+        field.required("not_admitted", self.not_admitted);
+        field.required("known", self.known);
+        field.required("unreadable", self.unreadable);
+        field.required("left", self.left);
+    }
+};
+
+}  // namespace hearsay::api

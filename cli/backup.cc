@@ -1,0 +1,62 @@
+// The options of `backup`, `restore` and `queue import`.
+#include <unistd.h>
+
+#include "base/installation.h"
+#include "cli/backup/transfer.h"
+#include "cli/shared/arguments.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+// `outcome` begins the message of a failure.
+TransferOptions& add_transfer(CLI::App& verb, Globals& globals, const char* file_help,
+                              void (*run)(const Globals&, const TransferOptions&),
+                              const char* outcome) {
+    auto options = std::make_shared<TransferOptions>();
+    verb.add_option("FILE", options->file, file_help)->required();
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals, run, outcome](const TransferOptions& chosen) {
+        if (chosen.file.empty()) throw CLI::ValidationError("FILE", "it is empty");
+        try {
+            run(globals, chosen);
+        } catch (const std::system_error& error) {
+            const bool needs_root = error.code() == std::errc::permission_denied &&
+                                    geteuid() != 0 && !Installation::current().is_of_user;
+            throw Stop{kExitRefused,
+                       outcome + printable(error.what()) + (needs_root ? "; use sudo" : "")};
+        } catch (const std::runtime_error& error) {
+            throw Stop{kExitRefused, outcome + printable(error.what())};
+        }
+    });
+    return *options;
+}
+
+}  // namespace
+
+void add_backup(CLI::App& app, Globals& globals) {
+    add_transfer(*app.add_subcommand("backup", "Save this host's keys, state and jobs to a file"),
+                 globals, "The file to write; - is standard output", back_up,
+                 "no backup was made: ");
+
+    CLI::App& restoring =
+        *app.add_subcommand("restore", "Replace the state of the stopped daemon by a backup");
+    TransferOptions& restored = add_transfer(restoring, globals, "The backup; - is standard input",
+                                             restore, "nothing was restored: ");
+    restoring.add_flag("--user", restored.is_of_user, "Restore this user's hearsayd --user");
+    restoring
+        .add_option("--config", restored.config_file,
+                    "The daemon's configuration file, if not the default")
+        ->type_name("FILE");
+
+    CLI::App& importing = *app.get_subcommand("queue")->add_subcommand(
+        "import", "Take the jobs of a backup, a damaged file or a former network");
+    TransferOptions& imported = add_transfer(importing, globals, "A backup, or a queue's database",
+                                             import_jobs, "cannot import: ");
+    importing
+        .add_option("--queue", imported.queue,
+                    "Only this queue of a backup; or the queue of a renamed database")
+        ->type_name("NAME");
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,154 @@
+// `restore`: replaces the state of a stopped daemon by that of a backup.
+#include <pwd.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+
+#include "cli/backup/archive.h"
+#include "cli/backup/transfer.h"
+#include "cli/image/inventory.h"
+#include "cli/image/queued_jobs.h"
+#include "config/text/hint.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr std::size_t kSmallStateMax = 4096;
+
+// The package makes the directory only at the first start.
+void make_state_directory(const std::string& path) {
+    std::filesystem::create_directories(path);
+    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
+    const passwd* const account = getpwnam("_hearsay");
+    if (geteuid() == 0 && account != nullptr && path == Installation().state_folder() &&
+        chown(path.c_str(), account->pw_uid, account->pw_gid) != 0)
+        throw std::system_error(errno, std::generic_category(), path);
+}
+
+Directory lock_state_directory(const std::string& path) {
+    Directory state = Directory::open(path + "/").value();
+    // A volume of Kubernetes belongs to root, whoever the daemon's user is.
+    const uid_t owner = state.status_of("identity").value_or(state.status_of(".").value()).st_uid;
+    if (geteuid() != 0 && owner != 0 && geteuid() != owner)
+        throw std::runtime_error("only root and the daemon's user may restore");
+    if (!state.try_lock())
+        throw std::runtime_error("hearsayd is still running; stop it, then run this again");
+    return state;
+}
+
+void unpack_backup(ArchiveReader& archive, const Directory& target) {
+    SlowProgress progress;
+    std::uint64_t copied = 0;
+    while (const auto name = archive.next()) {
+        const std::filesystem::path path(*name);
+        Directory folder = target.open_inside(".").value();
+        for (const auto& part : path.parent_path()) folder = folder.make_inside(part);
+        const os::FileDescriptor file = folder.create_file(path.filename());
+        archive.read([&](ByteView block) {
+            write_block(file.get(), block);
+            copied += block.size();
+            progress.tell("Read " + size_text(copied));
+        });
+        sync_file(file.get());
+        folder.sync();
+    }
+}
+
+// 0: there is none. The number follows the file's first line.
+std::uint64_t epoch_in(const Directory& folder) {
+    const std::string text = folder.start_of("epoch", kSmallStateMax);
+    return std::strtoull(text.c_str() + (text.find('\n') + 1), nullptr, 10);
+}
+
+// The epoch stays, so that it is not lost if this is interrupted. Returns where the rest is; empty:
+// there was nothing.
+std::string set_state_aside(const Directory& state, const Directory& unpacked) {
+    std::vector<std::string> names = state.names();
+    std::erase_if(names, [&](const std::string& name) {
+        return name == "epoch" ||
+               !(name == kJobsFolder || is_state_file(state, name) || unpacked.status_of(name));
+    });
+    if (names.empty()) return "";
+    std::string free_name = kReplacedStateFolder;
+    for (int number = 2; state.status_of(free_name); ++number)
+        free_name = kReplacedStateFolder + std::to_string(number);
+    const Directory aside = state.make_inside(free_name);
+    for (const std::string& name : names) state.move(name, aside);
+    aside.sync();
+    return aside.path();
+}
+
+// A token that network.file names belongs to the configuration, so only a missing one is written.
+void restore_named_token(const std::filesystem::path& path, const Directory& state) {
+    const std::string token = state.start_of("network", kSmallStateMax);
+    if (token.empty()) return;
+    if (std::filesystem::exists(path))
+        return advise("The token in " + printable(path.string()) +
+                      " stays. That of the backup is " + printable(state.path_of("network")) +
+                      ".\n");
+    std::filesystem::create_directories(path.parent_path());
+    const Directory folder = Directory::open(path.parent_path() / "").value();
+    const os::FileDescriptor file = folder.create_file(path.filename());
+    state.give_to_owner(file.get());
+    write_block(file.get(), bytes_of(token));
+    sync_file(file.get());
+    folder.sync();
+}
+
+// Returns where the former state is.
+std::string replace_state(const Directory& state, const config::Config& config) try {
+    const Directory unpacked = state.open_inside(kUnpackedStateFolder).value();
+    std::string aside = set_state_aside(state, unpacked);
+    for (const std::string& name : unpacked.names())
+        if (name != "epoch" || epoch_in(unpacked) > epoch_in(state)) unpacked.move(name, state);
+    state.sync();
+    if (!config.network.file.empty()) restore_named_token(config.network.file, state);
+    return aside;
+} catch (const std::system_error& error) {
+    throw Stop{kExitRefused, "the restore is incomplete: " + printable(error.what()) +
+                                 "; run it again before hearsay starts"};
+}
+
+}  // namespace
+
+void restore(const Globals& globals, const TransferOptions& options) {
+    // While no daemon runs, the command may have taken the user's installation for the system's.
+    if (options.is_of_user)
+        Installation::current() = Installation::of_user();
+    else if (std::filesystem::exists(Installation().state_folder()))
+        Installation::current() = {};
+    const config::Config config =
+        config_of_stopped_daemon(globals, options.config_file, "nothing was restored: ");
+    const os::FileDescriptor file = open_source(options.file);
+    ArchiveReader archive(file.get());
+    const bool is_new = !std::filesystem::exists(config.node.state_dir);
+    if (is_new) make_state_directory(config.node.state_dir);
+    const Directory state = lock_state_directory(config.node.state_dir);
+
+    std::vector<std::string> failures;
+    state.remove(kUnpackedStateFolder, failures);
+    if (!failures.empty()) throw std::runtime_error(failures.front());
+    try {
+        unpack_backup(archive, state.make_inside(kUnpackedStateFolder));
+    } catch (const std::runtime_error&) {
+        state.remove(kUnpackedStateFolder, failures);
+        if (is_new) rmdir(config.node.state_dir.c_str());
+        throw;
+    }
+    const std::string aside = replace_state(state, config);
+    state.remove(kUnpackedStateFolder, failures);
+    for (const std::string& failure : failures) warn_once(failure);
+
+    if (options.is_json)
+        return print_json({{"directory", config.node.state_dir},
+                           {"set_aside", aside.empty() ? Json() : Json(aside)}});
+    std::printf("Restored %s. You can start hearsay now.\n",
+                printable(config.node.state_dir).c_str());
+    if (!aside.empty())
+        std::printf("The former state is in %s; `%shearsay queue import` takes its jobs.\n",
+                    printable(aside).c_str(), config::hint::sudo().c_str());
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,229 @@
+#include "daemon/api/state_transfer.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "api/transfer.h"
+#include "crypto/network.h"
+#include "daemon/job_store/sqlite_repair.h"
+#include "daemon/state/state_file.h"
+
+namespace hearsay::host {
+namespace {
+
+constexpr Duration kSessionWatchPause = std::chrono::seconds(1);
+constexpr std::size_t kTokenSizeMax = 4096;
+
+// A reply that is sent in a later turn.
+struct LaterReply {
+    void send(const auto& fields) const {
+        std::string line;
+        ApiReply reply(line, id, true);
+        api::write_fields(reply.json(), fields);
+        reply.end();
+        later(line);
+    }
+    void finish(const std::optional<ApiError>& error) const {
+        std::string line;
+        error ? append_error(line, id, *error) : append_ok(line, id);
+        later(line);
+    }
+
+    std::string id;
+    Output::Later later;
+};
+
+api::StatePlace place_of_state(const config::Config& config) {
+    std::error_code ignored;
+    struct stat status {};
+    stat(config.node.state_dir.c_str(), &status);
+    return {std::filesystem::canonical(config.node.state_dir, ignored),
+            std::to_string(status.st_ino)};
+}
+
+}  // namespace
+
+// One page on its way: it is read on a thread, judged on the loop, and stored on another thread.
+struct StateTransfer::Step {
+    void read(const std::string& path);
+    void bar_publishers(const NodePort& node);
+    // False: the disk is full.
+    bool add_to(JobStore& store);
+
+    LaterReply reply;
+    std::string queue;
+    JobScanner::Options options;
+    std::weak_ptr<Session> session;
+    std::shared_ptr<JobScanner> source;
+    std::string problem{};
+    JobScanner::Page page{};
+    std::vector<std::uint64_t> barred{};  // jobs, for each batch
+    api::ImportedJobs counts{};
+};
+
+void StateTransfer::Step::read(const std::string& path) try {
+    if (!source) {
+        source = std::make_shared<JobScanner>(path, options);
+        const std::uint64_t had = source->progress().value_or(StoreProgress()).jobs;
+        if (!source->progress() && source->jobs_left() == 0)
+            problem = "it is not a backup or a queue's database, or nothing of it is left";
+        counts.unreadable = had - std::min(had, source->jobs_left());
+    }
+    page = source->read_page();
+    counts.unreadable += page.unreadable;
+    counts.left = source->jobs_left();
+    if (counts.left == 0) source.reset();
+} catch (const SqliteError& error) {
+    problem = error.what();
+}
+
+void StateTransfer::Step::bar_publishers(const NodePort& node) {
+    for (JobBatch& batch : page.batches) {
+        barred.push_back(0);
+        for (StoredJob& job : batch.jobs) {
+            if (node.allows(batch.publisher, job.topic)) continue;
+            ++barred.back();
+            ++job.state.version;
+            job.state.due_ms = kNever;
+            job.failure = {node.identity().id,
+                           "its publisher was not admitted for its topic when it was imported"};
+        }
+    }
+}
+
+bool StateTransfer::Step::add_to(JobStore& store) {
+    std::uint64_t jobs = store.status().counts.jobs();
+    for (std::size_t i = 0; i < page.batches.size(); ++i) {
+        if (store.add(page.batches[i]) == JobStore::Added::no_room) return false;
+        const std::uint64_t before = std::exchange(jobs, store.status().counts.jobs());
+        counts.imported += jobs - before;
+        counts.not_admitted += std::min(barred[i], jobs - before);
+    }
+    counts.known = page.jobs - counts.imported;
+    return true;
+}
+
+bool StateTransfer::begin_session(const TypedRequest& request, Output& output, bool is_backup) {
+    watch_session();
+    if (session_) {
+        output.reply_error(request, {"busy", "another backup or import is under way"});
+        return false;
+    }
+    output.caller().record(AuditEntry::of(request));
+    session_ = std::make_shared<Session>(Session{output.lifetime(), is_backup});
+    timer_.start_in(kSessionWatchPause);
+    return true;
+}
+
+bool StateTransfer::has_session(const TypedRequest& request, Output& output, bool is_backup) const {
+    if (session_ && session_->is_backup == is_backup &&
+        session_->connection.lock() == output.lifetime().lock())
+        return true;
+    output.reply_error(request, {"bad_request", "this connection has not begun that"});
+    return false;
+}
+
+void StateTransfer::watch_session() {
+    if (!session_) return;
+    if (!session_->connection.expired()) return timer_.start_in(kSessionWatchPause);
+    if (std::exchange(session_, nullptr)->is_backup) return disk_.freeze(false, [](bool) {});
+    for (const char* const suffix : {"", kLogSuffix}) unlink((import_file() + suffix).c_str());
+}
+
+std::string StateTransfer::import_file() const {
+    return node_.config().node.state_dir + '/' + api::kImportFile;
+}
+
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
+void StateTransfer::begin_backup(const TypedRequest& request, Output& output) {
+    if (!begin_session(request, output, true)) return;
+    const LaterReply reply{request.id, output.defer()};
+    api::StatePlace place = place_of_state(node_.config());
+    // The token may be elsewhere or behind a link, where root should not go on the daemon's word.
+    const std::string& named = node_.config().network.file;
+    const auto token =
+        read_file(named.empty() ? place.directory + "/network" : named, kTokenSizeMax);
+    if (const auto network = crypto::decode_token(token ? text_of(*token) : ""))
+        place.network = crypto::encode_token(*network) + '\n';
+    else if (!node_.identity().network.is_zero())
+        return reply.finish(ApiError{"cannot_write_state", "the network's token cannot be read"});
+    disk_.freeze(true, [reply, place](bool) { reply.send(place); });
+}
+
+void StateTransfer::end_backup(const TypedRequest& request, Output& output) {
+    if (!has_session(request, output, true)) return;
+    session_.reset();
+    disk_.freeze(false, [reply = LaterReply{request.id, output.defer()}](bool was_frozen) {
+        if (was_frozen) return reply.finish(std::nullopt);
+        reply.finish(ApiError{"cannot_write_state",
+                              "the disk has no room for what the queues write during a backup"});
+    });
+}
+
+void StateTransfer::begin_import(const TypedRequest& request, Output& output) {
+    if (begin_session(request, output, false))
+        LaterReply{request.id, output.defer()}.send(place_of_state(node_.config()));
+}
+
+void StateTransfer::import_page(const ImportRequest& request, Output& output) {
+    if (!has_session(request, output, false)) return;
+    const auto step = std::make_shared<Step>(Step{{request.id, output.defer()},
+                                                  request.queue,
+                                                  {node_.identity().network},
+                                                  session_,
+                                                  std::move(session_->source)});
+    for (const std::string& text : request.networks.value_or(api::Texts())) {
+        const auto id = crypto::from_base32(text);
+        if (!id || id->size() != crypto::NetworkId::kSize)
+            return step->reply.finish(ApiError{"bad_request", R"("networks" has ids in base32)"});
+        step->options.former_networks.push_back(crypto::NetworkId::from(*id));
+    }
+    const bool has_thread = reader_.run([this, step, path = import_file()]() -> Background::Finish {
+        step->read(path);
+        return [this, step] { store(step); };
+    });
+    if (!has_thread) step->reply.finish(ApiError{"busy", "the system gives no thread for it"});
+}
+
+std::optional<ApiError> StateTransfer::refuse(const Step& step) {
+    const NodeIdentity self = node_.identity();
+    if (!step.problem.empty()) return ApiError{"bad_request", step.problem};
+    if (self.network.is_zero() || self.network != step.options.network)
+        return error_of(refusals::kNoNetwork);
+    if (step.page.batches.empty()) return std::nullopt;
+    if (!queues_.exists(step.queue))
+        return ApiError{"no_such_queue", "there is no queue " + step.queue +
+                                             ": create it first with `hearsay queue create`"};
+    if (!node_.allows(self.id, GroupName{step.queue, true}.key()))
+        return ApiError{"no_role", "this host may not hold the queue " + step.queue};
+    if (const std::string hosts = step.page.has_former ? queues_.old_hosts() : ""; !hosts.empty())
+        return ApiError{"old_hosts",
+                        "0.4.0 cannot verify the jobs of a former network; first upgrade " + hosts};
+    return std::nullopt;
+}
+
+// The jobs were accepted once, so the queue's limits do not refuse them. A host that is no holder
+// hands them over like its own.
+void StateTransfer::store(const std::shared_ptr<Step>& step) {
+    const auto finish = [step](const std::optional<ApiError>& error) {
+        const std::shared_ptr<JobScanner> source = std::move(step->source);
+        if (error) return step->reply.finish(error);
+        if (const auto session = step->session.lock()) session->source = source;
+        step->reply.send(step->counts);
+    };
+    if (const auto error = refuse(*step); error || step->page.batches.empty()) return finish(error);
+    step->bar_publishers(node_);
+    QueueDatabase* const database = queues_.database_of(step->queue);
+    database->create();
+    database->query([step](JobStore& jobs) { return step->add_to(jobs); },
+                    [finish, database](std::optional<bool> is_stored) {
+                        if (is_stored.value_or(false)) return finish(std::nullopt);
+                        finish(ApiError{"cannot_write_state",
+                                        is_stored ? "the disk is full" : database->problem()});
+                    });
+}
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
+
+}  // namespace hearsay::host

@@ -1,0 +1,57 @@
+#pragma once
+
+#include "daemon/api/output/output.h"
+#include "daemon/api/queue_thread.h"
+#include "daemon/loop/background.h"
+#include "daemon/messaging/queues/queues.h"
+
+namespace hearsay::host {
+
+struct ImportRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    List networks = list("networks");
+};
+
+// The daemon's part in `hearsay backup` and `hearsay queue import`. The daemon is confined to its
+// state directory, so the command copies files out of it and into it. One connection at a time has
+// a session for that, which ends with the connection at the latest.
+class StateTransfer {
+public:
+    StateTransfer(Loop& loop, NodePort& node, DurableQueues& queues, QueueThread& disk)
+        : node_(node), queues_(queues), disk_(disk), reader_(loop), timer_(loop, [this] {
+              watch_session();
+          }) {}
+
+    // Between these two the databases can be copied: see JobFiles::freeze().
+    void begin_backup(const TypedRequest& request, Output& output);
+    void end_backup(const TypedRequest& request, Output& output);
+    void begin_import(const TypedRequest& request, Output& output);
+    // Takes the next page of the database that the command has put there.
+    void import_page(const ImportRequest& request, Output& output);
+
+private:
+    struct Session {
+        std::weak_ptr<void> connection;
+        bool is_backup = false;
+        // Of the database that is being imported. While a page is under way, that has it.
+        std::shared_ptr<JobScanner> source{};
+    };
+    struct Step;
+
+    // Both reply with an error if they return false.
+    bool begin_session(const TypedRequest& request, Output& output, bool is_backup);
+    bool has_session(const TypedRequest& request, Output& output, bool is_backup) const;
+    void watch_session();
+    std::string import_file() const;
+    std::optional<ApiError> refuse(const Step& step);
+    void store(const std::shared_ptr<Step>& step);
+
+    NodePort& node_;
+    DurableQueues& queues_;
+    QueueThread& disk_;
+    Background reader_;
+    Timer timer_;
+    std::shared_ptr<Session> session_;
+};
+
+}  // namespace hearsay::host
