@@ -36,6 +36,20 @@ SyncPage any_page(fuzz::Program& program) {
     return page;
 }
 
+// Messages with appended fields, cut off anywhere.
+void decode_other_kinds(fuzz::Program& program) {
+    const std::array<QueueMessage::Body, 4> bodies{
+        SyncAck{.is_stopping = true, .duplicates = {any_id(program)}}, JobCommand{.stops = true},
+        CommandResult{.leases = {{any_id(program), {}, "worker"}}}, JobRefused{program.number()}};
+    Bytes bytes = encode_queue_message({"work", 1, 0, bodies.at(program.below(bodies.size()))});
+    if (program.coin()) bytes[program.below(bytes.size())] = program.byte();
+    if (program.coin()) bytes.resize(program.below(bytes.size()));
+    if (const auto message = decode_queue_message(bytes)) {
+        const Bytes again = encode_queue_message(*message);
+        INSIST(encode_queue_message(decode_queue_message(again).value()) == again);
+    }
+}
+
 // What a verified batch yields.
 JobBatch any_batch(fuzz::Program& program) {
     const crypto::Uid uid = any_id(program).uid;
@@ -78,6 +92,8 @@ void run(fuzz::Program program) {
 }  // namespace hearsay::host
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    hearsay::fuzz::Program program({data, size});
+    hearsay::host::decode_other_kinds(program);
     hearsay::host::run(hearsay::fuzz::Program({data, size}));
     return 0;
 }

@@ -1,13 +1,12 @@
 #include "daemon/messaging/queues/queues.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "api/json/reader.h"
 #include "base/deadline.h"
 #include "config/text/suggest.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/messaging/queues/access_changes.h"
+#include "daemon/messaging/queues/saved_queues.h"
 
 namespace hearsay::host {
 
@@ -352,52 +351,29 @@ std::optional<Instant> DurableQueues::save_due() const {
     return is_due ? std::optional(Instant{}) : std::nullopt;
 }
 
-// has_stopped u8 | doubt_until_ms u64
-// | (network[32] | name_size u8 | name | size u32 | record as JSON)...
-// If this host was the last holder of a queue to stop, the JSON has that time as "last".
 Bytes DurableQueues::begin_saving() {
-    Bytes content{static_cast<std::uint8_t>(has_stopped_ ? 1 : 0)};
-    ByteWriter writer(content);
-    writer.u64(services_.doubt_until.ms);
-    const auto write = [&](const crypto::NetworkId& network, const std::string& name,
-                           const api::QueueRecord& record, bool is_last) {
-        std::string text = api::to_json(record);
-        if (is_last) text.insert(text.size() - 1, R"(,"last":)" + std::to_string(now().wall.ms));
-        writer.bytes(network.view());
-        writer.u8(static_cast<std::uint8_t>(name.size()));
-        writer.bytes(bytes_of(name));
-        writer.u32(static_cast<std::uint32_t>(text.size()));
-        writer.bytes(bytes_of(text));
-    };
-    for (const auto& [name, entry] : entries_)
-        write(network_, name, entry.record,
-              has_stopped_ && entry.queue && entry.queue->is_last_holder());
+    SavedQueues saved{has_stopped_, services_.doubt_until};
+    for (const auto& [name, entry] : entries_) {
+        const bool is_last = has_stopped_ && entry.queue && entry.queue->is_last_holder();
+        saved.queues.push_back({network_, name, entry.record, is_last ? now().wall : WallTime{}});
+    }
     for (const auto& [network, records] : other_networks_)
-        for (const auto& [name, record] : records) write(network, name, record, false);
+        for (const auto& [name, record] : records) saved.queues.push_back({network, name, record});
     is_unsaved_ = false;
     confirmations().begin_saving();
-    return content;
+    return encode_saved_queues(saved);
 }
 
 bool DurableQueues::decode(ByteView content) {
-    ByteReader reader(content);
-    const bool has_stopped = reader.u8() != 0;
-    services_.doubt_until.ms = reader.u64();
-    if (!reader.ok()) return false;
-    if (!has_stopped) note_loss();
-    std::map<std::string, WallTime> last_stops;
-    while (!reader.at_end()) {
-        const auto network = reader.fixed<crypto::NetworkId>();
-        const std::string name(text_of(reader.bytes(reader.u8())));
-        api::QueueRecord& record = other_networks_[network][name];
-        const std::string_view text = text_of(reader.bytes(reader.u32()));
-        const std::string_view last = json_member(text, "last");
-        std::from_chars(last.data(), last.data() + last.size(), last_stops[name].ms);
-        if (NamedReaders::is_valid_name(name) && api::read_fields(text, record).empty()) continue;
-        other_networks_.clear();
+    const auto saved = decode_saved_queues(content);
+    if (!saved ||
+        !std::ranges::all_of(saved->queues, NamedReaders::is_valid_name, &SavedQueues::Queue::name))
         return false;
-    }
-    services_.seems_stopped = has_stopped;
+    services_.doubt_until = saved->doubt_until;
+    if (!saved->has_stopped) note_loss();
+    for (const SavedQueues::Queue& queue : saved->queues)
+        other_networks_[queue.network][queue.name] = queue.record;
+    services_.seems_stopped = saved->has_stopped;
     // A full disk must not stop the work that would make room on it.
     confirmations().add([this](const std::string& /*problem*/) {
         services_.seems_stopped = false;
@@ -405,7 +381,9 @@ bool DurableQueues::decode(ByteView content) {
     });
     // A publisher may come before the first turn.
     follow_network();
-    for (LocalQueue* const queue : all()) queue->boot(last_stops[queue->name()]);
+    for (const SavedQueues::Queue& queue : saved->queues)
+        if (queue.network == network_ && exists(queue.name))
+            entries_.at(queue.name).queue->boot(queue.last_stop);
     return true;
 }
 

@@ -22,28 +22,26 @@ public:
     explicit QueueStory(std::uint64_t seed)
         : seed_(seed),
           random_(plan_random("queues", seed)),
-          hosts_(ethernet(3 + random_.below(4), seed)) {}
+          // Consecutive seeds begin with different episodes, so that a few of them have all.
+          episodes_{episode(seed), episode(random_.next())},
+          hosts_(options()) {}
+
+    static constexpr std::size_t kEpisodeCount = 21;
 
     void tell() {
-        static constexpr std::array kEpisodes{
-            &QueueStory::only_work,    &QueueStory::restart_in_turn, &QueueStory::restart_all,
-            &QueueStory::crash_host,   &QueueStory::cut_wires,       &QueueStory::disturb_wires,
-            &QueueStory::pause_host,   &QueueStory::break_worker,    &QueueStory::stop_workers,
-            &QueueStory::set_clock,    &QueueStory::fill_disk,       &QueueStory::break_disk,
-            &QueueStory::damage_disk,  &QueueStory::replace_hosts,   &QueueStory::retire_host,
-            &QueueStory::poison_worker};
         hosts_.on_start = [this](std::size_t job) { check_start(job); };
+        for (const std::size_t host : network_.running())
+            if (has(&QueueStory::flip_bit)) hosts_.disk(host).use_files();
         for (const std::size_t host : network_.running())
             hosts_.disk(host).sync_time = random_.between(100us, one_in(4) ? 80ms : 5ms);
         if (one_in(2)) hosts_.create(any_host());
         for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) add_worker(any_host());
         network_.run_for(2s);
-        // Consecutive seeds begin with different episodes, so that a few of them have all.
-        const std::array kinds{seed_ % kEpisodes.size(), random_.below(kEpisodes.size())};
-        for (std::size_t turn = 0; turn < (kinds[0] == 0 ? 1 : 4); ++turn) {
+        for (std::size_t turn = 0; turn < (episodes_[0] == &QueueStory::only_work ? 1 : 4);
+             ++turn) {
             work_for(random_.between(200ms, 2s));
-            has_had_faults_ |= kinds[turn % 2] != 0;
-            (this->*kEpisodes.at(kinds[turn % 2]))();
+            has_had_faults_ |= episodes_[turn % 2] != &QueueStory::only_work;
+            (this->*episodes_[turn % 2])();
             if (one_in(2)) settle();
         }
         finish_work();
@@ -56,6 +54,35 @@ public:
 private:
     using Habit = QueueHosts::Habit;
     using Job = QueueHosts::Job;
+    using Episode = void (QueueStory::*)();
+
+    static Episode episode(std::uint64_t number) {
+        static constexpr std::array<Episode, kEpisodeCount> kEpisodes{
+            &QueueStory::only_work,          &QueueStory::restart_in_turn,
+            &QueueStory::restart_all,        &QueueStory::crash_host,
+            &QueueStory::cut_wires,          &QueueStory::disturb_wires,
+            &QueueStory::pause_host,         &QueueStory::break_worker,
+            &QueueStory::stop_workers,       &QueueStory::set_clock,
+            &QueueStory::fill_disk,          &QueueStory::break_disk,
+            &QueueStory::damage_disk,        &QueueStory::replace_hosts,
+            &QueueStory::retire_host,        &QueueStory::poison_worker,
+            &QueueStory::shut_down_for_good, &QueueStory::change_access,
+            &QueueStory::hang_disk,          &QueueStory::flip_bit,
+            &QueueStory::change_settings};
+        return kEpisodes.at(number % kEpisodeCount);
+    }
+    bool has(Episode one) const { return std::ranges::count(episodes_, one) > 0; }
+    // Any host may be the last one left to decide, and no story has more than 64.
+    Options options() {
+        Options made = ethernet(3 + random_.below(4), seed_);
+        for (std::size_t host = 0; host < 64 && has(&QueueStory::change_access); ++host)
+            made.keepers.insert(host);
+        return made;
+    }
+    std::size_t add_host() {
+        if (has(&QueueStory::flip_bit)) hosts_.disk(network_.size()).use_files();
+        return network_.add_node(network_.running());
+    }
 
     bool one_in(std::uint64_t count) { return random_.below(count) == 0; }
     std::size_t any_of(const std::vector<std::size_t>& hosts) {
@@ -91,6 +118,12 @@ private:
         trace("a worker starts on host " + std::to_string(host));
         hosts_.add_worker({host, one_in(2) ? 1U : 32U, random_.between(1ms, 20ms), attempts_});
     }
+    void stop_all_workers() {
+        for (QueueHosts::Worker& worker : hosts_.workers) {
+            worker.is_stopped = true;
+            hosts_.wake(worker.host);
+        }
+    }
     void publish_some(std::size_t host) {
         for (std::uint64_t left = 1 + random_.below(one_in(2) ? 2 : 12); left > 0; --left) {
             Job job{one_in(50) ? random_.below(100'000) : 0};
@@ -122,7 +155,7 @@ private:
         for (const std::size_t host : network_.running()) {
             trace("host " + std::to_string(host) + " restarts");
             publish_some(host);
-            network_.stop_and_wait(host);
+            hosts_.stop_and_wait(host);
             work_for(random_.between(0s, 1s));
             network_.restart(host);
             work_for(random_.between(0s, 2s));
@@ -134,7 +167,9 @@ private:
         trace(stop == Stop::clean ? "all hosts stop" : "the power fails");
         publish_some(any_host());
         network_.run_for(random_.between(0ms, 20ms));
-        for (const std::size_t host : all) network_.kill(host, stop);
+        for (const std::size_t host : all)
+            stop == Stop::clean ? hosts_.stop(host) : network_.kill(host, stop);
+        network_.run_until([&] { return network_.running_count() == 0; }, 10s);
         network_.run_for(random_.between(3s, 2min));
         for (const std::size_t host : all) network_.restart(host);
     }
@@ -186,10 +221,7 @@ private:
     }
     void stop_workers() {
         trace("the workers move");
-        for (QueueHosts::Worker& worker : hosts_.workers) {
-            worker.is_stopped = true;
-            hosts_.wake(worker.host);
-        }
+        stop_all_workers();
         work_for(random_.between(1s, 10s));
         network_.run_for(random_.between(0s, 2min));
         add_worker(any_host());
@@ -219,6 +251,12 @@ private:
         work_for(random_.between(1s, 15s));
         hosts_.disk(host).is_broken = false;
     }
+    void hang_disk() {
+        const std::size_t host = pick("has a disk that hangs");
+        hosts_.disk(host).is_hanging = true;
+        work_for(random_.between(1s, 30s));
+        hosts_.disk(host).is_hanging = false;
+    }
     // Only one disk is lost at a time, and with it only jobs whose publishers were warned.
     void prepare_loss_of_disk() {
         settle();
@@ -236,12 +274,66 @@ private:
         work_for(3s);
         settle();
     }
+    void flip_bit() {
+        stop_all_workers();
+        work_for(2s);
+        prepare_loss_of_disk();
+        hosts_.disk(pick("has a flipped bit")).flip_bit(random_.next());
+        excuse_only_copies();
+        add_worker(any_host());
+        work_for(3s);
+        settle();
+    }
+    // With a backlog, in any order, and from all at once to minutes apart. Nothing is excused.
+    void shut_down_for_good() {
+        stop_all_workers();
+        std::vector<std::size_t> old = network_.running();
+        const std::vector<std::size_t> added{add_host(), add_host(), add_host()};
+        work_for(3s);
+        settle();
+        const std::array<Duration, 3> gaps{20ms, 3s, 2min};
+        for (const Duration gap_max = gaps.at(random_.below(3)); !old.empty();) {
+            const std::size_t host = any_of(old);
+            trace("host " + std::to_string(host) + " shuts down for good");
+            publish_some(any_of(old));
+            network_.run_for(random_.between(0ms, 20ms));
+            hosts_.stop(host);
+            std::erase(old, host);
+            network_.run_for(random_.between(0ms, gap_max));
+        }
+        network_.run_for(10s);
+        add_worker(any_of(added));
+        work_for(2s);
+        network_.run_for(host::HolderChoice::kReplaceAfter);
+    }
+    void change_access() {
+        settle();
+        const std::size_t keeper = pick("restricts the queue");
+        const std::string key = host::GroupName{QueueHosts::kQueue, true}.key();
+        const std::string role = "role" + std::to_string(hosts_.jobs.size());
+        for (const std::size_t host : network_.running())
+            if (one_in(2))
+                REQUIRE(!network_.decide(keeper, gossip::SetRole{network_.node(host).id, role}));
+        REQUIRE(!network_.decide(keeper, gossip::LimitTopics{key, {role}}));
+        work_for(random_.between(1s, 15s));
+        trace("the restriction ends");
+        REQUIRE(!network_.decide(keeper, gossip::LimitTopics{key, {}}));
+    }
+    void change_settings() {
+        settle();
+        const std::size_t host = pick("pauses and narrows the queue");
+        for (const bool is_paused : {true, false}) {
+            publish_some(any_host());
+            REQUIRE(!hosts_.queues(host).set_paused(QueueHosts::kQueue, is_paused));
+            hosts_.create(host, {.name = QueueHosts::kQueue,
+                                 .topics = {is_paused ? "jobs/1*" : "jobs/*"},
+                                 .replaces_topics = true});
+            work_for(random_.between(1s, 5s));
+        }
+    }
     // With a backlog. In the end none of the first holders is left.
     void replace_hosts() {
-        for (QueueHosts::Worker& worker : hosts_.workers) {
-            worker.is_stopped = true;
-            hosts_.wake(worker.host);
-        }
+        stop_all_workers();
         for (const std::size_t host : hosts_.holders(any_host())) {
             if (!network_.is_running(host)) continue;
             prepare_loss_of_disk();
@@ -250,7 +342,7 @@ private:
             network_.run_for(random_.between(0ms, 20ms));
             network_.kill(host);
             excuse_only_copies();
-            network_.add_node(network_.running());
+            add_host();
             work_for(5s);
             network_.run_for(host::HolderChoice::kReplaceAfter + 30s);
         }
@@ -259,7 +351,7 @@ private:
     void retire_host() {
         settle();
         const std::size_t host = pick("retires");
-        network_.add_node(network_.running());
+        add_host();
         work_for(3s);
         const auto has_handed_over = [&] {
             std::uint64_t left = 0;
@@ -268,7 +360,7 @@ private:
             return !is_refused && left == 0;
         };
         if (!network_.run_until(has_handed_over, 60s)) object("copies", "a host cannot retire");
-        network_.stop_and_wait(host);
+        hosts_.stop_and_wait(host);
         add_worker(any_host());
     }
 
@@ -309,7 +401,12 @@ private:
         std::set<std::string> covered_keys;
         std::set<gossip::MessageId> failed;
         for (const host::ListedJob& job : listed->jobs)
-            if (job.phase == host::JobPhase::failed) failed.insert(job.id);
+            if (job.phase == host::JobPhase::failed)
+                failed.insert(job.id);
+            else
+                trace("a job is still open after " + std::to_string(job.state.attempts) +
+                      " attempts, with the flags " + std::to_string(job.state.flags()) +
+                      ", due at " + std::to_string(job.state.due_ms));
         const auto is_covered = [&](const Job& job) {
             return job.confirmed || (job.id && failed.contains(*job.id));
         };
@@ -351,6 +448,7 @@ private:
 
     std::uint64_t seed_;
     crypto::Random random_;
+    std::array<Episode, 2> episodes_;
     QueueHosts hosts_;
     Network& network_ = hosts_.network();
     std::uint64_t attempts_ = one_in(2) ? 3 : 8;
@@ -363,7 +461,8 @@ private:
 };
 
 TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", "[sim][story]") {
-    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    const std::uint64_t count =
+        number_from_environment("HEARSAY_SIM_SEEDS", QueueStory::kEpisodeCount);
     ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         QueueStory story(seed);
@@ -373,7 +472,7 @@ TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", 
                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         exemptions += story.exemptions;
     }
-    check_shares(exemptions, count >= 16);
+    check_shares(exemptions, count >= QueueStory::kEpisodeCount);
 }
 
 }  // namespace

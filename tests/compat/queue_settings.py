@@ -1,0 +1,69 @@
+"""A queue whose holders are upgraded one by one, while it is set and paused."""
+import tempfile
+
+from durable_queues import JOBS, take_jobs
+from full_host import FullHost, network
+from release import Build
+from support.jobs import count_on, publish, queue_on
+from support.waiting import eventually
+
+
+def upgrade(host: FullHost, build: Build, waiting: int) -> None:
+    host.stop()
+    host.build = build
+    host.start()
+    eventually(lambda: queue_on(host).get("copies") == 3 and count_on(host, "waiting") == waiting, "three copies")
+
+
+def require_refusal(host: FullHost, cause: str, *words: str) -> None:
+    result = host.command(*words)
+    assert result.returncode == 1 and cause in result.stderr, result
+
+
+def settings_during_upgrade(old: Build, new: Build) -> None:
+    with tempfile.TemporaryDirectory() as place, network(place, first=old, second=old, third=old) as hosts:
+        first, second, third = hosts
+        first.call("queue.create", queue="work", topics=["jobs/*", "extra"])
+        eventually(lambda: len(queue_on(second).get("holders", [])) == 3, "the holders")
+        assert second.command("publish", "jobs/a", "0", "--queue", "work", build=new).returncode != 0
+        publish(second.daemon, range(JOBS))
+        upgrade(first, new, JOBS)
+        require_refusal(first, "third", "queue", "set", "work", "jobs/*")
+        first.run("queue", "set", "work", "jobs/*", "extra", "--attempts", "3", "--max-jobs", "1000")
+        with third.daemon.api() as worker:
+            worker.call("subscribe", topics=["wider"], queue="work")
+            eventually(lambda: queue_on(first)["workers"] == 1, "the old worker")
+            require_refusal(first, "third", "queue", "pause", "work")
+        eventually(lambda: queue_on(third)["max_jobs"] == 1000, "the old host to take the limit")
+        assert publish(first.daemon, range(JOBS, 2 * JOBS), to_queue="work")["copies"] == 2
+        upgrade(second, new, 2 * JOBS)
+        third.stop()
+        require_refusal(first, "third", "queue", "set", "work", "jobs/*")
+        upgrade(third.start(), new, 2 * JOBS)
+        wanted = {"topics": ["extra", "jobs/*"], "attempts": 3, "max_jobs": 1000, "paused": True}
+        eventually(lambda: all(wanted.items() <= queue_on(host).items() for host in hosts), "the settings")
+        with third.daemon.api() as worker:
+            worker.call("subscribe", queue="work")
+            assert worker.is_silent(0.5)
+        first.run("queue", "set", "work", "jobs/*")
+        second.run("queue", "resume", "work")
+        take_jobs(third, range(2 * JOBS))
+
+
+def handover_to_release(old: Build, new: Build) -> None:
+    with tempfile.TemporaryDirectory() as place, network(place, a=new, b=new, c=new, heir=old) as (*holders, heir):
+        holders[0].call("queue.create", queue="work", topics=["jobs/*"], holders=["a", "b", "c"])
+        holders[0].call("queue.create", queue="work", holders=[])
+        publish(holders[0].daemon, range(JOBS))
+        eventually(lambda: all(queue_on(host).get("copies") == 3 for host in holders), "three copies")
+        for host in holders:
+            host.stop()
+        take_jobs(heir, range(JOBS))
+
+
+def upgraded_queue(old: Build, new: Build) -> str:
+    if not old.has_queues:
+        return "nothing to show: the release has no durable queues"
+    settings_during_upgrade(old, new)
+    handover_to_release(old, new)
+    return "no job, setting or pause was lost while the holders were upgraded, and the release took a handover"
