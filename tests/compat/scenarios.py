@@ -21,12 +21,15 @@ from kept_messages import kept_messages
 from lasting import lasting_network, upgraded_two_lans
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
+from leases import parked_jobs
 from loaded_upgrade import loaded_upgrade
 from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
 from planned_network import planned_network
+from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
+from queue_settings import upgraded_queue
 from release import GOLDEN, Build
 from routed_topics import routed_topics
 from run_command import run_command
@@ -148,4 +151,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
-             loaded_upgrade]
+             loaded_upgrade, parked_jobs, python_workers, upgraded_queue]
