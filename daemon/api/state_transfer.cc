@@ -16,6 +16,16 @@ namespace {
 constexpr Duration kSessionWatchPause = std::chrono::seconds(1);
 constexpr std::size_t kTokenSizeMax = 4096;
 
+api::StatePlace place_of_state(const config::Config& config) {
+    std::error_code ignored;
+    struct stat status {};
+    stat(config.node.state_dir.c_str(), &status);
+    return {std::filesystem::canonical(config.node.state_dir, ignored),
+            std::to_string(status.st_ino)};
+}
+
+}  // namespace
+
 // A reply that is sent in a later turn.
 struct LaterReply {
     void send(const auto& fields) const {
@@ -34,16 +44,6 @@ struct LaterReply {
     std::string id;
     Output::Later later;
 };
-
-api::StatePlace place_of_state(const config::Config& config) {
-    std::error_code ignored;
-    struct stat status {};
-    stat(config.node.state_dir.c_str(), &status);
-    return {std::filesystem::canonical(config.node.state_dir, ignored),
-            std::to_string(status.st_ino)};
-}
-
-}  // namespace
 
 // One page on its way: it is read on a thread, judged on the loop, and stored on another thread.
 struct StateTransfer::Step {

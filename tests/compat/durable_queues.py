@@ -49,6 +49,7 @@ def durable_queues(old: Build, new: Build) -> str:
 
 def downgrade_and_upgrade(holder: FullHost, old: Build, new: Build, number: signal.Signals) -> None:
     """Each version adds two jobs and cancels one, in what the other has left."""
+    left = []
     for build in (old, new):
         before = contents_of(holder.daemon)
         holder.stop(number)
@@ -56,6 +57,8 @@ def downgrade_and_upgrade(holder: FullHost, old: Build, new: Build, number: sign
         assert contents_of(holder.start().daemon) == before
         jobs = publish(holder.daemon, range(2), delay=3600)["messages"]
         assert holder.call("queue.cancel", queue="work", messages=jobs[:1])["count"] == 1
+        left.append(jobs[1])
+    assert holder.call("queue.cancel", queue="work", messages=left)["count"] == 2
 
 
 def queue_upgrade(old: Build, new: Build) -> str:
