@@ -5,65 +5,24 @@ import contextlib
 import datetime
 import itertools
 import os
-import pathlib
 import signal
 import socket
-import subprocess
-import tempfile
 import threading
 import time
 import unittest
 import unittest.mock
 
 from support import machine
-from support.documents import ROOT, printed
-from support.harness import HEARSAYD
+from support.celery_case import WAIT, Case, kill
+from support.documents import printed
 from support.python_client import hearsay
-from support.waiting import PATIENCE, SLACK, eventually
+from support.waiting import eventually
 
 with contextlib.suppress(ImportError):  # main() then skips the cases
     import celery
     import kombu
 
     from support.celery_app import WORKER
-
-os.environ["HEARSAYD"] = HEARSAYD
-import hearsay.testing as testing
-
-WAIT = PATIENCE * SLACK
-
-
-def kill(worker):
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(worker.pid, signal.SIGKILL)
-    worker.wait()
-
-
-class Case(unittest.TestCase):
-    def begin(self, hosts):
-        self.hosts = self.enterContext(testing.Network(hosts)).hosts
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.client = self.enterContext(hearsay.Client(self.hosts[0].path))
-        self.url = f"hearsay://{self.hosts[0].path}"
-        self.app = self.enterContext(celery.Celery(broker=self.url, backend="rpc://"))
-        (self.folder / "notes").touch()
-
-    def start_worker(self, host, name, command=None):
-        command = [*(command or WORKER), "--hostname", f"{name}@test", "--include", "libraries.celery_tasks"]
-        worker = subprocess.Popen(command, start_new_session=True, cwd=self.folder, env={
-            **os.environ, "HEARSAY_SOCKET": host.path, "NOTES": str(self.folder / "notes"), "C_FORCE_ROOT": "1",
-            "PYTHONPATH": f"{ROOT}/client/python:{ROOT}/tests"})
-        self.addCleanup(kill, worker)
-        return worker
-
-    def await_workers(self, count):
-        eventually(lambda: [queue["workers"] for queue in self.client.queues()] == [count], f"{count} workers")
-
-    def await_empty_queue(self, seconds=PATIENCE):
-        eventually(lambda: not self.client.queue_jobs("celery"), "all tasks to be acknowledged", seconds)
-
-    def notes(self):
-        return (self.folder / "notes").read_text().splitlines()
 
 
 class Features(Case):
@@ -146,7 +105,8 @@ class Features(Case):
             for durable in (False, True):
                 self.assertEqual(received(key, durable, expected), expected, (kind, key, durable))
         eventually(lambda: not self.client.status()["api"]["subscribers"], "the subscriptions to end with their queues")
-        self.assertRaises(NotImplementedError, received, "a.*", True)
+        exchange = kombu.Exchange("headers", "headers")
+        self.assertRaises(NotImplementedError, received, "a", True)
         self.app.send_task("add", (1, 1))
         self.client.delete_queue("celery")
         with self.assertRaises(kombu.exceptions.OperationalError):
@@ -217,6 +177,40 @@ class Features(Case):
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 5)
 
 
+class Leases(Case):
+    def send(self, word):
+        return self.app.send_task("wait_late", (word, str(self.folder / "go")))
+
+    def test_running_and_prefetched_tasks_outlive_restarts_of_the_daemon(self):
+        self.begin(1)
+        for number in range(6):
+            self.send(number)
+        self.start_worker(self.hosts[0], "one")
+        eventually(lambda: len(self.notes()) == 2, "two tasks to run")
+        self.hosts[0].stop()
+        self.hosts[0].start()
+        self.await_workers(1)
+        self.hosts[0].stop()
+        time.sleep(0.5)
+        (self.folder / "go").touch()
+        time.sleep(0.5)
+        self.assertEqual(len(self.notes()), 2, "another worker might have the prefetched ones")
+        self.hosts[0].start()
+        self.await_empty_queue()
+        self.assertEqual(sorted(self.notes()), list("012345"))
+
+    def test_cancel_with_stop_ends_running_and_prefetched_tasks(self):
+        self.begin(1)
+        results = [self.send(number) for number in range(3)]
+        self.start_worker(self.hosts[0], "one")
+        eventually(lambda: len(self.notes()) == 2, "two tasks to run")
+        for job in reversed(self.client.queue_jobs("celery")):
+            self.client.cancel_jobs("celery", job["id"], stop=True)
+        for result in results:
+            self.assertRaises(celery.exceptions.TaskRevokedError, result.get, WAIT)
+        self.assertEqual((self.app.send_task("add", (1, 2)).get(WAIT), len(self.notes())), (3, 2))
+
+
 class Kombu(Case):
     def setUp(self):
         self.begin(1)
@@ -246,6 +240,64 @@ class Kombu(Case):
         queue.put("")
         queue.get(timeout=WAIT).requeue()
         self.assertTrue(queue.get(timeout=WAIT).delivery_info["redelivered"])
+
+    def test_a_message_that_a_closed_consumer_had_is_redelivered(self):
+        with kombu.Connection(self.url) as connection:
+            queue = connection.SimpleQueue("q")
+            queue.put("")
+            queue.get(timeout=WAIT)
+        self.assertTrue(self.connect().SimpleQueue("q").get(timeout=WAIT).delivery_info["redelivered"])
+
+    def test_a_consumer_serves_a_later_binding_and_fails_foreign_jobs_for_good(self):
+        queue = self.connect().SimpleQueue("q")
+        self.assertRaises(queue.Empty, queue.get, timeout=0.01)
+        later = kombu.Queue("q", kombu.Exchange("later"), "key")
+        self.client.publish("kombu//q", "no JSON")
+        self.connect().Producer().publish("", exchange="later", routing_key="key", declare=[later])
+        with self.assertLogs("hearsay"):
+            queue.get(timeout=WAIT).ack()
+        eventually(lambda: self.client.queue_jobs("q", state="failed"), "the foreign job to fail")
+
+    def test_the_options_of_a_worker_reach_the_daemon(self):
+        given = {"grace": 20, "cut_off_wait": "forever", "visibility_timeout": 90}
+        for options, expected in (({}, [None, 300, 3600]), (given, [20, "forever", 90])):
+            queue = self.connect(**options).SimpleQueue("q")
+            queue.consumer.consume()
+            request = queue.channel._shares[0].worker._subscription()
+            self.assertEqual([request.get(key) for key in ("grace", "cut_off_wait", "timeout")], expected)
+
+    def test_a_queue_expires_once_it_is_empty_and_unused(self):
+        connection, arguments = self.connect(), {"x-expires": 2000}
+        connection.SimpleQueue("full", queue_args=arguments).put("")
+        connection.SimpleQueue("used", queue_args=arguments).consumer.consume()
+        connection.SimpleQueue("plain", queue_opts={"durable": False})
+        connection.SimpleQueue("by_argument", queue_opts={"durable": False}, queue_args=arguments)
+        connection.SimpleQueue("by_option", queue_opts={"expires": 2})
+        eventually(lambda: {each["name"] for each in self.client.queues()} == {"full", "used", "plain"}, "two to go")
+
+    def test_the_subscription_of_an_unused_queue_expires(self):
+        connection = self.connect()
+        for number in range(5):
+            kombu.Queue(f"q{number}", auto_delete=True, expires=0.01)(connection).declare()
+            time.sleep(0.02)
+        eventually(lambda: self.client.status()["api"]["subscribers"] == 1, "all but the last to end")
+
+    def test_a_priority_gets_one_warning(self):
+        queue = self.connect().SimpleQueue("q")
+        with self.assertLogs("hearsay") as log:
+            for priority in (0, 3, 5):
+                queue.put("", priority=priority)
+        self.assertEqual(["no priorities" in line for line in log.output], [True])
+
+    def test_a_late_state_from_another_host_does_not_undo_a_result(self):
+        self.begin(2)
+        queue = self.connect().SimpleBuffer("replies")
+        there = self.enterContext(kombu.Connection(f"hearsay://{self.hosts[1].path}")).Producer()
+        queue.put({"task_id": "retried", "status": "SUCCESS"})
+        queue.get(timeout=WAIT)
+        for task in ("retried", "other"):
+            there.publish({"task_id": task, "status": "STARTED"}, routing_key="replies")
+        self.assertEqual(queue.get(timeout=WAIT).payload["task_id"], "other")
 
     def test_results_that_nobody_reads_expire(self):
         connection = self.connect()

@@ -41,6 +41,15 @@ class Blocking(Case):
         client._timeout = PATIENCE
         self.assertEqual(client.tags(), {})
 
+    def test_a_failed_connection_keeps_no_descriptor(self):
+        errors, before = [], len(os.listdir("/proc/self/fd"))
+        for _ in range(50):
+            try:
+                hearsay.Client(self.path + ".none")
+            except hearsay.NotRunning as error:
+                errors.append(error)
+        self.assertLess(len(os.listdir("/proc/self/fd")) - before, len(errors) / 2)
+
     def test_every_error_can_be_pickled(self):
         answer = hearsay.Answer("error", b"why", "id", "name", "label", None, retryable=True)
         arguments = {hearsay.Refused: ("busy", "text"), hearsay.TooOld: ("id", ["a"]), hearsay.Unanswered: (answer,)}

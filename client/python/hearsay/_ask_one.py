@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, cast
 
 from ._ask import AnswerList, Answers
-from ._async_connection import _AsyncConnection, _background_loop, _settle, _when_running
+from ._async_connection import _AsyncConnection, _settle, _when_running
+from ._background import _background_loop
 from ._connection import _reached, _socket_path
 from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
 from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings

@@ -126,11 +126,13 @@ class AsyncClient(_Operations):
     async def work(self, topics: str | Iterable[str], handler: Callable[[Job], Awaitable[object]], *,
                    queue: str | None = None, group: str | None = None, limit: int = 1, timeout: float | None = None,
                    attempts: int | None = None, since: float | None = None, run_max: float | None = None,
-                   retry_delay: float = _RETRY_DELAY) -> Worker:
+                   retry_delay: float = _RETRY_DELAY, grace: float | None = None,
+                   cut_off_wait: float | None = None) -> Worker:
         """Does jobs in the background, in up to `limit` tasks, as hearsay.jobs() and AsyncJobs.run() describe."""
         _check_retry_delay(retry_delay)
         jobs = await self._open(jobs_async(*_words(topics), queue=queue, group=group, limit=limit, timeout=timeout,
-                                           attempts=attempts, since=since, run_max=run_max, path=self._path))
+                                           attempts=attempts, since=since, run_max=run_max, path=self._path,
+                                           grace=grace, cut_off_wait=cut_off_wait))
         return Worker(jobs, functools.partial(jobs.run, retry_delay=retry_delay), handler, self._services)
 
     async def watch(self, *keys: str) -> AsyncValues:
@@ -211,7 +213,8 @@ class Service:
         self._running.discard(self)
         self._feed.close()  # the task may have been cancelled before it began
         if not task.cancelled() and task.exception():
-            _log.error("serving %s has ended: %s", ", ".join(self._feed._request["topics"]), task.exception())
+            served = self._feed._request.get("topics") or [self._feed._request["queue"]]
+            _log.error("serving %s has ended: %s", ", ".join(served), task.exception())
 
 
 class Worker(Service):

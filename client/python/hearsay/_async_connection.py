@@ -3,8 +3,6 @@ from __future__ import annotations
 
 import collections
 import itertools
-import os
-import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -18,8 +16,6 @@ if TYPE_CHECKING:
 
 _Line = dict[str, Any]
 _Made = TypeVar("_Made")
-
-_loops: dict[int, asyncio.AbstractEventLoop] = {}  # for the connections that threads share, by process
 
 
 class _AsyncConnection:
@@ -114,18 +110,3 @@ async def _when_running(connect: Callable[[], _Made], patience: float) -> _Made:
             if _has_passed(deadline):
                 raise
         await asyncio.sleep(_RETRY_PAUSE)
-
-
-def _background_loop() -> asyncio.AbstractEventLoop:
-    import asyncio
-    if os.getpid() not in _loops:
-        loop = asyncio.new_event_loop()
-        threading.Thread(target=_run_and_close, args=(loop,), name="hearsay", daemon=True).start()
-        if _loops.setdefault(os.getpid(), loop) is not loop:  # another thread was quicker
-            loop.call_soon_threadsafe(loop.stop)
-    return _loops[os.getpid()]
-
-
-def _run_and_close(loop: asyncio.AbstractEventLoop) -> None:
-    loop.run_forever()
-    loop.close()

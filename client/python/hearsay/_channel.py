@@ -13,7 +13,8 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from ._async_connection import _AsyncConnection, _background_loop, _Line
+from ._async_connection import _AsyncConnection, _Line
+from ._background import _background_loop
 from ._connection import _Connection, _Items, _this_process
 from ._errors import Closed, Error, NotRunning, Refused
 from ._protocol import _LINE_MAX, _line_of

@@ -1,6 +1,7 @@
 """The daemon's socket: where it is, and lines and payloads over it."""
 from __future__ import annotations
 
+import _socket
 import fcntl
 import os
 import select
@@ -67,13 +68,15 @@ class _Connection:
         self._readable: Any = None  # a future, while a task waits
         self._process = _process
         try:
-            self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+            # gevent and eventlet replace socket.socket by a class whose methods are no single calls into C.
+            self._socket = _socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
             _connections.add(self)
             self._socket.setblocking(False)
             self._socket.connect(path)
         except OSError as error:
             if not _is_of_call(error):
                 raise
+            self.__del__()  # the error's traceback would keep the descriptor, for each of thousands that try
             raise NotRunning(f"cannot reach the daemon at {path}: {error.strerror or error}; "
                              "`hearsay status` says more") from None
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
@@ -146,15 +149,11 @@ class _Connection:
 
     def wait(self, events: int, deadline: float | None) -> int:
         """Those of the events that have happened; 0: none before the deadline."""
-        poll = select.poll()
-        poll.register(self._socket, events)
         while True:
             left = 3600.0 if deadline is None else min(3600.0, deadline - time.monotonic())
-            ready = poll.poll(max(0.0, left) * 1000)
-            if ready:
-                return ready[0][1]
-            if _has_passed(deadline):
-                return 0
+            ready = _poll(self.fileno(), events, max(0.0, left))
+            if ready or _has_passed(deadline):
+                return ready
 
     async def wait_async(self, deadline: float | None) -> bool:
         """The same for reading. Several tasks may wait."""
@@ -245,6 +244,22 @@ def _ask_all(path: str, requests: list[dict[str, Any]], timeout: float) -> dict[
         return replies
     finally:
         connection.end()
+
+
+def _poll(descriptor: int, events: int, seconds: float) -> int:
+    if hasattr(select, "poll"):
+        poll = select.poll()
+        poll.register(descriptor, events)
+        ready = poll.poll(seconds * 1000)
+        return ready[0][1] if ready else 0
+    # eventlet has only select(), and lets only one green thread wait for a descriptor.
+    own = os.dup(descriptor)
+    try:
+        readable, writable, _ = select.select([own] if events & select.POLLIN else [],
+                                              [own] if events & select.POLLOUT else [], [], seconds)
+    finally:
+        os.close(own)
+    return (select.POLLIN if readable else 0) | (select.POLLOUT if writable else 0)
 
 
 def _is_of_call(error: BaseException) -> bool:

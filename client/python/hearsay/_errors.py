@@ -8,6 +8,7 @@ if TYPE_CHECKING:
     from ._records import Answer
 
 _DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
+# A daemon before 0.5.0 does not say which errors are `retryable`.
 _TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders")
 
 _log = logging.getLogger("hearsay")
@@ -57,6 +58,10 @@ class Unanswered(Error):
 
     def __str__(self) -> str:
         return ": ".join(filter(None, (self.answer.label, self.answer.status, self.answer.text())))
+
+
+class PermanentFailure(Exception):
+    """A handler raises it for a job that no further attempt can do. A queue keeps that job as failed."""
 
 
 class NotRunning(Error):

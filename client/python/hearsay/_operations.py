@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._errors import Refused, TooOld
 from ._protocol import _bytes_of, _headers, _parts_of, _selection, _tell_too_old, _topic, _words
-from ._records import Kept, Value, _kept_of, _value_of
+from ._records import Enqueued, Kept, Value, _kept_of, _value_of
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -40,7 +40,7 @@ class _Operations:
     async def publish(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
                       headers: Mapping[str, str] | None = None, delay: float | None = None,
-                      job_id: str | None = None, copies: int | None = None) -> str:
+                      job_id: str | None = None, copies: int | None = None, queue: str | None = None) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
         `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
@@ -60,16 +60,23 @@ class _Operations:
 
         If a durable queue has the topic, this returns when the job is on disk. The job is due after `delay` seconds,
         and is dropped if one with its `job_id` came within 24 hours. With either, or with `copies` (1 or 2), this
-        raises Refused unless there is such a queue and so many disks get the job.
+        raises Refused unless there is such a queue and so many disks get the job. With `queue` it is stored in that
+        one or refused.
         """
-        data = _bytes_of(payload)
-        keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
-                "wait": None if wait else False, **_headers(headers), **_job_keys(delay, job_id, copies)}
-        reply = await self._call("publish.sealed" if sealed else "publish", data, **_selection(to, sealed), **keys)
-        if sealed and reply["too_old"]:
-            raise TooOld(reply["message"], reply["too_old"])
-        _tell_too_old(reply)
+        reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
+                               **_job_keys(delay, job_id, copies, queue))
         return str(reply["message"])
+
+    async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+                      wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
+                      headers: Mapping[str, str] | None = None, delay: float | None = None,
+                      job_id: str | None = None, copies: int | None = None) -> Enqueued:
+        """As publish() with a `queue`, but it also tells whether the job was a duplicate."""
+        if not isinstance(queue, str):
+            raise TypeError(f"the name of a queue is str, not {type(queue).__name__}")
+        reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
+                               **_job_keys(delay, job_id, copies, queue))
+        return Enqueued(reply["message"], reply["copies"], reply.get("duplicate", False))
 
     async def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
         """The hosts that a sealed message to `to` would be for now (docs/API.md, Sealed messages)."""
@@ -105,7 +112,7 @@ class _Operations:
     async def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
                            lifetime: float | None = None, wait: bool = True,
                            headers: Mapping[str, str] | None = None, delay: float | None = None,
-                           copies: int | None = None) -> list[str | None]:
+                           copies: int | None = None, queue: str | None = None) -> list[str | None]:
         """Publishes many messages of one topic, with the same options, at little cost.
 
         Returns one id for each, None where it was refused; raises Refused when all were.
@@ -119,7 +126,7 @@ class _Operations:
             try:
                 reply = await self._call("publish", b"".join(part), topic=_topic(topic), sizes=list(map(len, part)),
                                          lifetime=lifetime, wait=None if wait else False, **_headers(headers),
-                                         **_job_keys(delay, None, copies))
+                                         **_job_keys(delay, None, copies, queue))
             except Refused as error:
                 reply, refusal = error._reply, refusal or error
             ids += reply.get("messages", [None] * len(part))
@@ -195,11 +202,27 @@ class _Operations:
         return queues
 
     async def create_queue(self, queue: str, *topics: str, since: float | None = None, max_jobs: int | None = None,
-                           max_bytes: int | None = None, holders: str | Iterable[str] | None = None) -> None:
+                           max_bytes: int | None = None, holders: str | Iterable[str] | None = None,
+                           expires: float | None = None) -> None:
         """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
-        hosts that store it, and an empty list makes that choice automatic again."""
+        hosts that store it, and an empty list makes that choice automatic again. With `expires` it is deleted once it
+        has been empty and unused for so many seconds."""
         await self._call("queue.create", queue=queue, topics=_words(topics) or None, since=since, max_jobs=max_jobs,
-                         max_bytes=max_bytes, holders=None if holders is None else _words(holders))
+                         max_bytes=max_bytes, holders=None if holders is None else _words(holders), expires=expires)
+
+    async def set_queue(self, queue: str, *topics: str, attempts: int | None = None, max_jobs: int | None = None,
+                        max_bytes: int | None = None) -> None:
+        """Replaces what is given. From then on no worker changes that."""
+        await self._call("queue.set", queue=queue, topics=_words(topics) or None, attempts=attempts, max_jobs=max_jobs,
+                         max_bytes=max_bytes)
+
+    async def pause_queue(self, queue: str) -> None:
+        """No job starts until resume_queue(), also over restarts. Publishing goes on."""
+        await self._call("queue.pause", queue=queue)
+
+    async def resume_queue(self, queue: str) -> None:
+        """Ends a pause."""
+        await self._call("queue.resume", queue=queue)
 
     async def delete_queue(self, queue: str) -> None:
         """Deletes it with its jobs; Refused (`queue_in_use`) while it has workers."""
@@ -223,31 +246,44 @@ class _Operations:
         payload = found.pop("payload_base64", None)
         return {"headers": {}, **found, "payload": None if payload is None else base64.b64decode(payload)}
 
-    async def retry_jobs(self, queue: str, jobs: str | Iterable[str] | None = None) -> int:
-        """Runs the jobs with these ids again, or all that have failed. Returns their number."""
+    async def retry_jobs(self, queue: str, jobs: str | Iterable[str] | None = None, *, now: bool = False) -> int:
+        """Runs the jobs with these ids again, or all that have failed; with `now` also those that wait for their next
+        attempt. Returns their number."""
         if jobs is None:
-            return int((await self._call("queue.retry", queue=queue))["count"])
-        return await _count_in_parts(self, "queue.retry", queue, jobs)
+            return int((await self._call("queue.retry", queue=queue, now=now or None))["count"])
+        return await _count_in_parts(self, "queue.retry", queue, jobs, now=now or None)
 
-    async def cancel_jobs(self, queue: str, jobs: str | Iterable[str]) -> int:
-        """Removes the jobs with these ids. Returns their number."""
-        return await _count_in_parts(self, "queue.cancel", queue, jobs)
+    async def cancel_jobs(self, queue: str, jobs: str | Iterable[str], *, stop: bool = False) -> int:
+        """Removes the jobs with these ids, and returns their number. A running one goes on, unless `stop` cancels its
+        handler."""
+        return await _count_in_parts(self, "queue.cancel", queue, jobs, stop=stop or None)
 
     async def purge_queue(self, queue: str, *, state: str | None = None) -> int:
         """Removes all jobs, or those in this state. Returns their number."""
         return int((await self._call("queue.purge", queue=queue, state=state))["count"])
 
 
-async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | Iterable[str]) -> int:
+async def _publish(client: _Operations, topic: str, payload: bytes | str, to: str | Iterable[str] | None, sealed: bool,
+                   wait: bool, **keys: Any) -> dict[str, Any]:
+    data = _bytes_of(payload)
+    reply = await client._call("publish.sealed" if sealed else "publish", data, topic=_topic(topic), size=len(data),
+                               wait=None if wait else False, **_selection(to, sealed), **keys)
+    if sealed and reply["too_old"]:
+        raise TooOld(reply["message"], reply["too_old"])
+    _tell_too_old(reply)
+    return reply
+
+
+async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | Iterable[str], **keys: Any) -> int:
     """No ids make no request, which would mean all jobs."""
     ids, count = _words(jobs), 0
     for at in range(0, len(ids), _JOBS_MAX):
-        count += (await client._call(op, queue=queue, messages=ids[at:at + _JOBS_MAX]))["count"]
+        count += (await client._call(op, queue=queue, messages=ids[at:at + _JOBS_MAX], **keys))["count"]
     return count
 
 
-def _job_keys(delay: float | None, job_id: str | None, copies: int | None) -> dict[str, Any]:
+def _job_keys(delay: float | None, job_id: str | None, copies: int | None, queue: str | None) -> dict[str, Any]:
     """Without `copies`, an older daemon, or one whose queues lack the topic, would deliver at once."""
     if copies is None and (delay or job_id is not None):
         copies = 1
-    return {"delay": delay or None, "job_id": job_id, "copies": copies}
+    return {"delay": delay or None, "job_id": job_id, "copies": copies, "to_queue": queue}

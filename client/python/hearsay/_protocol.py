@@ -16,6 +16,8 @@ _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
 
 _PUBLISH_OPS = ("publish", "publish.sealed")
 _SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
+_NEWER_QUEUE_OPS = ("queue.set", "queue.pause", "queue.resume")  # since 0.5.0
+_NEWER_QUEUE_KEYS = ("to_queue", "stop", "now", "expires")
 
 
 def _line_of(request: dict[str, Any], payload: bytes = b"") -> bytes:
@@ -101,6 +103,9 @@ def _explained(error: Refused, op: str) -> Refused:
     if error.code == "unknown_op" and op in _SEALING_OPS:
         return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
                                    "upgrade and restart it")
+    if error.code == "unknown_op" and op in _NEWER_QUEUE_OPS or _refuses_key(error._reply, *_NEWER_QUEUE_KEYS):
+        return Refused(error.code, "hearsayd of this host is too old for this, and has done nothing: "
+                                   "upgrade and restart it")
     if (error.code == "unknown_op" and op.startswith("queue")
             or any(f'"{key}" is not a key' in str(error) for key in ("queue", "copies", "job_id"))):
         return Refused(error.code, "hearsayd of this host is too old for durable queues: upgrade and restart it")
@@ -122,14 +127,20 @@ def _object_in(line: bytes) -> dict[str, Any]:
 
 
 def _is_transient(reply: dict[str, Any]) -> bool:
-    return reply.get("error", {}).get("code") in _TRANSIENT
+    error = reply.get("error", {})
+    return bool(error.get("retryable", error.get("code") in _TRANSIENT))
+
+
+def _refuses_key(reply: dict[str, Any], *keys: str) -> bool:
+    """Whether the daemon is too old for one of them."""
+    return any(f'"{key}" is not a key' in reply.get("error", {}).get("message", "") for key in keys)
 
 
 def _checked(reply: dict[str, Any]) -> dict[str, Any]:
     if not reply.get("ok"):
         error = reply.get("error", {})
         refused = Refused(error.get("code", ""), error.get("message", "the daemon refused"))
-        refused._reply = reply
+        refused._reply, refused.retryable = reply, _is_transient(reply)
         raise refused
     return reply
 

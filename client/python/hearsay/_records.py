@@ -100,6 +100,15 @@ class Kept:
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
 
+@dataclasses.dataclass(frozen=True)
+class Enqueued:
+    """A job that a queue has accepted."""
+
+    id: str
+    copies: int      # disks that have it
+    duplicate: bool  # the queue has dropped it, since it had one with its `job_id`
+
+
 def _answer_of(line: dict[str, Any], payloads: list[bytes]) -> Answer:
     return Answer(line["status"], b"".join(payloads), line["host"], line["name"], line["label"], line.get("took"),
                   line.get("headers", {}), line.get("retryable", line["status"] == "nobody"))

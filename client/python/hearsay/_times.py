@@ -5,6 +5,10 @@ import math
 import time
 
 
+class _Default(float):
+    """A number of seconds that the caller has not given."""
+
+
 def _patience(reconnect: bool | None) -> float:
     """For how many seconds a daemon may be away."""
     return math.inf if reconnect else 0.0

@@ -13,31 +13,36 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import datetime
 import fnmatch
+import functools
 import itertools
 import math
 import os
-import select
 import socket
-import sys
 import threading
 import time
 import urllib.parse
 import uuid
 import weakref
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 import kombu.transport
 from kombu.exceptions import EncodeError
 from kombu.transport import virtual
 from kombu.utils import json
 
-from . import Client, Closed, Error, Job, Jobs, Message, NoAnswer, NotRunning, Refused, Subscription, jobs, subscribe
+from . import Client, Closed, Job, Jobs, Message, NoAnswer, NotRunning, Refused, jobs
+from ._connection import _socket_path
 from ._errors import _log
-from ._jobs import _DELAY_MAX, _LIMIT_MAX
-from ._times import _deadline
+from ._jobs import _DELAY_MAX
+from ._kombu_celery import _delay_of, _prepare_worker, _Task
+from ._kombu_daemon import _Daemon, _Result
+from ._kombu_inboxes import _Inbox, _Polled, _Share, _Transient
+from ._operations import _JOBS_MAX
+from ._protocol import ANSWER_TIMEOUT
+from ._times import _deadline, _Default
+from ._worker import _LIMIT_MAX, _TIMEOUT_DEFAULT
 
 __all__ = ["Channel", "Transport"]
 
@@ -45,113 +50,17 @@ kombu.transport.TRANSPORT_ALIASES["hearsay"] = f"{__name__}:Transport"
 
 _PREFIX = "kombu"
 _JOB_ID = "hearsay_job_id"  # a property of a message
-_REPEAT_WINDOW = 120.0      # seconds: twice the lifetime of a message
-
-
-class _Inbox:
-    """What has come for one queue. Threads read it at once, so that it neither expires nor waits for kombu to ask."""
-
-    def __init__(self) -> None:
-        self.items: collections.deque[Message | Error] = collections.deque()
-        self.listeners: list[Callable[[], None]] = []
-
-    def read(self, feed: Jobs | Subscription) -> None:
-        threading.Thread(target=self._fill, args=(feed,), name="hearsay.kombu", daemon=True).start()
-
-    def _fill(self, feed: Jobs | Subscription) -> None:
-        try:
-            for message in feed:
-                self._receive(message)
-        except Error as error:
-            self._fail(error)
-
-    def _receive(self, message: Message) -> None:
-        self.add(message)
-
-    def _fail(self, error: Error) -> None:
-        self.add(error)
-
-    def add(self, item: Message | Error) -> None:
-        self.items.append(item)
-        for wake in list(self.listeners):
-            wake()
-
-    def take(self) -> Message | None:
-        try:
-            item = self.items.popleft()
-        except IndexError:
-            return None
-        if isinstance(item, Error):
-            raise item
-        return item
-
-
-class _Share(_Inbox):
-    """One consumer's jobs of a durable queue."""
-
-    def __init__(self, worker: Jobs) -> None:
-        super().__init__()
-        self.worker = worker
-        # The jobs end with their connection. Celery has to hear of that, or it runs those that it has prefetched while
-        # other workers run them too.
-        worker._reconnect = False
-        self.read(worker)
-
-    def _fail(self, error: Error) -> None:
-        self.items.clear()
-        self.add(error)
-
-    def drain(self) -> None:
-        self.listeners.append(self._release_all)  # its thread may be adding one more
-        self.worker.drain()
-        self._release_all()
-
-    def _release_all(self) -> None:
-        with contextlib.suppress(Error):
-            for job in iter(self.take, None):
-                if isinstance(job, Job):
-                    job.release()
-
-
-class _Transient(_Inbox):
-    """A queue of this process. It has each message once, and for `lifetime` seconds if nobody takes it."""
-
-    def __init__(self, name: str, auto_delete: bool, lifetime: float) -> None:
-        super().__init__()
-        self.name, self.auto_delete = name, auto_delete
-        self.subscriptions: dict[str, Subscription] = {}  # by pattern
-        self._lifetime = lifetime
-        self._began = time.time()
-        self._seen: collections.OrderedDict[str, float] = collections.OrderedDict()  # when each id came
-        self._lock = threading.RLock()
-
-    def _receive(self, message: Message) -> None:
-        """Two bindings may match one message. A daemon that has crashed gives earlier ones again, even a command to
-        shut down that was meant for this worker's predecessor."""
-        now = time.time()
-        with self._lock:
-            if message.id in self._seen or message.repeat and message.created.timestamp() < self._began:
-                return
-            self._seen[message.id] = now
-            while next(iter(self._seen.values())) < now - _REPEAT_WINDOW:
-                self._seen.popitem(last=False)
-            while self.items and isinstance(oldest := self.items[0], Message) and (
-                    oldest.created.timestamp() < now - self._lifetime):
-                self.items.popleft()
-        self.add(message)
-
-    def take(self) -> Message | None:
-        with self._lock:
-            return super().take()
-
+# A `#` stands for some words or for none, and a `*` for one or, as on Redis, for several.
+_WILDCARDS: dict[str, tuple[str | None, ...]] = {"#": ("*", None), "*": ("?*",)}
 
 # Celery declares a queue on one connection and reads it on another, so these are the process's. By socket and prefix.
 _transient: dict[tuple[str, str], dict[str, _Transient]] = collections.defaultdict(dict)
-_durable_patterns: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
+# Patterns with their durable queues, and whether the daemon can publish into a named one.
+_bindings: dict[tuple[str, str], dict[tuple[str, str], bool]] = collections.defaultdict(dict)
 
 
 def _forget_transient() -> None:
-    """A child has none of their threads. It may go on with its parent's channels, which refer to these tables."""
+    """A child has none of their subscriptions. It may go on with its parent's channels, which refer to these tables."""
     for queues in _transient.values():
         queues.clear()
 
@@ -170,6 +79,13 @@ def _retryable_as_closed() -> Iterator[None]:
         raise
 
 
+class _Reader(NamedTuple):
+    inbox: _Inbox
+    no_ack: bool
+    callback: Callable[[Any], None]
+    stop_listening: Callable[[], object]
+
+
 class Channel(virtual.Channel):
     """The operations of AMQP that Celery uses."""
 
@@ -177,23 +93,30 @@ class Channel(virtual.Channel):
     supports_fanout = True
     prefix = _PREFIX
     copies = 1
-    from_transport_options = (*virtual.Channel.from_transport_options, "prefix", "copies")
+    grace: float | None = None
+    cut_off_wait: float | None = _Default(300.0)
+    visibility_timeout = 3600.0  # as on Redis
+    from_transport_options = (*virtual.Channel.from_transport_options, "prefix", "copies", "grace", "cut_off_wait",
+                              "visibility_timeout")
 
     def __init__(self, connection: Transport, **options: Any) -> None:
         super().__init__(connection, **options)
-        self._client, self._path = connection.hearsay, connection.path
+        self._call, self._path, self._wake = connection.call, connection.path, connection.waker.wake
         self._transient = _transient[self._path, self.prefix]
-        self._patterns = _durable_patterns[self._path, self.prefix]
-        self._readers: dict[str, tuple[_Inbox, bool, Callable[[Any], None]]] = {}  # by consumer tag
-        self._workers: list[Jobs] = []  # cancelled ones too, whose jobs can still be acknowledged
+        self._bindings = _bindings[self._path, self.prefix]
+        self._readers: dict[str, _Reader] = {}  # by consumer tag
+        self._shares: list[_Share] = []  # cancelled ones too, whose jobs can still be acknowledged
+        self._polled: dict[str, _Polled] = {}
         self._unacknowledged: dict[str, tuple[_Inbox, Message]] = {}
+        self._last_sent: tuple[str, str, float] | None = None  # topic, id and time
         self._prefetch = _LIMIT_MAX
 
     # ---- queues
 
     def prepare_queue_arguments(self, arguments: dict[str, Any], expires: float | None = None,
                                 message_ttl: float | None = None, **_: Any) -> dict[str, Any]:
-        return {**arguments, "lifetime": max(expires or 0, message_ttl or 0) or math.inf}
+        return {**arguments, **({"x-expires": expires * 1000} if expires else {}),
+                "lifetime": max(expires or 0, message_ttl or 0) or math.inf}
 
     @_retryable_as_closed()
     def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
@@ -201,10 +124,24 @@ class Channel(virtual.Channel):
 
     def _new_queue(self, queue: str, auto_delete: bool = False, exclusive: bool = False,
                    arguments: dict[str, Any] | None = None, **_: Any) -> None:
+        arguments = arguments or {}
+        expires = float(arguments.get("x-expires") or math.inf) / 1000
         if (auto_delete or exclusive) and queue not in self._transient:
-            lifetime = (arguments or {}).get("lifetime", math.inf)
-            self._transient.setdefault(queue, _Transient(queue, auto_delete, lifetime))
+            for name, other in list(self._transient.items()):
+                if other.has_expired() and self._transient.pop(name, None) is not None:
+                    other.close()
+            self._transient.setdefault(
+                queue, _Transient(queue, auto_delete, arguments.get("lifetime", math.inf), expires))
         self._bind(queue, self._topic("", queue))
+        if inbox := self._transient.get(queue):
+            inbox.used_at = time.monotonic()
+        elif expires < math.inf and self._described(queue).get("expires") != math.ceil(expires):
+            try:
+                self._call(lambda client: client.create_queue(self._name(queue), expires=math.ceil(expires)))
+            except Refused as error:  # the queue works, also with an older daemon or without the right to change it
+                if error.retryable:
+                    raise
+                _warn_once(f"a queue with x-expires will not expire: {error}")
 
     @_retryable_as_closed()
     def queue_bind(self, queue: str, exchange: str = "", routing_key: str = "", **_: Any) -> None:
@@ -213,52 +150,61 @@ class Channel(virtual.Channel):
             self._bind(queue, self._topic(exchange, routing_key))
             return
         words = ["#"] if kind == "fanout" else routing_key.split(".")
-        if kind not in ("fanout", "topic") or "*" in words:
-            raise NotImplementedError(f"hearsay cannot bind {routing_key!r} of a {kind} exchange; it has only #")
-        # A `#` stands for some words or for none. Alone, the first covers the second.
-        choices = [("*", None) if word == "#" else (_quoted(word),) for word in words]
+        if kind not in ("fanout", "topic"):
+            raise NotImplementedError(f"hearsay has no {kind} exchanges")
+        choices = [_WILDCARDS.get(word, (_quoted(word),)) for word in words]
         for chosen in [("*",)] if words == ["#"] else itertools.product(*choices):
             self._bind(queue, self._topic(exchange, "") + ".".join(filter(None, chosen)))
 
     def _bind(self, queue: str, pattern: str) -> None:
         if inbox := self._transient.get(queue):
-            if pattern not in inbox.subscriptions:
-                inbox.subscriptions[pattern] = subscribe(pattern, path=self._path, reconnect=True)
-                inbox.read(inbox.subscriptions[pattern])
+            inbox.bind(pattern, self._path)
             return
-        if pattern not in self._described(queue).get("topics", ()):  # only a change needs the right `manage`
-            self._client.create_queue(self._name(queue), pattern)
-        self._patterns.add(pattern)
+        described = self._described(queue)
+        if pattern not in described.get("topics", ()):  # only a change needs the right `manage`
+            self._call(lambda client: client.create_queue(self._name(queue), pattern))
+        self._bindings[pattern, queue] = _knows_names(described or self._described(queue))
 
     def queue_unbind(self, queue: str, *_: Any, **__: Any) -> None:
         raise NotImplementedError("hearsay cannot remove a binding; delete the queue")
 
     def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
-        if if_empty and self._size(queue):
-            return
-        if inbox := self._transient.pop(queue, None):
-            for subscription in inbox.subscriptions.values():
-                subscription.close()
-        elif described := self._described(queue):
-            self._client.delete_queue(self._name(queue))
-            self._patterns.difference_update(described["topics"])
+        if inbox := self._transient.get(queue):
+            if not (if_empty and self._size(queue)) and self._transient.pop(queue, None) is not None:
+                inbox.close()
+        elif self._described(queue) and not (if_empty and self._listed(queue, limit=1)):  # its counts lag
+            self._call(lambda client: client.delete_queue(self._name(queue)), is_idempotent=False)
+            for binding in [binding for binding in list(self._bindings) if binding[1] == queue]:
+                self._bindings.pop(binding, None)
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
         return queue in self._transient or bool(self._described(queue))
 
     def _size(self, queue: str) -> int:
-        if inbox := self._transient.get(queue):
+        if inbox := self._caught_up(queue):
             return len(inbox.items)
         counts = self._described(queue).get("counts") or {}
         return int(counts.get("waiting", 0) + counts.get("delayed", 0))
 
     def _purge(self, queue: str) -> int:
-        if inbox := self._transient.get(queue):
+        if inbox := self._caught_up(queue):
             return sum(1 for _ in iter(inbox.take, None))
-        return self._client.purge_queue(self._name(queue)) if self._described(queue) else 0
+        if not self._described(queue):
+            return 0
+        return self._call(lambda client: client.purge_queue(self._name(queue)), is_idempotent=False)
+
+    def _caught_up(self, queue: str) -> _Transient | None:
+        inbox = self._transient.get(queue)
+        if inbox and self._last_sent:
+            inbox.await_message(*self._last_sent)
+        return inbox
 
     def _described(self, queue: str) -> dict[str, Any]:
-        return next((each for each in self._client.queues() if each["name"] == self._name(queue)), {})
+        queues = self._call(lambda client: client.queues())
+        return next((each for each in queues if each["name"] == self._name(queue)), {})
+
+    def _listed(self, queue: str, **options: Any) -> list[dict[str, Any]]:
+        return self._call(lambda client: client.queue_jobs(self._name(queue), **options))
 
     def _name(self, queue: str) -> str:
         """Of the durable queue. Every application has one that Celery calls `celery`."""
@@ -271,75 +217,114 @@ class Channel(virtual.Channel):
 
     def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
         self._inplace_augment_message(message, exchange, routing_key)
-        topic, keys = self._topic(exchange, routing_key), {}
-        if any(fnmatch.fnmatchcase(topic, pattern) for pattern in list(self._patterns)):
-            # With `copies` a task is refused, and not lost, if its queue has been deleted. kombu publishes again after
-            # an error that may have left the job stored, and then with the same properties.
-            keys = {"copies": self.copies, "delay": _delay_of(message["headers"].get("eta")),
-                    "job_id": message["properties"].setdefault(_JOB_ID, message["properties"]["delivery_tag"])}
+        if message["properties"].get("priority"):
+            _warn_once("hearsay has no priorities, and ignores `priority`; give urgent messages a queue of their own")
+        topic = self._topic(exchange, routing_key)
+        keys = self._job_keys(topic, message)
         try:
-            self._client.publish(topic, json.dumps(message), **keys)
+            sent = self._call(lambda client: client.publish(topic, json.dumps(message), **keys),
+                              is_idempotent=bool(keys))
+            self._last_sent = topic, sent, time.monotonic()
         except Refused as error:
             if error.code == "payload_too_large":  # kombu does not retry this one, and Celery fails a task with it
                 raise EncodeError(str(error)) from None
             raise
 
+    def _job_keys(self, topic: str, message: dict[str, Any]) -> dict[str, Any]:
+        """With them a task is refused, and not lost, if its queue has been deleted. It is published again after an
+        error that may have left it stored, and then with the same properties."""
+        bindings = [binding for binding in list(self._bindings) if fnmatch.fnmatchcase(topic, binding[0])]
+        if not bindings:
+            return {}
+        pattern, queue = bindings[0]
+        is_for_one = len(bindings) == 1 and pattern == topic and self._bindings.get(bindings[0])
+        return {"copies": self.copies, "queue": self._name(queue) if is_for_one else None,
+                "delay": _delay_of(message["headers"].get("eta")),
+                "job_id": message["properties"].setdefault(_JOB_ID, message["properties"]["delivery_tag"])}
+
     # ---- consuming
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
         self._prefetch = min(prefetch_count or _LIMIT_MAX, _LIMIT_MAX)
-        for worker in self._workers:
-            worker.set_limit(self._prefetch)
+        for share in self._shares:
+            share.worker.set_limit(self._prefetch)
 
     @_retryable_as_closed()
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Any], None], consumer_tag: str,
                       **_: Any) -> None:
-        inbox = self._transient.get(queue) or self._join(queue)
-        self._readers[consumer_tag] = inbox, no_ack, callback
-        inbox.listeners.append(self.connection.wake)
-        self.connection.wake()
+        inbox: _Inbox | None = self._transient.get(queue)
+        if inbox is None:
+            self._shares.append(inbox := _Share(queue, self._join(queue, self._prefetch)))
+        inbox.listeners.append(self._wake)
+        # Celery drops the connection of a thread that has ended without closing it.
+        stop_listening = weakref.finalize(self, inbox.listeners.remove, self._wake)
+        stop_listening.atexit = False
+        self._readers[consumer_tag] = _Reader(inbox, no_ack, callback, stop_listening)
+        self._wake()
 
-    def _join(self, queue: str) -> _Share:
-        """As in AMQP, a job is held for as long as its process lives. Celery has time limits of its own."""
-        patterns = self._described(queue).get("topics") or [self._topic("", queue)]
-        worker = jobs(*patterns, queue=self._name(queue), limit=self._prefetch, run_max=math.inf, path=self._path)
-        self._workers.append(worker)
-        return _Share(worker)
+    def _join(self, queue: str, limit: int) -> Jobs:
+        """A job is extended for as long as its process runs, since Celery has time limits of its own. The timeout has
+        to outlast a task that holds the GIL."""
+        described = self._described(queue)
+        patterns = [] if _knows_names(described) else described.get("topics") or [self._topic("", queue)]
+        timeout = min(max(float(self.visibility_timeout or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
+        return jobs(*patterns, queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
+                    grace=_seconds(self.grace), cut_off_wait=_seconds(self.cut_off_wait), path=self._path)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         if consumer_tag not in self._readers:
             return
-        inbox = self._readers.pop(consumer_tag)[0]
-        inbox.listeners.remove(self.connection.wake)
-        if isinstance(inbox, _Share):
+        inbox, _, _, stop_listening = self._readers.pop(consumer_tag)
+        stop_listening()
+        if isinstance(inbox, _Share) and inbox.held:
             inbox.drain()
-            if all(source is not inbox for source, _ in list(self._unacknowledged.values())):
-                self._workers.remove(inbox.worker)
-                inbox.worker.__exit__(None, None, None)
+        elif isinstance(inbox, _Share):
+            self._shares.remove(inbox)
+            inbox.close()
         elif isinstance(inbox, _Transient):
             if inbox.auto_delete and not inbox.listeners and self._transient.get(inbox.name) is inbox:
                 self.queue_delete(inbox.name)
 
+    @_retryable_as_closed()
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
-        if queue not in self._transient:
-            raise NotImplementedError("hearsay cannot poll a durable queue; consume it")
-        return self._take(self._transient[queue], no_ack)
+        if inbox := self._caught_up(queue):
+            return self._take(inbox, no_ack)
+        for share in self._shares:
+            if share.queue == queue and not share.worker._is_leaving and len(share.held) < self._prefetch:
+                return self._poll(share, no_ack)  # that consumer gets the jobs before any poll
+        if (polled := self._polled.get(queue)) and polled.held and polled.worker._is_open:
+            polled.limit_to(len(polled.held) + 1)
+        elif self._described(queue):
+            polled = self._polled[queue] = _Polled(queue, self._join(queue, 1))
+        else:
+            return None
+        try:
+            return self._poll(polled, no_ack)
+        finally:
+            polled.limit_to(len(polled.held)) if polled.held else polled.close()
+
+    def _poll(self, share: _Share, no_ack: bool) -> Any:
+        share.poll(lambda: any("lease" not in job and job["id"] not in share.worker._unsettled
+                               for job in self._listed(share.queue, state="waiting", limit=_JOBS_MAX)))
+        return self._take(share, no_ack)
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         self.basic_reject(delivery_tag, requeue=False)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
-        inbox, message = self._unacknowledged.pop(delivery_tag)
-        if isinstance(message, Job):
-            # Only a failed attempt shows in the next delivery, and a task whose process was lost has begun to run.
-            message.release(0, failed=True, error="requeued") if requeue else message.confirm()
-        elif requeue:
-            inbox.add(message)
+        if delivery := self._unacknowledged.pop(delivery_tag, None):  # there is none with `no_ack`
+            inbox, message = delivery
+            inbox.settle(delivery_tag, message, requeue)
+
+    def note_task(self, delivery_tag: str, task: _Task) -> None:
+        for share in self._shares:
+            if delivery_tag in share.held:
+                share.tasks[delivery_tag] = task
 
     def deliver(self) -> bool:
         """One message to each consumer. False: there was none."""
         has_delivered = False
-        for inbox, no_ack, callback in list(self._readers.values()):
+        for inbox, no_ack, callback, _ in list(self._readers.values()):
             if message := self._take(inbox, no_ack):
                 has_delivered = True
                 callback(message)
@@ -358,7 +343,9 @@ class Channel(virtual.Channel):
                 # It must not end one worker after the other.
                 _log.warning("%s of %r is no message of kombu: %r", message.id, message.topic, error)
                 if isinstance(message, Job):
-                    message.release(failed=True, error="no message of kombu")
+                    message.release(final=True, error="no message of kombu")
+                continue
+            if not inbox.hand_over(tag, message, taken.body):
                 continue
             self._unacknowledged[tag] = inbox, message
             if no_ack:
@@ -369,9 +356,38 @@ class Channel(virtual.Channel):
     def close(self) -> None:
         for tag in list(self._readers):
             self.basic_cancel(tag)
-        while self._workers:
-            self._workers.pop().__exit__(None, None, None)
+        while self._shares:
+            self._shares.pop().close()
+        while self._polled:
+            self._polled.popitem()[1].close()
         super().close()
+
+
+class _Waker:
+    """Tells a transport that something has come. Only an event loop needs descriptors for that."""
+
+    def __init__(self) -> None:
+        self.event = threading.Event()
+        self._ends: tuple[socket.socket, socket.socket] | None = None
+
+    def readable(self) -> socket.socket:
+        if self._ends is None:
+            self._ends = socket.socketpair(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+            for end in self._ends:
+                weakref.finalize(self, end.close).atexit = False
+        return self._ends[0]
+
+    def wake(self) -> None:
+        self.event.set()
+        if self._ends is not None:
+            with contextlib.suppress(BlockingIOError):  # then it is readable already
+                self._ends[1].send(b".")
+
+    def clear(self) -> None:
+        self.event.clear()
+        if self._ends is not None:
+            with contextlib.suppress(BlockingIOError):
+                self._ends[0].recv(4096)
 
 
 class Transport(virtual.Transport):
@@ -388,51 +404,45 @@ class Transport(virtual.Transport):
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
         path = (client.virtual_host or "").strip("/")
-        self.path = f"/{path}" if path else ""
-        self._woken, self._waker = socket.socketpair(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
-        for end in self._woken, self._waker:
-            weakref.finalize(self, end.close)
+        self.path = _socket_path(f"/{path}" if path else None)
+        self.waker = _Waker()
+        self._patience = ANSWER_TIMEOUT if client.connect_timeout is None else float(client.connect_timeout)
         self._hub: Any = None
-        # In this step a new worker learns from the others what is revoked. It needs only remote control.
-        if mingle := sys.modules.get("celery.worker.consumer.mingle"):
-            mingle.Mingle.compatible_transports.add(self.driver_type)
+        _prepare_worker(self.driver_type)
+
+    def call(self, function: Callable[[Client], _Result], is_idempotent: bool = True) -> _Result:
+        return _Daemon.at(self.path).call(function, self._patience, is_idempotent)
 
     def establish_connection(self) -> Transport:
-        self.hearsay = Client(self.path, reconnect=True)
+        _Daemon.at(self.path).open(self._patience)
         super().establish_connection()
         return self
 
     def close_connection(self, connection: Transport) -> None:
         if self._hub is not None:
-            self._hub.remove(self._woken)
+            self._hub.remove(self.waker.readable())
         super().close_connection(connection)
-        self.hearsay.close()
-
-    def wake(self) -> None:
-        with contextlib.suppress(BlockingIOError):  # then it is readable already
-            self._waker.send(b".")
+        _Daemon.at(self.path).close()
 
     def register_with_event_loop(self, connection: Transport, loop: Any) -> None:
         self._hub = loop
-        loop.add_reader(self._woken, self._deliver_some)
+        loop.add_reader(self.waker.readable(), self._deliver_some)
+        self.waker.wake()
 
     def drain_events(self, connection: Transport, timeout: float | None = None) -> None:
         deadline = _deadline(timeout)
-        poll = select.poll()
-        poll.register(self._woken, select.POLLIN)
         while not self._deliver_some():
-            if not poll.poll(None if deadline is None else max(0.0, deadline - time.monotonic()) * 1000):
+            if not self.waker.event.wait(None if deadline is None else deadline - time.monotonic()):
                 raise socket.timeout
 
     def _deliver_some(self) -> bool:
-        with contextlib.suppress(BlockingIOError):
-            self._woken.recv(4096)
+        self.waker.clear()
         has_delivered = True
         try:
             has_delivered = any([channel.deliver() for channel in list(self.channels)])
         finally:
             if has_delivered:  # there may be more
-                self.wake()
+                self.waker.wake()
         return has_delivered
 
 
@@ -445,11 +455,16 @@ def _is_redelivered(message: Message) -> bool:
     return message.repeat or isinstance(message, Job) and message.attempt > 1
 
 
-def _delay_of(eta: object) -> float | None:
-    """A task with a countdown waits on disk, not in a worker's memory. The worker waits for whatever is left."""
-    try:
-        due = datetime.datetime.fromisoformat(str(eta))
-    except ValueError:
-        return None
-    due = due if due.tzinfo else due.replace(tzinfo=datetime.timezone.utc)  # as Celery reads it
-    return min(max(0.0, due.timestamp() - time.time()), _DELAY_MAX)
+def _knows_names(described: dict[str, Any]) -> bool:
+    """Whether the daemon that has described this queue lets workers and publishers name it, as from 0.5.0 on."""
+    return "running" in described
+
+
+def _seconds(option: float | str | None) -> float | None:
+    """Options from a URL or the environment are text."""
+    return float(option.replace("forever", "inf")) if isinstance(option, str) else option
+
+
+@functools.lru_cache(maxsize=64)
+def _warn_once(text: str) -> None:
+    _log.warning("%s", text)
