@@ -98,6 +98,7 @@ Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries) {
             writer.u32(pattern.end);
         }
     }
+    writer.bytes(past.late_batches);
     return with_checksum(std::move(out));
 }
 
@@ -112,6 +113,7 @@ void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries
         }
         if (reader->ok()) batch.topics = std::move(patterns);
     }
+    if (reader->ok()) past.late_batches.assign(reader->rest().begin(), reader->rest().end());
 }
 
 }  // namespace hearsay::gossip

@@ -65,6 +65,9 @@ bool is_signed_before(const Placed& one, const Placed& other) {
         return wire::run_of(one.first) < wire::run_of(other.first);
     if (one.second->created_ms > other.second->created_ms) return false;
     if (!says_it_follows(one, other)) return true;
+    const bool is_in_flags = wire::route_of(one.first) == 0 && wire::route_of(other.first) == 0;
+    if (!is_in_flags || number_followed(one.second->flags, other.second->seq) <= kFollowsCycle)
+        return false;
     // Either the number in the flags has wrapped, or the clock was set back. In the second case it
     // names exactly that batch.
     const BatchPlace next{.seq = other.second->seq + 1};

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/older_hosts.h"
 #include "daemon/gossip/messages/opening.h"
 #include "daemon/gossip/messages/portable.h"
+#include "daemon/gossip/statements/older_hosts.h"
 #include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {

@@ -84,7 +84,6 @@ private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
     void load(const DeliveryLog::Entry& entry, std::uint32_t from, const ReplayFilter& filter);
     bool open_replayed();
-    bool list_messages(OpenedBatch& batch, const crypto::Verifier* verifier) const;
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us(const Letter& letter) const;

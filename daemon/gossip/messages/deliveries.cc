@@ -65,6 +65,20 @@ bool may_predate_join(const StoredBatch& batch, const Progress::Entry& progress)
             seq <= std::max(progress.offline_to, progress.probably_old_to));
 }
 
+// A gap has one reason, but `unknown_id` stands for any loss.
+bool extend_gap(Gap& gap, const Gap& more) {
+    if (gap && gap.reason != more.reason && gap.reason != ReplayGap::unknown_id) return false;
+    gap.add(more);
+    return true;
+}
+
+auto signing_order_of(std::uint64_t epoch, const BatchPlace& place) {
+    return [epoch, place](const Signing& other) {
+        const BatchPlace other_place{.seq = other.seq, .created_ms = other.created_ms};
+        return is_signed_before({epoch, &place}, {other.epoch, &other_place});
+    };
+}
+
 Instant last_added_to(const DeliveryLog& log) {
     return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
@@ -162,6 +176,8 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
         // What came behind it before a crash may have come again before it.
         if (entry != nullptr && (entry->is_kept || !entry->is_displaced)) {
             resume_after(cursor, *entry, start.after->index);
+            // A reader's own record knows better what it has read ahead.
+            if (start.takes_late && start.is_resuming) cursor.ahead_ = {};
             cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
             // The reader may have had this one as a repeat, and later ones before it.
             if (entry->is_displaced && !start.takes_late) cursor.doubts_to_ = log.end();
@@ -274,7 +290,7 @@ const DeliveryLog::Entry* Deliveries::entry_at(const Position& position) const {
 std::uint32_t Deliveries::first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry) {
     const Position& from = cursor.has_revisited_ ? cursor.revisit_ : cursor.position_;
     return std::max(from.number_ == entry.number ? from.index_ : 0,
-                    cursor.ahead_.index_in(entry.number));
+                    cursor.has_revisited_ ? 0 : cursor.ahead_.index_in(entry.number));
 }
 
 // Readers get a fetched batch at different places, so it is no place to keep on disk.
@@ -316,45 +332,47 @@ bool Deliveries::has_finished(const DeliveryLog::Entry& entry, const ReplayFilte
     return true;
 }
 
-// The one place that decides whether a batch that is not there is a gap.
-void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
+// The one place that decides whether a batch that is not there is a gap. Returns false, and notes
+// nothing, if a gap with another reason has to be told first.
+bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                               const ReplayFilter& filter) const {
     const std::uint32_t from = first_unread(cursor, entry);
     const bool is_news =
         (entry.number >= cursor.read_to_ || cursor.unfinished_.contains(entry.number)) &&
         (entry.is_loss() || entry.deadline > cursor.began_);
     const bool may_come = cursor.takes_late_ && may_come_back(entry);
-    if (cursor.has_revisited_ || !(is_news || may_come)) return;
+    if (cursor.has_revisited_ || !(is_news || may_come)) return true;
     if (entry.is_loss()) {
         if (entry.asked_ms_before != 0 &&
             cursor.looked_back_at_ < entry.at - std::chrono::milliseconds(entry.asked_ms_before))
-            return;
+            return true;
         // An older release has saved no topics with it.
-        if (entry.topics.items().empty() || may_be_wanted(entry, 0, filter))
-            cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
-        return;
+        if (!entry.topics.items().empty() && !may_be_wanted(entry, 0, filter)) return true;
+        return extend_gap(cursor.gap_, {ReplayGap::never_came, entry.message_count - 1});
     }
-    if (!may_be_wanted(entry, from, filter) || has_finished(entry, filter)) return;
+    if (!may_be_wanted(entry, from, filter) || has_finished(entry, filter)) return true;
+    const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
+    const ReplayGap reason = is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped;
+    if (is_news && !extend_gap(cursor.gap_, {reason, entry.message_count - from})) return false;
     if (may_come) {
         cursor.passed_.insert(entry.number);
-        cursor.revisit_ = position_at(entry.number + 1);
+        cursor.revisit_ = position_at(*cursor.passed_.rbegin() + 1);
     }
-    if (!is_news) return;
-    const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
-    cursor.gap_.add(
-        {is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped, entry.message_count - from});
+    return true;
 }
 
 void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
     cursor.unfinished_.erase(entry.number);
     auto& ahead = cursor.ahead_.next_index;
-    if (entry.number > cursor.position_.number_) {
+    if (cursor.has_revisited_) {
+        cursor.revisit_ = position_at(entry.number + 1);
+        if (!may_come_back(entry)) cursor.passed_.erase(entry.number);
+    } else if (entry.number > cursor.position_.number_) {
         ahead[entry.number] = UINT32_MAX;
-        return;
+    } else {
+        ahead.erase(ahead.begin(), ahead.upper_bound(entry.number));
+        cursor.position_ = position_at(entry.number + 1);
     }
-    ahead.erase(ahead.begin(), ahead.upper_bound(entry.number));
-    (cursor.has_revisited_ ? cursor.revisit_ : cursor.position_) = position_at(entry.number + 1);
-    if (cursor.has_revisited_ && !may_come_back(entry)) cursor.passed_.erase(entry.number);
 }
 
 // At the first batch that a reader lacks, all that it lacks is moved to the front of the queue.
@@ -370,8 +388,9 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
     if (batch == nullptr) return false;
     if (!std::exchange(cursor.has_told_wants_, true) || !batch->is_wanted) {
         std::uint64_t rank = 0;
+        const std::uint64_t from = std::min(entry.number, cursor.position_.number_);
         for (const DeliveryLog::Entry& later : log_of(cursor.in_order_).entries())
-            if (auto* const needed = later.number < entry.number ? nullptr : find_needed(later))
+            if (auto* const needed = later.number < from ? nullptr : find_needed(later))
                 refetch_.want(*needed, rank++, now_);
     }
     // A neighbour that has it may yet turn up, but that hope is not worth a message.
@@ -415,11 +434,17 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
         (cursor.doubts_to_ != 0 && !entry.is_kept && batch_of(entry)->spared_at < cursor.began_);
     if (!cursor.in_order_) return step;
     if (entry.first_read_at == 0) entry.first_read_at = ordered_.end();
-    if (cursor.has_revisited_) step.overtaken_at = position_at(entry.number + 1);
+    if (cursor.has_revisited_ && !entry.is_kept) {
+        const wire::BatchHeader& header = batch_of(entry)->header;
+        step.overtaken_at = position_at(entry.number + 1);
+        step.is_signed_before =
+            signing_order_of(header.epoch, {header.seq, header.flags, header.created_ms});
+    }
     if (const LateBatches::Late* const late = order_.late().find(entry.number)) {
         const std::uint64_t at = std::min(cursor.position_.number_, entry.number);
         late->read_at = {std::min(late->read_at.first, at), std::max(late->read_at.last, at)};
         step.overtaken_at = position_at(late->overtaken_at);
+        step.is_signed_before = signing_order_of(late->stream.epoch, late->place);
         step.is_ahead = at < entry.number;
         step.may_repeat |= late->place.is_fetched && entry.number <= cursor.ahead_.doubted_to;
     }
@@ -451,7 +476,7 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
             break;
         }
         if (has_unread && !is_there(*entry)) {
-            note_missing(cursor, *entry, filter);
+            if (!note_missing(cursor, *entry, filter)) break;
         } else if (has_unread && yields(cursor, *entry, load)) {
             if (cursor.gap_) break;
             step = hand_over(cursor, *entry);
@@ -530,22 +555,23 @@ PastDeliveries Deliveries::save(Now now) const {
         places[entry.uid] = static_cast<std::uint32_t>(past.arrived.size());
         past.arrived.push_back(std::move(batch));
     }
-    const auto add_in_order = [&](const crypto::Uid& uid) {
-        if (const auto place = places.extract(uid)) past.ordered.push_back(place.mapped());
+    std::vector<std::uint64_t> numbers;
+    const auto add_in_order = [&](const crypto::Uid& uid, std::uint64_t number) {
+        const auto place = places.extract(uid);
+        if (!place) return;
+        past.ordered.push_back(place.mapped());
+        numbers.push_back(number);
     };
-    std::vector<DeliveryLog::Entry> ordered = ordered_.entries_with_forgotten();
-    order_.late().sort_as_read(ordered);
-    // What an expired batch has overtaken is still out of order after the restart.
-    for (const LateBatches::Last& last : order_.late().last_of_streams()) {
-        const DeliveryLog::Entry* const entry = ordered_.at(last.number);
-        if (entry == nullptr || entry->deadline > now.monotonic || !places.contains(entry->uid))
-            continue;
-        PastDeliveries::Batch& batch = past.arrived[places.at(entry->uid)];
-        batch.stream = last.stream;
-        batch.seq = last.seq;
+    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten())
+        add_in_order(entry.uid, entry.number);
+    // What is held back is saved as if it had been passed on.
+    LateBatches late = order_.late();
+    std::uint64_t next = ordered_.end();
+    for (const PublisherOrder::HeldBatch& held : order_.held()) {
+        late.note(held.stream, held.place, next);
+        add_in_order(held.uid, next++);
     }
-    for (const DeliveryLog::Entry& entry : ordered) add_in_order(entry.uid);
-    for (const crypto::Uid& uid : order_.held()) add_in_order(uid);
+    past.late_batches = late.save(numbers);
     return past;
 }
 
@@ -599,15 +625,18 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
     }
     await(past, entries);
     last = last_added_to(ordered_);
+    const std::uint64_t first = ordered_.end();
     for (const std::uint32_t place : past.ordered) {
         DeliveryLog::Entry entry = entries[place];
         last = std::max(last, entry.at);
         entry.at = last;
         const std::uint64_t number = ordered_.restore(entry);
         if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = number;
-        if (const PastDeliveries::Batch& batch = past.arrived[place]; batch.seq != 0)
-            order_.late().restore(batch.stream, batch.seq, batch.delivered_ms, number);
+        if (const PastDeliveries::Batch& batch = past.arrived[place];
+            batch.seq != 0 && past.late_batches.empty())
+            order_.late().note_saved(batch.stream, batch.seq, batch.delivered_ms, number);
     }
+    if (!past.late_batches.empty()) order_.late().restore(past.late_batches, first);
     refetch_.expect_offers(now.monotonic);
 }
 

@@ -133,7 +133,7 @@ private:
     void follow_changes(Cursor& cursor) const;
     const DeliveryLog::Entry* next_entry(Cursor& cursor, const ReplayFilter& filter) const;
     void pass(Cursor& cursor, const DeliveryLog::Entry& entry) const;
-    void note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
+    bool note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                       const ReplayFilter& filter) const;
     bool yields(const Cursor& cursor, const DeliveryLog::Entry& entry, const Load& load) const;
     bool may_come_back(const DeliveryLog::Entry& entry) const {

@@ -1,6 +1,6 @@
 #include "daemon/gossip/messages/gaps.h"
 
-#include "daemon/gossip/messages/older_hosts.h"
+#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 
@@ -80,8 +80,21 @@ std::optional<wire::NumberRange> Gaps::next_page(const Progress::Entry& entry, P
     return std::nullopt;
 }
 
+// Neighbours have listed those copies already. They are asked again when it is time to give up.
+bool Gaps::lacks_only_room(const StreamKey& key, const Search& search, Instant now) const {
+    const Refetch& refetch = deliveries_.refetch();
+    const Duration stalled_for = now - search.lowest_since;
+    if (!refetch.is_out_of_room() || stalled_for < kOverdueAfter || stalled_for >= kGiveUpAfter)
+        return false;
+    const Progress::Entry& entry = *progress_.find(key);
+    for (auto hole = entry.first_hole(); hole; hole = entry.first_hole(hole->last + 1))
+        if (refetch.first_other(key, hole->first).value_or(UINT64_MAX) <= hole->last) return false;
+    return true;
+}
+
 bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     const Progress::Entry& entry = *progress_.find(key);
+    if (lacks_only_room(key, search, now)) return false;
     // A leaf gets no Have, so what is older than its links it can find in no other way.
     std::uint64_t old = 0;
     if (core_.is_leaf())
@@ -180,8 +193,11 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
     if (round != nullptr && round->is_excused) deliveries_.stop_awaiting(key, unwanted);
 }
 
-// A leaf's new hub may replace a dead one, whose answers are not to be waited for.
+// No loss is reported before the new neighbour was asked, which may know its topics. A leaf's new
+// hub may replace a dead one, whose answers are not to be waited for.
 void Gaps::handle_link_up(Instant now) {
+    for (auto& [key, search] : searches_)
+        if (search.round && !search.round->is_excused) search.round->is_incomplete = true;
     if (!core_.is_leaf()) return;
     hurry(now);
     for (auto& [key, search] : searches_) search.round.reset();
@@ -312,9 +328,8 @@ void Gaps::report(const StreamKey& key, const MissedBatches& missed, Instant now
         return now - loss.second.at >= DeliverySnapshot::kLossShownFor;
     });
     if (losses_.size() >= kLossesMax && !losses_.contains(key.publisher))
-        losses_.erase(std::ranges::min_element(losses_, {}, [](const auto& loss) {
-            return loss.second.at;
-        }));
+        losses_.erase(
+            std::ranges::min_element(losses_, {}, [](const auto& loss) { return loss.second.at; }));
     Loss& loss = losses_[key.publisher];
     loss = {loss.batches + missed.batches, now};
 }

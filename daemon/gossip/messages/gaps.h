@@ -104,6 +104,7 @@ private:
     static std::optional<wire::NumberRange> next_page(const Progress::Entry& entry, Pass& pass,
                                                       wire::NumberRange within, Instant now);
     void pass_over_forbidden(Instant now);
+    bool lacks_only_room(const StreamKey& key, const Search& search, Instant now) const;
     bool inquire(const StreamKey& key, Search& search, Instant now);
     void ask(Link& link, const StreamKey& key, Round& round, Instant now);
     void conclude(const StreamKey& key, Search& search, Instant now);

@@ -2,33 +2,78 @@
 
 #include <algorithm>
 
+#include "base/byte_io.h"
+
 namespace hearsay::gossip {
+namespace {
+
+void write_stream_key(ByteWriter& writer, const StreamKey& key) {
+    writer.bytes(key.publisher.view());
+    writer.u64(key.epoch);
+}
+
+StreamKey read_stream_key(ByteReader& reader) {
+    return {reader.fixed<crypto::NodeId>(), reader.u64()};
+}
+
+void write_batch_place(ByteWriter& writer, const BatchPlace& place) {
+    writer.u64(place.seq);
+    writer.u16(place.flags);
+    writer.u64(place.created_ms);
+    writer.u8(place.is_fetched ? 1 : 0);
+    Bytes follows;
+    for (const Followed& one : place.follows) append_followed(one, follows);
+    writer.u16(static_cast<std::uint16_t>(follows.size()));
+    writer.bytes(follows);
+}
+
+BatchPlace read_batch_place(ByteReader& reader, const StreamKey& key) {
+    BatchPlace place{reader.u64(), reader.u16(), reader.u64()};
+    place.is_fetched = reader.u8() != 0;
+    place.follows = decode_follows(reader.bytes(reader.u16()), wire::run_of(key.epoch));
+    return place;
+}
+
+}  // namespace
 
 void LateBatches::note(const StreamKey& key, const BatchPlace& place, std::uint64_t number) {
     if (++added_ > log_.size() + marks_.size()) prune();
     const std::uint64_t overtaker = find_overtaker(key, place);
     if (overtaker == UINT64_MAX)
         return marks_[key].push_back({place.seq, place.created_ms, number});
-    const Late& late = late_[number] = Late{number, overtaker, key, place};
-    if (place.is_fetched) fetched_[key][place.seq] = &late;
+    add({number, overtaker, key, place});
+}
+
+void LateBatches::add(Late late) {
+    if (late.place.is_fetched) fetched_[late.stream][late.place.seq] = late.number;
+    const std::uint64_t number = late.number;
+    late_[number] = std::move(late);
 }
 
 // The time of signing is not saved. That of the delivery serves against batches that come later,
 // but not among these, whose flags are unknown too.
-void LateBatches::restore(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
-                          std::uint64_t number) {
+void LateBatches::note_saved(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
+                             std::uint64_t number) {
     note(key, {.seq = seq, .created_ms = UINT64_MAX}, number);
     if (find(number) == nullptr) marks_.at(key).back().created_ms = delivered_ms;
 }
 
 // UINT64_MAX: the batch is in order.
 std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace& place) const {
+    // Numbers outrank clocks: what stands before its own stream's last batch is earlier too.
+    const auto own = marks_.find(key);
+    const Mark previous =
+        own != marks_.end() && own->second.back().seq < place.seq ? own->second.back() : Mark{};
+    const bool is_set_back = place.created_ms < previous.created_ms;
     std::uint64_t first = UINT64_MAX;
     for (auto other = marks_.lower_bound({key.publisher, 0});
          other != marks_.end() && other->first.publisher == key.publisher; ++other) {
         const auto is_earlier = [&](const Mark& mark) {
             const BatchPlace marked{.seq = mark.seq, .created_ms = mark.created_ms};
-            return !is_signed_before({key.epoch, &place}, {other->first.epoch, &marked});
+            const Placed one{key.epoch, &place};
+            const Placed two{other->first.epoch, &marked};
+            return mark.number < previous.number || (is_set_back && says_it_follows(one, two)) ||
+                   !is_signed_before(one, two);
         };
         const std::vector<Mark>& marks = other->second;
         if (is_earlier(marks.back())) continue;
@@ -43,18 +88,21 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
 // The last mark of a stream stays as long as the stream, whose earlier batches may live longer.
 void LateBatches::prune() {
     added_ = 0;
+    const auto is_forgotten = [&](std::uint64_t number) {
+        return number < log_.end() && log_.at(number) == nullptr;
+    };
     for (auto& [key, marks] : marks_) {
         const std::uint64_t kept = streams_.find(key) == nullptr ? 0 : marks.back().number;
         std::erase_if(marks, [&](const Mark& mark) {
-            return mark.number != kept && log_.at(mark.number) == nullptr;
+            return mark.number != kept && is_forgotten(mark.number);
         });
         marks.shrink_to_fit();
     }
     std::erase_if(marks_, [](const auto& entry) { return entry.second.empty(); });
-    std::erase_if(late_, [&](const auto& entry) { return log_.at(entry.first) == nullptr; });
+    std::erase_if(late_, [&](const auto& entry) { return is_forgotten(entry.first); });
     fetched_.clear();
     for (const auto& [number, late] : late_)
-        if (late.place.is_fetched) fetched_[late.stream][late.place.seq] = &late;
+        if (late.place.is_fetched) fetched_[late.stream][late.place.seq] = number;
 }
 
 const LateBatches::Late* LateBatches::find(std::uint64_t number) const {
@@ -80,10 +128,9 @@ const LateBatches::Late* LateBatches::next_ahead(ReadAhead& reader, std::uint64_
         next = std::min(next, late.place.seq);
     }
     const auto is_unread = [&](const auto& entry) {
-        const std::uint64_t number = entry.second->number;
+        const std::uint64_t number = entry.second;
         const DeliveryLog::Entry* const logged = number < at ? nullptr : log_.at(number);
-        return logged != nullptr && reader.index_in(number) < logged->message_count &&
-               log_.batch_of(*logged) != nullptr;
+        return logged != nullptr && reader.index_in(number) < logged->message_count;
     };
     const Late* first = nullptr;
     for (auto& [stream, seq] : reader.next_seq) {
@@ -94,7 +141,8 @@ const LateBatches::Late* LateBatches::next_ahead(ReadAhead& reader, std::uint64_
             std::find_if(batches->second.lower_bound(from), batches->second.end(), is_unread);
         if (next == batches->second.end()) continue;
         seq = next->first;
-        if (first == nullptr || is_read_before(*next->second, *first)) first = next->second;
+        const Late& late = late_.at(next->second);
+        if (first == nullptr || is_read_before(late, *first)) first = &late;
     }
     std::erase_if(reader.next_seq, [](const auto& entry) { return entry.second == UINT64_MAX; });
     return first != nullptr && first->overtaken_at <= at && first->number != at ? first : nullptr;
@@ -119,24 +167,61 @@ ReadAhead LateBatches::resume(const DeliveryLog::Entry& last) const {
     return reader;
 }
 
-void LateBatches::sort_as_read(std::vector<DeliveryLog::Entry>& entries) const {
-    if (fetched_.empty()) return;
-    using Key = std::array<std::uint64_t, 4>;
-    std::ranges::stable_sort(entries, {}, [&](const DeliveryLog::Entry& entry) {
-        const Late* const late = find(entry.number);
-        if (late == nullptr || late->read_at.first >= entry.number)
-            return Key{entry.number, UINT64_MAX, 0, 0};
-        return Key{late->read_at.first, late->overtaken_at, late->place.created_ms,
-                   late->place.seq};
-    });
+Bytes LateBatches::save(std::span<const std::uint64_t> numbers) const {
+    Bytes saved;
+    ByteWriter writer(saved);
+    // The next entry stands in for one that is forgotten.
+    const auto write_number = [&](std::uint64_t number) {
+        const auto position = std::ranges::lower_bound(numbers, number) - numbers.begin() + 1;
+        writer.u32(number == 0 ? 0 : static_cast<std::uint32_t>(position));
+    };
+    for (const std::uint64_t number : numbers) {
+        const DeliveryLog::Entry* const entry = log_.at(number);
+        write_number(entry == nullptr ? 0 : entry->first_read_at);
+    }
+    writer.u32(static_cast<std::uint32_t>(marks_.size()));
+    for (const auto& [key, marks] : marks_) {
+        write_stream_key(writer, key);
+        writer.u32(static_cast<std::uint32_t>(marks.size()));
+        for (const Mark& mark : marks) {
+            writer.u64(mark.seq);
+            writer.u64(mark.created_ms);
+            write_number(mark.number);
+        }
+    }
+    for (const auto& [number, late] : late_) {
+        if (!std::ranges::binary_search(numbers, number)) continue;
+        for (const std::uint64_t one :
+             {number, late.overtaken_at, late.read_at.first, late.read_at.last})
+            write_number(one);
+        write_stream_key(writer, late.stream);
+        write_batch_place(writer, late.place);
+    }
+    return saved;
 }
 
-std::vector<LateBatches::Last> LateBatches::last_of_streams() const {
-    std::vector<Last> all;
-    all.reserve(marks_.size());
-    for (const auto& [key, marks] : marks_)
-        all.push_back({key, marks.back().seq, marks.back().number});
-    return all;
+void LateBatches::restore(ByteView saved, std::uint64_t first) {
+    ByteReader reader(saved);
+    const auto read_number = [&] {
+        const std::uint64_t position = reader.u32();
+        return position == 0 ? 0 : first + position - 1;
+    };
+    for (const DeliveryLog::Entry& entry : log_.entries())
+        if (entry.number >= first) entry.first_read_at = read_number();
+    for (std::uint32_t streams = reader.u32(); streams > 0 && reader.ok(); --streams) {
+        const StreamKey key = read_stream_key(reader);
+        for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left)
+            marks_[key].push_back({reader.u64(), reader.u64(), read_number()});
+    }
+    while (reader.ok() && !reader.at_end()) {
+        Late late;
+        for (std::uint64_t* const one :
+             {&late.number, &late.overtaken_at, &late.read_at.first, &late.read_at.last})
+            *one = read_number();
+        late.stream = read_stream_key(reader);
+        late.place = read_batch_place(reader, late.stream);
+        if (reader.ok()) add(std::move(late));
+    }
 }
 
 }  // namespace hearsay::gossip

@@ -31,9 +31,13 @@ public:
 
     // To be called with every batch of a stream that enters the log, in that order.
     void note(const StreamKey& key, const BatchPlace& place, std::uint64_t number);
-    // The same for the entries of the last run, of which less is known.
-    void restore(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
-                 std::uint64_t number);
+    // The same for an entry that an older release has saved, of which less is known.
+    void note_saved(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
+                    std::uint64_t number);
+    // Whether that batch would be late if it entered the log now.
+    bool is_overtaken(const StreamKey& key, const BatchPlace& place) const {
+        return find_overtaker(key, place) != UINT64_MAX;
+    }
     // Null: that entry is not late.
     const Late* find(std::uint64_t number) const;
 
@@ -41,15 +45,17 @@ public:
     const Late* next_ahead(ReadAhead& reader, std::uint64_t at) const;
     // What a reader has read ahead whose last message was in that entry.
     ReadAhead resume(const DeliveryLog::Entry& last) const;
-    // Moves the entries that were read ahead to where they were read, for saving.
-    void sort_as_read(std::vector<DeliveryLog::Entry>& entries) const;
-    // For each stream, the last entry that was in order.
-    struct Last {
-        StreamKey stream;
-        std::uint64_t seq = 0;
-        std::uint64_t number = 0;
-    };
-    std::vector<Last> last_of_streams() const;
+
+    // Over a clean stop, so that every reader resumes in the sequence that it has seen. `numbers`
+    // are those of the entries that are saved, ascending. They come back numbered from `first`.
+    // Below, each is a u32: 0 for none, or else its position among them, counted from 1.
+    //   for each entry: first_read_at
+    //   count u32 | for each stream: key | count u32 | for each: seq u64 | created_ms u64 | number
+    //   for each late batch: number | overtaken_at | read_at[2] | key | place
+    //   key: publisher[32] | epoch u64
+    //   place: seq u64 | flags u16 | created_ms u64 | is_fetched u8 | size u16 | follows
+    Bytes save(std::span<const std::uint64_t> numbers) const;
+    void restore(ByteView saved, std::uint64_t first);
 
 private:
     // A batch that was in order.
@@ -61,14 +67,15 @@ private:
 
     static bool is_read_before(const Late& one, const Late& other);
     std::uint64_t find_overtaker(const StreamKey& key, const BatchPlace& place) const;
+    void add(Late late);
     void prune();
 
     Streams& streams_;
     const DeliveryLog& log_;
     std::map<StreamKey, std::vector<Mark>> marks_;  // ascending, and none is empty
     std::map<std::uint64_t, Late> late_;            // by number
-    std::map<StreamKey, std::map<std::uint64_t, const Late*>> fetched_;  // by seq
-    std::size_t added_ = 0;                                              // since prune()
+    std::map<StreamKey, std::map<std::uint64_t, std::uint64_t>> fetched_;  // numbers by seq
+    std::size_t added_ = 0;                                                // since prune()
 };
 
 }  // namespace hearsay::gossip

@@ -32,6 +32,7 @@ struct PastDeliveries {
     std::uint64_t restarted_ms = 0;  // what was delivered before is not here; 0: nothing was
     std::vector<Batch> arrived;
     std::vector<std::uint32_t> ordered;  // places in `arrived`
+    Bytes late_batches{};                // LateBatches::save(), which older releases lack
 };
 
 }  // namespace hearsay::gossip

@@ -61,6 +61,16 @@ std::uint64_t PublisherOrder::spared_to(const StreamKey& key) const {
     return progress == nullptr ? 0 : std::min(progress->excused_to, progress->filtered_to);
 }
 
+// Whether this host has not been waiting for that batch. Nobody waits for a route that is not read
+// here, however young its spare copies are. What is owed is waited for as in the flood, however
+// old.
+bool PublisherOrder::was_spared(const StreamKey& key, const Place& place) const {
+    if (wire::route_of(key.epoch) == 0) return place.seq <= spared_to(key);
+    const Progress::Entry* const progress = streams_.progress().find(key);
+    return paused_.contains(key.publisher) || late_.is_overtaken(key, place) ||
+           (place.is_history && (progress == nullptr || !progress->is_owed(place.seq)));
+}
+
 bool PublisherOrder::Run::begins_with_fetched() const {
     return std::ranges::any_of(
         queues, [](const auto& queue) { return queue.second.begin()->second.place.is_fetched; });
@@ -149,12 +159,13 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
         if (wire::route_of(one.epoch) != 0)
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const std::uint64_t seq = place.seq;
-    place.is_fetched = wire::route_of(key.epoch) != 0
-                           ? place.is_history || paused_.contains(key.publisher)
-                           : seq <= spared_to(key);
+    place.is_fetched = was_spared(key, place);
     if (place.is_fetched) fetched_at_ = now;
     Held held{std::move(batch), std::move(place), now, now};
-    if (seq <= stream.passed) return append(key, held, now);
+    // Readers that look back wait for the pause to end, and sort what is late by themselves.
+    const bool is_read_ahead = held.place.is_fetched && paused_.contains(key.publisher) &&
+                               late_.is_overtaken(key, held.place);
+    if (seq <= stream.passed || is_read_ahead) return append(key, held, now);
     const Duration youth = youth_of(stream, held.place);
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
         !paused_.contains(key.publisher) && !waits(key, held.place, true))
@@ -245,8 +256,8 @@ StreamKey PublisherOrder::next_stream_of(Runs::const_iterator run) {
     return {run->first.publisher, first->first};
 }
 
-std::vector<crypto::Uid> PublisherOrder::held() const {
-    std::vector<crypto::Uid> uids;
+std::vector<PublisherOrder::HeldBatch> PublisherOrder::held() const {
+    std::vector<HeldBatch> batches;
     for (const auto& [key, run] : held_) {
         std::map<std::uint64_t, Queue::const_iterator> heads;
         for (const auto& [epoch, queue] : run.queues) heads[epoch] = queue.begin();
@@ -254,11 +265,11 @@ std::vector<crypto::Uid> PublisherOrder::held() const {
             const auto first = first_among(
                 heads, [](const auto& head) -> const Held& { return head.second->second; });
             if (const Held& next = first->second->second; !next.is_passed)
-                uids.push_back(next.batch.uid);
+                batches.push_back({next.batch.uid, {key.publisher, first->first}, next.place});
             if (++first->second == run.queues.at(first->first).end()) heads.erase(first);
         }
     }
-    return uids;
+    return batches;
 }
 
 void PublisherOrder::append(const StreamKey& key, Held& held, Instant now) {

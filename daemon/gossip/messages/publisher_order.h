@@ -62,8 +62,13 @@ public:
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
+    struct HeldBatch {
+        crypto::Uid uid;
+        StreamKey stream;
+        Place place;
+    };
     // In the order in which they would be passed on.
-    std::vector<crypto::Uid> held() const;
+    std::vector<HeldBatch> held() const;
     std::size_t size() const { return by_time_.size(); }
     void check_invariants() const;
 
@@ -94,6 +99,7 @@ private:
     Duration youth_of(const Stream& stream, const Place& place) const;
     bool has_begun(const StreamKey& run) const;
     std::uint64_t spared_to(const StreamKey& key) const;
+    bool was_spared(const StreamKey& key, const Place& place) const;
     bool lacks(const StreamKey& key, wire::NumberRange numbers, bool is_settling) const;
     bool lacks_earlier_run(const StreamKey& run) const;
     bool waits(const StreamKey& key, const Place& place, bool is_settling) const;

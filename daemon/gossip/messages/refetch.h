@@ -81,6 +81,10 @@ public:
     void add_expected(const StreamKey& key, LinkMask from, RangeSet& numbers) const;
     bool has_work() const { return !queue_.empty(); }
     bool is_reader_waiting() const { return has_work() && queue_.begin()->second->is_wanted; }
+    // Only copies are left to fetch, and the store has no room for them.
+    bool is_out_of_room() const {
+        return has_work() && !is_reader_waiting() && !has_room_for_copies(batch_size_);
+    }
     // What should be on its way now. `is_repairing`: so are batches that this host has never had.
     Window next_window(const Sources& sources, bool is_repairing, Instant now);
 

@@ -1,7 +1,7 @@
 #include "daemon/gossip/messages/start_queries.h"
 
 #include "daemon/gossip/messages/inventory.h"
-#include "daemon/gossip/messages/older_hosts.h"
+#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {

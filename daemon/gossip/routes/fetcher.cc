@@ -389,7 +389,15 @@ void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, 
         const auto& [seq, slot] = *stream->slots.begin();
         if (parts_.store.at(slot).published_by() < expiring) expired_to = std::max(expired_to, seq);
     }
-    if (missing(key, search, {expired_to + 1, entry->excused_to}).empty()) return;
+    RangeSet lost;
+    for (wire::NumberRange rest{expired_to + 1, entry->excused_to}; lost.is_empty();) {
+        const std::vector<wire::NumberRange> page = missing(key, search, rest);
+        if (page.empty()) return;
+        for (const wire::NumberRange& range : page) lost.add(range);
+        // Of what was delivered before a restart, each reader knows whether it has had it.
+        deliveries_.remove_awaited(key, lost);
+        rest.first = page.back().last + 1;
+    }
     MissedBatches missed;
     missed.topics = table_.routes().at(key).says.topics;
     deliveries_.add_loss(missed, now, search.looks_back_since);

@@ -1,6 +1,7 @@
 #include "daemon/gossip/statements/sync_state.h"
 
 #include "daemon/gossip/statements/clock.h"
+#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -10,19 +11,6 @@ enum CatalogIndex : std::uint8_t { kMemberCatalog, kAccessCatalog, kValueCatalog
 // Statements arrive without this class hearing of it, so it looks, less often as progress stalls.
 constexpr Duration kUpdatePauseMin = std::chrono::milliseconds(2);
 constexpr Duration kUpdatePauseMax = std::chrono::seconds(1);
-
-// All guesses about neighbours that list nothing stand here. Each is an age of the link.
-// Before 0.5.0 silence means an empty table, so equal digests count only after five rounds.
-constexpr Duration kSilenceCountsAfter = std::chrono::seconds(1);
-// A neighbour with nothing to compare counts only after a better one has had time to link.
-constexpr Duration kUncomparedCountsAfter = std::chrono::seconds(10);
-// Two hosts may differ for good: one has less room, or follows another admin key.
-constexpr Duration kDifferingCountsAfter = std::chrono::minutes(1);
-
-bool is_before_catalogs(const Link& link) {
-    return !link.reads_extras() ||
-           (link.reads(wire::Extra::reads) && !link.reads(wire::Extra::sync_levels));
-}
 
 // Such a neighbour refuses all values, so its level would keep every other host from rising.
 bool has_wrong_clock(const Core& core, const Links& links, const Link& link) {
@@ -142,7 +130,7 @@ void SyncState::catch_up(std::size_t catalog, Now now) {
     });
     const bool is_stalled = now.monotonic >= state.progress_at + kDeadline;
     for (Link* const link : best.empty() || is_stalled ? all : best) {
-        if (is_before_catalogs(*link))
+        if (older_hosts::is_older(*link))
             judge_older(catalog, *link, now.monotonic);
         else
             read(catalog, *link, now);
@@ -181,16 +169,11 @@ void SyncState::read(std::size_t catalog, Link& link, Now now) {
 // An older release does not say whether it has caught up itself. It is taken to have, unless it has
 // just started too and a remembered host is missing.
 void SyncState::judge_older(std::size_t catalog, const Link& link, Instant now) {
-    const Catalog& statements = *catalogs_[catalog];
-    Duration needed = kDifferingCountsAfter;
-    if (own_[catalog].level == kCurrent)
-        needed = kSilenceCountsAfter;
-    else if (!statements.is_compared_with(link))
-        needed = catalog == kAccessCatalog && link.reads_extras() ? kSilenceCountsAfter
-                                                                  : kUncomparedCountsAfter;
-    else if (statements.agrees_with(link))
-        needed = statements.digest(link) != 0 ? Duration{} : kSilenceCountsAfter;
-    if (now - link.opened_at < needed) return;
+    const bool was_current = own_[catalog].level == kCurrent;
+    if (now - link.opened_at < older_hosts::time_to_catch_up(*catalogs_[catalog],
+                                                             catalog == kAccessCatalog, was_current,
+                                                             link))
+        return;
     const bool may_lack = !link.has_peer_run_for(kFailedAfter) && misses_remembered_host(now);
     peers_[link.slot()].sources[catalog].read_at = may_lack ? std::uint8_t{0} : kCurrent;
 }
@@ -210,7 +193,8 @@ void SyncState::note_compared(Instant now) {
     links_.for_each([&](const Link& link) {
         const bool is_admitted = (admitted_ & link.mask()) != 0;
         has_compared_ |=
-            now - link.opened_at >= (is_admitted ? kDifferingCountsAfter : kUncomparedCountsAfter);
+            now - link.opened_at >= (is_admitted ? older_hosts::kDifferingCountsAfter
+                                                 : older_hosts::kUncomparedCountsAfter);
     });
 }
 
@@ -226,7 +210,7 @@ bool SyncState::tell_levels(Instant now) {
             std::min<std::uint8_t>(own_[catalog].level, is_in_doubt ? kCurrent - 1 : kCurrent);
     bool has_told_all = true;
     links_.for_each([&](Link& link) {
-        if ((admitted_ & link.mask()) == 0 || is_before_catalogs(link)) return;
+        if ((admitted_ & link.mask()) == 0 || older_hosts::is_older(link)) return;
         Peer& peer = peers_[link.slot()];
         if (peer.told != levels && link.reads(wire::Extra::sync_levels)) {
             Bytes frame(levels.begin(), levels.end());

@@ -144,19 +144,27 @@ enum class ReplayState : std::uint8_t {
     end,
 };
 
+// Where a batch stands among those of its publisher.
+struct Signing {
+    std::uint64_t epoch = 0;
+    std::uint64_t seq = 0;
+    std::uint64_t created_ms = 0;
+};
+
 // Messages, a gap, or neither: then there is nothing to read, or the looks have run out.
 struct ReplayStep {
     // The wanted ones of one batch; good until the next replay() or input of the engine.
     std::span<const Delivery> messages{};
     Gap gap{};
     Position batch{};
-    bool follows_open = false;  // see ReplayBatch
-    bool may_repeat = false;  // for this reader; the messages say so too
+    bool follows_open = false;   // see ReplayBatch
+    bool may_repeat = false;     // for this reader; the messages say so too
     bool predates_join = false;  // its number may have existed when this host found its network
     // For an ordered reader: the first batch that this host has passed on though it follows this
     // one, if any, and whether the reader gets this one ahead of its position.
     Position overtaken_at{};
     bool is_ahead = false;
+    std::function<bool(const Signing& other)> is_signed_before{};  // set if it was overtaken
 
     Position position_of(const Delivery& message) const {
         Position position = batch;

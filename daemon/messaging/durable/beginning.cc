@@ -10,9 +10,16 @@ constexpr std::uint64_t kBeginningEpoch = std::uint64_t{1} << 62;
 // Its one number is the start time of the process in which the name began.
 NamedReader::StreamName stream_of_process() { return {{}, kBeginningEpoch}; }
 
+bool began_in_this_process(const NamedReader::Saved& saved, const NodePort& node) {
+    const auto process = saved.streams.find(stream_of_process());
+    return process != saved.streams.end() &&
+           process->second.finished.contains(node.identity().started_wall.ms);
+}
+
 }  // namespace
 
-void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime now) {
+void record_beginning(NamedReader::Saved& saved, const NodePort& node,
+                      const gossip::ReplayStart& start, WallTime now) {
     std::map<NamedReader::StreamName, std::uint64_t> heads;
     gossip::ReplayFilter filter;
     filter.has_finished = [&](const gossip::ReplayBatch& batch) {
@@ -22,8 +29,11 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime 
     };
     const Duration lifetime_max = std::chrono::milliseconds(wire::kLifetimeMsMax);
     gossip::Cursor cursor = node.begin_replay({.since = lifetime_max, .ends_now = true});
-    for (std::size_t looks = SIZE_MAX; node.state_of(cursor) == gossip::ReplayState::readable;)
+    const gossip::Position first = node.begin_replay({start.after, start.since}).position();
+    while (cursor.position() < first && node.state_of(cursor) == gossip::ReplayState::readable) {
+        std::size_t looks = 1;
         node.replay(cursor, filter, looks);
+    }
     // The rest of the record prevents repeats, and needs the room more.
     if (heads.size() > NamedReader::kStreamsMax / 4) return;
     heads[stream_of_process()] = node.identity().started_wall.ms;
@@ -34,15 +44,35 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime 
     }
 }
 
-bool follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
-                       const gossip::Delivery& message) {
-    const auto process = saved.streams.find(stream_of_process());
-    if (process == saved.streams.end() ||
-        process->second.finished.contains(node.identity().started_wall.ms))
-        return false;
-    const auto head = saved.streams.find({message.publisher, message.epoch | kBeginningEpoch});
+std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
+                                      const gossip::Delivery& message) {
+    if (!saved.streams.contains(stream_of_process()) || began_in_this_process(saved, node))
+        return std::nullopt;
+    const bool is_kept = message.kept_number != 0;  // numbered as in gossip::ReplayBatch
+    const auto head =
+        saved.streams.find({is_kept ? crypto::NodeId{} : message.publisher,
+                            (is_kept ? message.kept_epoch : message.epoch) | kBeginningEpoch});
     return head == saved.streams.end() || head->second.finished.all().empty() ||
-           message.seq > head->second.finished.all().back().last;
+           (is_kept ? message.kept_number : message.seq) > head->second.finished.all().back().last;
+}
+
+// While a name has waited for the network, much can have been published for it. A clock that has
+// not been measured is then not taken to be right.
+bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
+                 const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now) {
+    constexpr Duration kLinkTime = std::chrono::seconds(1);  // with a network that is not late
+    if (message.created >= saved.began) return false;
+    const std::chrono::milliseconds earlier_by(saved.began.ms - message.created.ms);
+    const std::chrono::milliseconds age(now.ms - std::min(now, saved.began).ms);
+    const auto ends_doubt = [&](const gossip::LinkSnapshot& link) {
+        return link.age + kLinkTime >= age ||
+               (link.id == message.publisher && link.clock_offset_ms);
+    };
+    const bool is_in_doubt = began_in_this_process(saved, node) &&
+                             message.publisher != hosts.self &&
+                             std::ranges::none_of(hosts.links, ends_doubt);
+    return earlier_by > (is_in_doubt ? node.config().flood.clock_skew_max
+                                     : clock_lag_of(message.publisher, hosts));
 }
 
 Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {

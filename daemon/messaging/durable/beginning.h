@@ -8,11 +8,15 @@
 // host uses, which older releases ignore, until all earlier messages have expired.
 namespace hearsay::host {
 
-void record_beginning(NamedReader::Saved& saved, const NodePort& node, WallTime now);
-// False also if that is unknown: for a name of an older release, and for one of this process, whose
+void record_beginning(NamedReader::Saved& saved, const NodePort& node,
+                      const gossip::ReplayStart& start, WallTime now);
+// nullopt: unknown. That is so for a name of an older release, and for one of this process, whose
 // host may have been fetching history when it began.
-bool follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
-                       const gossip::Delivery& message);
+std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
+                                      const gossip::Delivery& message);
+// Whether the clocks show that the message is older than the name.
+bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
+                 const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now);
 
 // For where only clocks can tell.
 // How far that publisher's clock is behind this host's or the neighbours', whichever is more.

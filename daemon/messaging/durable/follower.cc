@@ -21,62 +21,71 @@ Duration age_of(WallTime time, Now now) {
 // After a crash the neighbours bring back what is older than the reader, too. Only for what existed
 // when this host joined do clocks decide that, since a new message's may be behind.
 // `hosts` is filled when it is first needed.
-bool skip_if_older(NamedReader& reader, const gossip::ReplayStep& step, const NodePort& node,
-                   std::optional<gossip::Snapshot>& hosts) {
-    if (!step.predates_join || step.messages.empty()) return false;
+bool is_older_than_name(const NamedReader& reader, const gossip::ReplayStep& step,
+                        const NodePort& node, std::optional<gossip::Snapshot>& hosts,
+                        WallTime now) {
+    if (step.messages.empty()) return false;
     const gossip::Delivery& first = step.messages.front();
-    if (first.kept_number != 0 || !first.may_repeat || first.created >= reader.saved().began)
+    if (!first.may_repeat) return false;
+    if (const std::optional<bool> follows = follows_beginning(reader.saved(), node, first);
+        follows.has_value())
+        return !*follows;
+    // The filter has judged by its age what this host was spared.
+    if (first.kept_number != 0 || !step.predates_join || first.spared_at != Instant::max())
         return false;
-    if (first.spared_at != Instant::max()) return false;  // the filter has judged it by its age
-    if (follows_beginning(reader.saved(), node, first)) return false;
     if (!hosts) hosts = node.snapshot();
-    const std::chrono::milliseconds earlier_by(reader.saved().began.ms - first.created.ms);
-    if (earlier_by <= clock_lag_of(first.publisher, *hosts)) return false;
+    return seems_older(reader.saved(), node, first, *hosts, now);
+}
+
+void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
+    const gossip::Delivery& first = step.messages.front();
     wire::BatchHeader header;
-    header.publisher = first.publisher;
-    header.epoch = first.epoch;
-    header.seq = first.seq;
+    const bool is_kept = first.kept_number != 0;
+    header.publisher = is_kept ? crypto::NodeId{} : first.publisher;
+    header.epoch = is_kept ? first.kept_epoch : first.epoch;
+    header.seq = is_kept ? first.kept_number : first.seq;
     header.created_ms = first.created.ms;
     header.lifetime_ms = first.lifetime_ms;
     reader.note_skipped({header, first.id.uid, step.follows_open});
-    return true;
 }
 
+}  // namespace
+
+// What a name had finished when it resumed.
+//
 // A name's beginning is saved by the wall clock, which may be behind after a boot. So a fetched
 // message that seems older still counts as new if its number or its publisher's clock says so.
 class ResumedPlace {
 public:
     ResumedPlace(const NamedReader::Saved& saved, Now now) : began_(saved.began), now_(now) {
         for (const auto& [name, stream] : saved.streams)
-            if (wire::route_of(name.epoch) != 0 && !stream.finished.all().empty())
+            if (!stream.finished.all().empty())
                 finished_to_[name] = stream.finished.all().back().last;
     }
 
     bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
         const auto finished = finished_to_.find({message.publisher, message.epoch});
-        if (finished != finished_to_.end() && message.seq > finished->second) return true;
+        if (wire::route_of(message.epoch) != 0 && finished != finished_to_.end() &&
+            message.seq > finished->second)
+            return true;
         const Instant created = message.created > now_.wall
                                     ? Instant::max()
                                     : now_.monotonic - age_of(message.created, now_);
         return message.created >= began_ && topics.match(message.topic, created);
     }
 
+    // After a crash only the reader's own record says what it has had.
+    bool has_finished_later(const gossip::Delivery& message) const {
+        if (!message.may_repeat || message.kept_number != 0) return false;
+        const auto finished = finished_to_.find({message.publisher, message.epoch});
+        return finished != finished_to_.end() && finished->second > message.seq;
+    }
+
 private:
     WallTime began_;
     Now now_;
-    std::map<NamedReader::StreamName, std::uint64_t> finished_to_;  // of routes
+    std::map<NamedReader::StreamName, std::uint64_t> finished_to_;
 };
-
-// After a crash only the reader's own record says what it has had.
-bool has_finished_later(const NamedReader* reader, const gossip::Delivery& message) {
-    if (reader == nullptr || !message.may_repeat || message.kept_number != 0) return false;
-    const auto stream = reader->saved().streams.find({message.publisher, message.epoch});
-    if (stream == reader->saved().streams.end()) return false;
-    const auto& finished = stream->second.finished.all();
-    return !finished.empty() && finished.back().last > message.seq;
-}
-
-}  // namespace
 
 std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     const gossip::ReplayStart& start = options.start;
@@ -95,6 +104,8 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     is_resumed_ = named_ != nullptr && !is_unsaved_;
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
     cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
+    resumed_ = is_resumed_ ? std::make_shared<ResumedPlace>(named_->saved(), feed_.now()) : nullptr;
+    start_ = start.since || start.after || is_resumed_ ? gossip::Position() : cursor_->position();
     filter_ = make_filter();
     if (start.in_order)
         order_.emplace(start.after || is_resumed_ ? cursor_->position() : gossip::Position());
@@ -124,6 +135,9 @@ void Follower::look_back(const std::vector<std::string>& patterns, const FollowO
         if (const Instant began = beginning_of(pattern, options); began != Instant::min()) {
             from.after.reset();
             from.since = now - began;
+            // This clock is behind the one that has dated the name, so the name is older.
+            if (is_resumed_ && named_->saved().began > feed_.now().wall)
+                from.since = feed_.node().config().flood.clock_skew_max;
             from.is_resuming = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
         }
         if (feed_.node().look_back({&pattern, 1}, from))
@@ -169,7 +183,7 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     } else if (named_->was_evicted()) {
         gap.reason = gossip::ReplayGap::dropped;
     }
-    if (is_new) record_beginning(saved, feed_.node(), now.wall);
+    if (is_new) record_beginning(saved, feed_.node(), start, now.wall);
     if (is_new && start.since)
         saved.began.ms -=
             std::min(saved.began.ms,
@@ -193,12 +207,10 @@ gossip::ReplayFilter Follower::make_filter() {
         return !pattern.starts_with(api::kGroupPrefix) && topics_.overlap(pattern) &&
                (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
     };
-    std::shared_ptr<const ResumedPlace> resumed;
-    if (is_resumed_) resumed = std::make_shared<ResumedPlace>(named_->saved(), feed_.now());
-    filter.wants_message = [this, resumed](const gossip::Delivery& message) {
+    filter.wants_message = [this](const gossip::Delivery& message) {
         const bool is_early = message.spared_at != Instant::max() &&
                               !topics_.match(message.topic, message.spared_at) &&
-                              !(resumed && resumed->precedes(message, topics_));
+                              !(resumed_ && resumed_->precedes(message, topics_));
         return !is_early && (named_ == nullptr || !named_->has_finished(message));
     };
     if (named_ == nullptr) return filter;
@@ -295,10 +307,23 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
         if (step.gap) tell_gap(step.gap);
-        if (named_ != nullptr && skip_if_older(*named_, step, feed_.node(), hosts)) continue;
+        if (precedes_start(step) ||
+            (named_ != nullptr &&
+             is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now().wall))) {
+            if (named_ != nullptr) note_step_skipped(*named_, step);
+            continue;
+        }
         for (const gossip::Delivery& delivery : step.messages)
             if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
     }
+}
+
+// An automatic leaf knows only roughly when it was spared a batch. But if a later one was here
+// before the reader, it is older for certain.
+bool Follower::precedes_start(const gossip::ReplayStep& step) const {
+    if (!step.overtaken_at || step.overtaken_at >= start_ || step.messages.empty()) return false;
+    const gossip::Delivery& first = step.messages.front();
+    return first.spared_at != Instant::max() && wire::route_of(first.epoch) == 0;
 }
 
 bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
@@ -309,7 +334,7 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
         const bool may_have_had_later =
             order_ && is_resumed_ &&
             ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
-             has_finished_later(named_, delivery));
+             resumed_->has_finished_later(delivery));
         if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
@@ -324,7 +349,7 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
 
 bool Follower::take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
     return !filter_.wants_topic(delivery.topic) || !filter_.wants_message(delivery) ||
-           send(delivery, step);
+           precedes_start(step) || send(delivery, step);
 }
 
 void Follower::fall_behind(const gossip::Cursor& cursor) {

@@ -9,6 +9,8 @@
 
 namespace hearsay::host {
 
+class ResumedPlace;
+
 // What a subscriber asks for beyond its topics. With any of it, it reads from the store.
 struct FollowOptions {
     gossip::ReplayStart start{};
@@ -83,6 +85,7 @@ private:
     gossip::ReplayFilter make_filter();
     void read(std::size_t looks, std::size_t queued_max);
     // False: there is no room.
+    bool precedes_start(const gossip::ReplayStep& step) const;
     bool send(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     void tell_gap(const gossip::Gap& gap);
 
@@ -95,9 +98,11 @@ private:
     std::optional<gossip::Cursor> cursor_;
     gossip::ReplayFilter filter_;
     std::optional<OrderWatch> order_;  // of an ordered reader
+    gossip::Position start_;           // of a reader that has asked for nothing earlier
+    std::shared_ptr<const ResumedPlace> resumed_;
     gossip::Position replay_end_;
     std::optional<gossip::ReplayStart> end_when_fetched_;  // while replay_end_ is not known yet
-    NamedReader* named_ = nullptr;  // of one that reads under a name
+    NamedReader* named_ = nullptr;                         // of one that reads under a name
     std::uint64_t missed_ = 0;
     bool is_unsaved_ = false;
     bool is_resumed_ = false;  // under a name that was known

@@ -21,14 +21,8 @@ public:
     bool note_sent(const gossip::Delivery& message, const gossip::ReplayStep& step);
 
 private:
-    struct Latest {
-        std::uint64_t epoch = 0;
-        std::uint64_t seq = 0;
-        std::uint64_t created_ms = 0;
-    };
-
     gossip::Position resumed_at_;
-    std::map<crypto::NodeId, Latest> latest_;
+    std::map<crypto::NodeId, gossip::Signing> latest_;
 };
 
 }  // namespace hearsay::host

@@ -87,17 +87,21 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
             job.kept_number == 0 ? step.predates_join : step.batch < caught_up_from_;
         if (!may_be_old || job.created >= began_) return false;
         if (!hosts) hosts = node_.snapshot();
+        const auto is_this_run = [&](const gossip::MemberSnapshot& host) {
+            return host.is_self && host.id == job.publisher && host.epoch == job.epoch;
+        };
+        if (std::ranges::any_of(hosts->members, is_this_run)) return false;
         const std::chrono::milliseconds earlier_by(began_.ms - job.created.ms);
         return earlier_by > clock_lag_of(job.publisher, *hosts);
     };
     gossip::Gap gap;
-    for (std::size_t looks = kReadPerTurn; looks > 0 && has_more();) {
+    for (std::size_t looks = kReadPerTurn; looks > 0 && !gap && has_more();) {
         const bool is_ahead = is_full();
         if (is_ahead) choose_queues_ahead();
         gossip::ReplayStep step = node_.replay(is_ahead ? ahead_ : cursor_, filter, looks);
         // Only history that is also older than the group stays marked.
         step.predates_join = !step.messages.empty() && is_old_history(step);
-        if (!is_ahead) gap.add(step.gap);
+        if (!is_ahead) gap = step.gap;
         add_jobs(step, is_ahead ? is_awaited : nullptr, now);
         looks -= std::min(looks, step.messages.size() + 1);
     }

@@ -25,7 +25,7 @@ public:
     bool is_behind() const { return cursor_.position() < end(); }
     // The saved group says whether it had read what the store has now, until the next rewind().
     void note_restored() { read_before_ = end(); }
-    // Reads on, as far as one turn may take. Returns what was missing on the way.
+    // Reads on, as far as one turn may take or up to a gap, which it returns.
     gossip::Gap read(const std::vector<std::string>& patterns, Now now);
     // Messages on these topics from before the group began that no worker is known to have done.
     std::uint64_t count_left_behind(const std::vector<std::string>& patterns) const;

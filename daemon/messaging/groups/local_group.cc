@@ -4,15 +4,23 @@
 #include <utility>
 
 namespace hearsay::host {
+namespace {
+
+// Releases before 0.5.0 read either bit as `restarted`.
+constexpr unsigned kSavedGapRestarted = 1;
+constexpr unsigned kSavedGapNeverCame = 2;
+
+}  // namespace
 
 LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
                        std::uint64_t left, Now now)
     : node_(node),
       began_(began),
+      own_began_(began),
       member_(node, {std::move(name)}, budget, left),
       value_(node, {member_.name().key(), ""}, LocalMember::kAnnouncePause),
       state_value_(node, {state_key(member_.name()), "", 0, true, true}, kStatePause),
-      made_at_(now.wall) {}
+      made_at_(now) {}
 
 bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now) {
     const std::size_t count = patterns_.size();
@@ -34,7 +42,7 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
     const Duration keep = in_use.empty() ? kKeep : kKeepBesideOthers;
     for (const std::string& pattern : in_use) used_at_[pattern] = now;
     // However long the daemon was away, its workers have time to come back.
-    if (std::chrono::milliseconds(now.ms - std::min(made_at_, now).ms) < kKeepBesideOthers)
+    if (std::chrono::milliseconds(now.ms - std::min(made_at_.wall, now).ms) < kKeepBesideOthers)
         return false;
     return std::erase_if(patterns_, [&](const std::string& pattern) {
                const std::chrono::milliseconds unused(now.ms - std::min(used_at_[pattern], now).ms);
@@ -45,20 +53,54 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 // ---- the value and the members ------------------------------------------------------------------
 
 std::optional<Refusal> LocalGroup::announce(Now now) {
-    api::GroupRecord record{member_.epoch(), member_.left(), began_.ms, group_.workers().count(),
-                            patterns_};
+    api::GroupRecord record{member_.epoch(), member_.left(), announced_began_.ms,
+                            group_.workers().count(), patterns_};
     std::string text = api::to_json(record);
     for (; value_.key().size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
         record.topics.pop_back();
     return value_.set(std::move(text), now.monotonic);
 }
 
+// A host may boot with its clock behind. Until the neighbours' clocks confirm it, the group's age
+// is kept by the monotonic clock.
+void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
+    constexpr std::int64_t kClockErrorMs = 250;  // of a measurement on a busy link; a guess
+    constexpr auto kMs = std::chrono::milliseconds(1);
+    const WallTime of_roster = rosters.of(member_.name()).began;
+    bool has_moved = of_roster < began_;
+    began_ = std::min(began_, of_roster);
+    announced_began_ = std::min(announced_began_, of_roster);
+    if (!is_clock_confirmed_) {
+        const std::int64_t step_ms = static_cast<std::int64_t>(now.wall.ms - made_at_.wall.ms) -
+                                     (now.monotonic - made_at_.monotonic) / kMs;
+        const bool was_set = std::abs(step_ms) > kClockErrorMs;
+        const auto own_plus = [&](std::int64_t ms) {
+            if (!own_began_) return began_;
+            ms += static_cast<std::int64_t>(own_began_->ms) + (was_set ? step_ms : 0);
+            return WallTime{static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0))};
+        };
+        const std::optional<std::int64_t> lag_ms = rosters.snapshot.clock_offset_ms;
+        const gossip::SyncStage stage = node_.sync().values;
+        is_clock_confirmed_ =
+            lag_ms ? std::abs(*lag_ms) <= kClockErrorMs
+                   : stage == gossip::SyncStage::current && rosters.snapshot.links.empty();
+        // The first neighbour may have booted with a wrong clock too.
+        const std::int64_t doubt_ms = lag_ms && !is_catching_up(stage)
+                                          ? std::max<std::int64_t>(*lag_ms, 0)
+                                          : node_.config().flood.clock_skew_max / kMs;
+        announced_began_ = std::min(announced_began_, own_plus(doubt_ms));
+        if (is_clock_confirmed_ && was_set) {
+            began_ = std::min(own_plus(0), of_roster);
+            has_moved = true;
+        }
+    }
+    if (is_clock_confirmed_) announced_began_ = began_;
+    if (has_moved) reader_.rewind(tracked_, began_, now);
+}
+
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     const Roster& roster = rosters.of(member_.name());
-    if (roster.began < began_) {
-        began_ = roster.began;
-        reader_.rewind(tracked_, began_, now);
-    }
+    follow_beginning(rosters, now);
     announced_patterns_ = roster.topics;
     track_patterns(now);
     if (member_.follow(rosters, others, now)) return;
@@ -93,6 +135,23 @@ bool LocalGroup::misses_messages() const {
                                [](const auto& entry) { return entry.second.message.is_missing(); });
 }
 
+// A worker would find out only when the retry is due, which a wrong clock can put off by minutes.
+void LocalGroup::report_lost_retries(Now now) {
+    if (group_.workers().count() == 0 || now.monotonic < retries_checked_at_ + kStatePause) return;
+    retries_checked_at_ = now.monotonic;
+    JobTable& jobs = group_.jobs();
+    for (const auto& [id, job] : jobs.open()) {
+        const bool is_delayed = job.state.status == JobStatus::waiting &&
+                                now.wall.ms < job.state.due_ms && job.state.due_ms < job.ends_ms;
+        if (!is_delayed || !job.message.is_readable() || node_.has_batch(job.message.place))
+            continue;
+        JobMessage lost = job.message;
+        lost.place = {};
+        jobs.add(id, std::move(lost), job.ends_ms, now);
+        ++jobs.dropped;
+    }
+}
+
 void LocalGroup::end_refetch_if_due(Instant now) {
     if (!refetch_until_ || now < *refetch_until_) return;
     refetch_until_.reset();
@@ -109,6 +168,15 @@ void LocalGroup::unset_values() {
 
 // ---- one turn -----------------------------------------------------------------------------------
 
+bool LocalGroup::can_tell_loss() const { return untold_loss_ && group_.workers().count() > 0; }
+
+gossip::Gap LocalGroup::next_gap(bool may_read, Now now) {
+    const gossip::Gap gap = may_read ? reader_.read(tracked_, now) : gossip::Gap{};
+    if (gap && gap.reason != gossip::ReplayGap::never_came) return gap;
+    untold_loss_.add(gap);
+    return can_tell_loss() ? std::exchange(untold_loss_, {}) : gossip::Gap{};
+}
+
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     if (std::exchange(has_new_rules_, false)) reader_.rewind(tracked_, began_, now);
     const bool activates = member_.active_at().value_or(Instant::max()) <= now.monotonic;
@@ -119,7 +187,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
         member_.handle_update(update, now);
     });
     if (activates) member_.activate(now);
-    const gossip::Gap gap = may_read ? reader_.read(tracked_, now) : gossip::Gap{};
+    const gossip::Gap gap = next_gap(may_read, now);
     has_unread_ = reader_.has_unread();
     if (member_.has_left()) return gap;
     if (activates && std::exchange(seeks_predecessor_, false) && has_predecessor_ &&
@@ -131,13 +199,14 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     reader_.forget_found();
     farewell_due_ = member_.awaits_farewell(now.monotonic);
     group_.serve(now, reader_.awaits_broadcasts() || farewell_due_);
+    report_lost_retries(now);
     end_refetch_if_due(now.monotonic);
     tell_state(now);
     return gap;
 }
 
 bool LocalGroup::has_work(bool may_read) const {
-    return reader_.has_more_broadcasts() || (may_read && reader_.has_more());
+    return can_tell_loss() || reader_.has_more_broadcasts() || (may_read && reader_.has_more());
 }
 
 std::optional<Instant> LocalGroup::next_deadline() const {
@@ -177,7 +246,9 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 
 void LocalGroup::save(ByteWriter& writer) const {
     writer.u64(began_.ms);
-    writer.u8(member_.has_left() && !has_unread_ && !untold_gap ? 0 : 1);
+    const bool is_complete = member_.has_left() && !has_unread_ && !untold_gap;
+    writer.u8(static_cast<std::uint8_t>((is_complete ? 0U : kSavedGapRestarted) |
+                                        (untold_loss_ ? kSavedGapNeverCame : 0U)));
     writer.u16(static_cast<std::uint16_t>(used_at_.size()));
     for (const auto& [pattern, used_at] : used_at_) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));
@@ -189,7 +260,11 @@ void LocalGroup::save(ByteWriter& writer) const {
 
 bool LocalGroup::restore(ByteReader& reader, Now now) {
     began_.ms = reader.u64();
-    if (reader.u8() != 0) untold_gap.reason = gossip::ReplayGap::restarted;
+    announced_began_ = began_;
+    own_began_.reset();
+    const unsigned gaps = reader.u8();
+    if ((gaps & ~kSavedGapNeverCame) != 0) untold_gap.reason = gossip::ReplayGap::restarted;
+    if ((gaps & kSavedGapNeverCame) != 0) untold_loss_.reason = gossip::ReplayGap::never_came;
     for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left) {
         patterns_.emplace_back(text_of(reader.bytes(reader.u8())));
         used_at_[patterns_.back()] = WallTime{reader.u64()};

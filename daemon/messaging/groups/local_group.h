@@ -73,13 +73,21 @@ public:
 
 private:
     void track_patterns(Now now);
+    void follow_beginning(const Rosters& rosters, Now now);
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
+    gossip::Gap next_gap(bool may_read, Now now);
+    bool can_tell_loss() const;
+    void report_lost_retries(Now now);
     bool misses_messages() const;
     void end_refetch_if_due(Instant now);
 
     NodePort& node_;
     WallTime began_;
+    // All hosts adopt the earliest beginning for good, so a clock in doubt announces a later one.
+    WallTime announced_began_{UINT64_MAX};
+    std::optional<WallTime> own_began_;  // by the clock at `made_at_`; none if it was restored
+    bool is_clock_confirmed_ = false;
     LocalMember member_;
     Group& group_ = member_.group();
     JobReader reader_{node_, group_.jobs()};
@@ -88,10 +96,11 @@ private:
 
     std::vector<std::string> patterns_;
     std::map<std::string, WallTime> used_at_;  // of each of them
-    WallTime made_at_;
+    Now made_at_;
     std::set<std::string> announced_patterns_;  // by any host of the group
     // Both together. So the jobs of a host that has gone are still reported.
     std::vector<std::string> tracked_;
+    gossip::Gap untold_loss_;  // `never_came`, which no other reason may replace
     std::optional<Instant> tell_dropped_at_;
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
@@ -101,6 +110,7 @@ private:
     std::uint64_t left_behind_ = 0;
     std::uint64_t untold_left_behind_ = 0;
     Instant lost_until_{};  // both counts are shown until then
+    Instant retries_checked_at_{};
     bool seeks_predecessor_ = false;
     bool has_predecessor_ = false;
     bool has_unread_ = false;

@@ -41,9 +41,6 @@ constexpr ExemptionRow kExemptions[]{
      "the memory was full, or the reader so slow that messages expired"},
     {Check::delivery, Exemption::gap_restarted, "gap restarted", 19, 8, "API.md",
      "what was delivered before the daemon's last start, and no neighbour has brought again"},
-    {Check::delivery, Exemption::expired_in_refill, "expired in refill", 6, 3, "harm",
-     "After a restart, new messages can expire while a replay waits for old ones. The gap then "
-     "has the reason of those."},
     {Check::delivery, Exemption::not_linked, "not linked", 4, 3, "DELIVERY.md",
      "A host is covered from the moment its first neighbour tells it of messages"},
 
@@ -72,8 +69,6 @@ constexpr ExemptionRow kExemptions[]{
     {Check::gap, Exemption::gap_of_mixed_stream, "gap of mixed stream", 50, 12, "DELIVERY.md",
      "The reader's topic is busy on the same publisher, so that its messages alternate with the "
      "lost ones many times."},
-    {Check::gap, Exemption::gap_saved_by_group, "gap saved by group", 55, 8, "harm",
-     "A group saves a gap that no worker has had yet, but not its reason."},
 
     {Check::earlier, Exemption::on_its_way, "on its way", 24, 9, "harm",
      "A reader can get a message that was published up to 1.5 s before it began."},
@@ -99,17 +94,16 @@ constexpr ExemptionRow kExemptions[]{
      "One that would expire during the wait is delivered just before that"},
     {Check::order, Exemption::order_over_restart, "order over restart", 3, 2, "harm",
      "A host that restarts stops waiting for what it lacked."},
-    {Check::order, Exemption::order_over_crash, "order over crash", 15, 8, "harm",
-     "After a crash a host fetches messages again, behind those that a reader has had before its "
-     "first link."},
+    {Check::order, Exemption::order_over_crash, "order over crash", 15, 8, "API.md",
+     "All that is still there follows"},
     {Check::order, Exemption::order_of_crashed, "order of crashed", 15, 3, "harm",
      "Messages from before a publisher's crash can follow those of its next run."},
 
     {Check::order_flag, Exemption::flag_after_resume, "flag after resume", 8, 2, "API.md",
      "After a resume, that later one may have had another topic."},
     {Check::order_flag, Exemption::flag_over_crash, "flag over crash", 10, 8, "harm",
-     "A crash forgets what a reader has had, so an older message may carry only the `repeat` "
-     "flag."},
+     "A crash forgets what a reader without a name has had, so after the gap an older message may "
+     "carry only the `repeat` flag."},
 
     {Check::job_start, Exemption::split, "split", 53, 3, "QUEUE-GROUPS.md",
      "In a partition both sides may do a job"},

@@ -230,6 +230,25 @@ TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][progr
     check_reads_all(hosts.add<ReadingProgram>(wish).reader());
 }
 
+TEST_CASE("a new ordered reader on an automatic leaf gets nothing from before its first message",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(4, base_seed()));
+    Network& network = hosts.network();
+    network.bottlenecks().set_access(kBehind, {2 * kMbit});
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, kBehind, {"t/a"}});
+    for (int i = 0; i < 20 && !network.is_leaf(kBehind); ++i)
+        publish_evenly(hosts, {0, "logs", 4s, 2, {}, 10'000}, 40, 25ms);
+    network.run_for(4s);
+    REQUIRE(network.is_leaf(kBehind));
+    for (const char* const topic : {"t/a", "t/b", "t/a"})
+        publish_evenly(hosts, {1, topic, 1h}, 1, 20ms);
+    const auto& program =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t/*"}, true});
+    publish_evenly(hosts, {1, "t/a", 1h}, 1, 5s);
+    CHECK_FALSE(program.reader().seen.empty());
+    CHECK(count_overtaken(hosts, program.reader()) == 0);
+}
+
 TEST_CASE("what a route has carried is replayed in order beside an earlier reader",
           "[sim][routed][catch_up]") {
     const std::size_t host = GENERATE(1U, 2U, 3U, 4U);  // one of them holds the spare copies
@@ -251,6 +270,8 @@ TEST_CASE("what a route has carried is replayed in order beside an earlier reade
 TEST_CASE("a boot with the clock behind costs a durable reader no routed message",
           "[sim][routed][catch_up]") {
     const std::size_t before = GENERATE(0U, 5U);
+    const bool crashes = GENERATE(false, true);
+    CAPTURE(before, crashes);
     Options options = ethernet(4, base_seed());
     options.config.flood.routed = {"t"};
     Hosts hosts(std::move(options));
@@ -259,12 +280,307 @@ TEST_CASE("a boot with the clock behind costs a durable reader no routed message
         hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}}).reader();
     network.run_for(2s);
     publish_evenly(hosts, {0, "t", 1h}, before, 1s);
-    network.stop_and_wait(kBehind);
+    crashes ? network.kill(kBehind, Stop::power_cut) : network.stop_and_wait(kBehind);
     publish_evenly(hosts, {0, "t", 1h}, 10, 1s);
     network.set_clock_offset(kBehind, -60'000);
     network.restart(kBehind);
     network.run_for(10s);
     CHECK(reader.seen.size() == before + 10);
+}
+
+Options with_all_routed(std::size_t count) {
+    Options options = ethernet(count, base_seed());
+    options.config.flood.routed = {"*"};
+    return options;
+}
+
+// What an ordered reader that is no program gets at once.
+struct OrderedReplay {
+    OrderedReplay(Network& network, std::size_t host, gossip::ReplayStart start) {
+        const gossip::Engine& engine = network.engine(host);
+        start.in_order = true;
+        gossip::Cursor cursor = engine.begin_replay(start, network.now_of(network.node(host)));
+        for (std::size_t looks = SIZE_MAX;
+             engine.state_of(cursor) == gossip::ReplayState::readable;)
+            for (const gossip::Delivery& one : engine.replay(cursor, {}, looks).messages) {
+                ids.push_back(one.id);
+                numbers.push_back(number_in(one.payload));
+            }
+    }
+
+    std::vector<gossip::MessageId> ids;
+    std::vector<std::size_t> numbers;
+};
+
+TEST_CASE("a stop changes no ordered reader's sequence", "[sim][routed][catch_up]") {
+    const std::size_t host = GENERATE(1U, 2U, 3U);  // one of them may hold the spare copies
+    CAPTURE(host);
+    Hosts hosts(with_all_routed(5));
+    Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, host, {"t/a"}});
+    network.run_for(2s);
+    for (std::size_t i = 0; i < 12; ++i)
+        publish_evenly(hosts, {0, i % 3 == 2 ? "t/a" : "t/b", 1h}, 1, 600ms);
+    const OrderedReplay absent(network, host, {.since = 1min});
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, host, {"t/*"}, true, 1min});
+    network.run_for(2s);
+    const OrderedReplay all(network, host, {.since = 1min});
+    REQUIRE(all.numbers.size() == 12);
+    CHECK(std::ranges::is_sorted(all.numbers));
+    const auto resume_at_each = [&] {
+        std::vector<std::vector<std::size_t>> rests(all.ids.size());
+        std::ranges::transform(all.ids, rests.begin(), [&](const gossip::MessageId& id) {
+            return OrderedReplay(network, host, {.after = id}).numbers;
+        });
+        return rests;
+    };
+    const auto before = resume_at_each();
+    CHECK(absent.numbers.size() + before.back().size() == 12);
+    for (int stop = 0; stop < 2; ++stop) {
+        network.stop_and_wait(host);
+        network.restart(host);
+        network.run_for(5s);
+        CHECK(resume_at_each() == before);
+        CHECK(OrderedReplay(network, host, {.since = 1min}).numbers == all.numbers);
+    }
+}
+
+TEST_CASE("spare copies that have come late are replayed in order", "[sim][routed][catch_up]") {
+    Hosts hosts(with_all_routed(4));
+    Network& network = hosts.network();
+    // The publisher floods what it cannot send to this reader, while its other route goes on.
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, 1, {"t/b"}});
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, kBehind, {"t/a"}});
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, 3, {"t/a"}});
+    network.run_for(2s);
+    for (std::size_t i = 0; i < 40; ++i) {
+        if (i == 10) network.fabric().block(0, 1);
+        publish_evenly(hosts, {0, i % 2 == 0 ? "t/a" : "t/b", 1h}, 1, 200ms);
+    }
+    for (const std::size_t host : {2U, 3U}) {
+        const ReaderHistory& reader = hosts
+                                          .add<ReadingProgram>(ReaderHistory{
+                                              CatchUpKind::resuming, host, {"t/*"}, true, 1min})
+                                          .reader();
+        network.run_for(5s);
+        CHECK(reader.seen.size() == 40);
+        CHECK(count_overtaken(hosts, reader) == 0);
+    }
+}
+
+TEST_CASE("routed jobs that are done are no gap after a restart", "[sim][routed][catch_up]") {
+    Hosts hosts(with_all_routed(5));
+    Network& network = hosts.network();
+    auto& worker = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    worker.job_time = 1ms;
+    network.run_for(2s);
+    publish_evenly(hosts, {kBehind, "t", 1h}, 15, 1s);
+    REQUIRE(hosts.history().jobs.size() == 15);
+    REQUIRE(hosts.history().routed_deliveries > 0);
+    // The other hosts crash first, so no copy is left.
+    for (const std::size_t host : {0U, 1U, 3U, 4U}) network.kill(host);
+    network.stop_and_wait(kBehind);
+    for (std::size_t host = 0; host < 5; ++host) network.restart(host);
+    network.run_for(20s);
+    CHECK(worker.reader().gaps.empty());
+}
+
+TEST_CASE("losses with different reasons are different gaps", "[sim][programs][catch_up]") {
+    const bool restarts = GENERATE(false, true);
+    const CatchUpKind kind = GENERATE(CatchUpKind::durable, CatchUpKind::worker);
+    CAPTURE(restarts, kind);
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{kind, kBehind, {"t"}});
+    network.run_for(1s);
+    set_stopped(hosts, program, true);
+    network.run_for(1s);
+    publish_evenly(hosts, {0, "t", 1s}, 3, 1s);
+    network.partition({{kBehind}});
+    publish_evenly(hosts, {0, "t", 1s}, 1, 8s);
+    network.heal();
+    network.run_for(40s);
+    if (restarts) network.stop_and_wait(kBehind);
+    network.restart(kBehind);
+    set_stopped(hosts, program, false);
+    network.run_for(1s);
+    using enum gossip::ReplayGap;
+    // A group has reported the jobs that expired as such.
+    const auto& gaps = program.reader().gaps;
+    REQUIRE(gaps.size() == (kind == CatchUpKind::worker ? 1 : 2));
+    if (gaps.size() == 2) CHECK(gaps.front().reason == (restarts ? restarted : dropped));
+    CHECK(gaps.back().reason == never_came);
+}
+
+TEST_CASE("a worker whose host boots with its clock behind does not move the group's beginning",
+          "[sim][programs][catch_up]") {
+    const bool is_first = GENERATE(false, true);
+    const bool is_routed = GENERATE(false, true);
+    CAPTURE(is_first, is_routed);
+    Hosts hosts(is_routed ? with_all_routed(4) : ethernet(4, base_seed()));
+    Network& network = hosts.network();
+    const auto add_worker = [&](std::size_t host) {
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, host, {"t"}});
+        network.run_for(5s);
+    };
+    publish_evenly(hosts, {0, "t", 1h, 1, 1}, 1, 5s);  // for host 1, and older than the group
+    network.kill(kBehind, Stop::power_cut);
+    const auto publish_job = [&] { publish_evenly(hosts, {0, "t", 1h, 1, kBehind}, 1, 5s); };
+    if (!is_first) {
+        add_worker(1);
+        publish_job();
+    }
+    network.set_clock_offset(kBehind, -60'000);
+    network.restart(kBehind);
+    add_worker(kBehind);
+    if (is_first) {
+        add_worker(1);
+        publish_job();
+    }
+    network.set_clock_offset(kBehind, 0);
+    network.run_for(20s);
+    CHECK(hosts.history().job(0).starts == 0);
+    CHECK(hosts.history().job(1).starts == 1);
+}
+
+TEST_CASE("a durable job that is published with the clock behind after a boot is done",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(5s);
+    network.kill(kBehind, Stop::power_cut);
+    network.partition({{kBehind}});
+    network.set_clock_offset(kBehind, -60'000);
+    network.restart(kBehind);
+    publish_evenly(hosts, {kBehind, "t", 2h}, 1, 10s);
+    network.heal();
+    network.run_for(30s);
+    CHECK(hosts.history().job(0).confirmed.has_value());
+}
+
+TEST_CASE("after a crash a durable reader gets nothing older than itself, whatever the clock",
+          "[sim][programs][catch_up]") {
+    const std::int64_t ahead_ms = GENERATE(-60'000, 60'000);
+    const Duration since = GENERATE(0ms, 2500ms);
+    CAPTURE(ahead_ms, since / 1ms);
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.set_clock_offset(0, ahead_ms);
+    publish_evenly(hosts, {0, "t", 1h}, 5, 1s);
+    auto& program =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}, true, since});
+    program.job_time = 1h;  // it confirms nothing, so all that is for it comes again
+    network.run_for(1s);
+    publish_evenly(hosts, {0, "t", 1h}, 1, 1s);
+    network.kill(kBehind, Stop::power_cut);
+    network.restart(kBehind);
+    network.run_for(10s);
+    CHECK(program.reader().seen.size() == (since > 0s ? 3 : 1));
+    CHECK(program.reader().receipts.size() == 2 * program.reader().seen.size());
+}
+
+TEST_CASE("a durable message that arrived with the clock ahead stays older than a later reader",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.set_clock_offset(kBehind, 100'000);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 5s);
+    network.set_clock_offset(kBehind, 0);
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
+    program.job_time = 1h;
+    network.run_for(1s);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 1s);
+    network.kill(kBehind, Stop::power_cut);
+    network.restart(kBehind);
+    network.run_for(10s);
+    CHECK_FALSE(program.reader().seen.contains(0));
+    CHECK(program.reader().receipts.size() == 2);
+}
+
+TEST_CASE("a new durable reader that waits for its network loses nothing to a distant clock",
+          "[sim][programs][catch_up]") {
+    Options options = ethernet(3, base_seed());
+    options.host(1).is_firewalled = options.host(kBehind).is_firewalled = true;
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    network.set_clock_offset(1, -60'000);
+    network.kill(kBehind, Stop::power_cut);
+    network.partition({{kBehind}});
+    network.restart(kBehind);
+    const auto& program =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
+    network.run_for(1s);
+    publish_evenly(hosts, {1, "t", 1h}, 5, 1s);
+    network.heal();
+    network.run_for(30s);
+    CHECK(program.reader().seen.size() == 5);
+}
+
+TEST_CASE("messages that are in order have no flag", "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    const auto& program =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}, true});
+    network.run_for(1s);
+    const Hosts::Post addressed{0, "t", 1h, 1, kBehind};
+    SECTION("when the publisher's clock is set back") {
+        publish_evenly(hosts, addressed, 1, 1s);
+        publish_evenly(hosts, {0, "t", 1h, 1, 1}, 1, 1s);
+        network.set_clock_offset(0, -60'000);
+        hosts.publish({0, "t", 1h});
+    }
+    SECTION("when they are of one millisecond, and another topic has overtaken them") {
+        // After a crash the reader's own record is consulted too.
+        if (GENERATE(false, true)) network.kill(kBehind);
+        network.restart(kBehind);
+        network.run_for(5s);
+        network.bottlenecks().set_access(kBehind, {kMbit});
+        publish_evenly(hosts, {0, "large", 1h, 1, {}, 500'000}, 1, 100ms);
+        hosts.publish(addressed);
+        publish_evenly(hosts, {0, "t", 1h}, 1, 10ms);
+        hosts.publish({0, "brief", 2s});
+    }
+    network.run_for(20s);
+    REQUIRE(program.reader().receipts.size() == 2);
+    CHECK(
+        std::ranges::none_of(program.reader().receipts, &ReaderHistory::Receipt::is_out_of_order));
+}
+
+TEST_CASE("a host does not keep asking about copies that it has no room for",
+          "[sim][programs][catch_up]") {
+    Options options = ethernet(3, base_seed());
+    options.host(kBehind).config.limits.store = 2 << 20;
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < 120; ++i)
+        publish_evenly(hosts, {i % 3, "t", 1h, 1, {}, 20'000}, 1, 20ms);
+    const auto datagrams_at_rest = [&] {
+        network.run_for(20s);
+        const std::uint64_t before = network.traffic().datagrams;
+        network.run_for(20s);
+        return network.traffic().datagrams - before;
+    };
+    const std::uint64_t before = datagrams_at_rest();
+    network.stop_and_wait(kBehind);
+    network.restart(kBehind);
+    CHECK(datagrams_at_rest() < before * 5 / 4);
+}
+
+TEST_CASE("a job whose retry a wrong clock has put off is reported when its message goes",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    hosts.history().has_failing_jobs = true;
+    auto& worker = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, 0, {"t"}});
+    worker.job_time = 1us;
+    publish_evenly(hosts, {0, "other", 1s}, 40, 100ms);
+    REQUIRE(hosts.history().failures_of(40) == 4);
+    network.set_clock_offset(0, 100'000);
+    publish_evenly(hosts, {0, "t", 4s}, 1, 10ms);
+    network.set_clock_offset(0, 0);
+    network.run_for(20s);
+    CHECK(worker.reader().gaps.size() == 1);
 }
 
 }  // namespace

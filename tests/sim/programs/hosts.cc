@@ -107,6 +107,11 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
         message.is_routed = wire::route_of(one.epoch) != 0;
+        if (is_verbose())
+            trace("host " + std::to_string(node) + " delivers " +
+                  history_.describe(number_in(one.payload), node) + " as number " +
+                  std::to_string(one.seq) + " of route " +
+                  std::to_string(wire::route_of(one.epoch)));
         history_.routed_deliveries += message.is_routed ? 1 : 0;
     }
     HostHistory& host = history_.hosts[node];

@@ -64,9 +64,6 @@ Exemption fitting_gap(const History& history, const ReaderHistory& reader,
             case ReplayGap::none:
                 break;
         }
-        if (std::max(arrived, message.expiry() - kNewsTime) <= at &&
-            touches(host.down, arrived - kRefillTime, arrived))
-            return Exemption::expired_in_refill;
     }
     return Exemption::none;
 }
@@ -234,13 +231,6 @@ Exemption excuse_gap(const History& history, const ReaderHistory& reader,
     if (gap.reason == ReplayGap::never_came) return excuse_never_came(history, reader, gap.at);
     const HostHistory& host = history.hosts[reader.host];
     if (touches(host.crashed, history.began, gap.at)) return Exemption::gap_after_crash;
-    const auto is_missed = [&](const MessageHistory& message) {
-        return touches(host.down, message.published, gap.at) &&
-               may_never_come(history, message, reader.host);
-    };
-    if (reader.kind == ReaderHistory::Kind::worker &&
-        std::ranges::any_of(history.messages, is_missed))
-        return Exemption::gap_saved_by_group;
     return Exemption::none;
 }
 

@@ -1,11 +1,24 @@
 #include "tests/sim/programs/programs.h"
 
+#include <iostream>
+
+#include "tests/sim/load/workload.h"
+
 namespace hearsay::sim {
 namespace {
 
 using Item = Connection::Item;
 
 constexpr std::size_t kInboxRoom = 32;
+
+void trace_item(const History& history, const ReaderHistory& reader, const Item& item) {
+    std::cout << (item.sent - history.began) / 1ms << " ms: " << history.describe(reader);
+    if (item.kind == Item::Kind::gap)
+        std::cout << " gets the gap " << name_of(item.gap) << '\n';
+    else
+        std::cout << " gets message " << item.number << (item.may_repeat ? ", repeat" : "")
+                  << (item.is_out_of_order ? ", out of order" : "") << '\n';
+}
 
 }  // namespace
 
@@ -87,6 +100,7 @@ void ReadingProgram::join_group(Connection& connection) {
 }
 
 void ReadingProgram::handle(Connection& connection, const Item& item) {
+    if (is_verbose()) trace_item(around_.history, reader_, item);
     if (item.kind == Item::Kind::gap) return reader_.gaps.push_back({item.sent, item.gap});
     reader_.receipts.push_back({item.number, item.sent, item.may_repeat, item.is_out_of_order});
     if (reader_.kind == ReaderHistory::Kind::worker)

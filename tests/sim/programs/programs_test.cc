@@ -52,7 +52,8 @@ void tell_stories(Story::Routes routes, const char* tag) {
             FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " " << tag);
         for (const std::string& mark : story.marks()) missing.erase(mark);
         exemptions += story.exemptions();
-        planted.plant_in(story.history(), seed);
+        // This tests the judge, and takes almost as long as the story.
+        if (seed < base_seed() + kSeedsForMarks) planted.plant_in(story.history(), seed);
     }
     check_shares(exemptions, count >= kSeedsForMarks);
     if (count < kSeedsForMarks) return;

@@ -143,6 +143,18 @@ std::vector<Instant> starts_of_waits(const History& history, std::size_t host) {
     return starts;
 }
 
+// Whether a crash between these two has made the host forget the reader's id, and it has said so.
+bool is_replayed_after_crash(const History& history, const ReaderHistory& reader,
+                             const Receipt& before, const Receipt& receipt) {
+    const auto is_between = [&](const Period& crash) {
+        return before.at <= crash.from && crash.from < receipt.at;
+    };
+    return reader.kind == ReaderHistory::Kind::resuming && receipt.may_repeat &&
+           std::ranges::any_of(history.hosts[reader.host].crashed, is_between) &&
+           (has_gap(reader, ReplayGap::unknown_id, before.at, receipt.at) ||
+            has_gap(reader, ReplayGap::restarted, before.at, receipt.at));
+}
+
 // Whether a message may come behind `ahead`, which was published after it.
 Exemption excuse_order(const History& history, const ReaderHistory& reader, const Receipt& behind,
                        const Receipt& ahead, Instant awaited_from) {
@@ -157,7 +169,7 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
     if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
     if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
-    if (touches(host.crashed, ahead.at, behind.at)) return Exemption::order_over_crash;
+    if (is_replayed_after_crash(history, reader, ahead, behind)) return Exemption::order_over_crash;
     // On the publisher's own host the first arrival says nothing, as the crash has undone it.
     const Instant until = message.publisher == reader.host ? later.published : arrived;
     if (touches(history.hosts[message.publisher].crashed, message.published, until))
@@ -225,11 +237,8 @@ void check_order_flags(const History& history, const ReaderHistory& reader,
         });
         Exemption exemption =
             receipt.is_out_of_order && has_resumed ? Exemption::flag_after_resume : Exemption::none;
-        const auto is_between = [&](const Period& crash) {
-            return firsts.at(top)->at <= crash.from && crash.from < receipt.at;
-        };
-        if (!receipt.is_out_of_order && receipt.may_repeat &&
-            std::ranges::any_of(history.hosts[reader.host].crashed, is_between))
+        if (!receipt.is_out_of_order &&
+            is_replayed_after_crash(history, reader, *firsts.at(top), receipt))
             exemption = Exemption::flag_over_crash;
         if (findings.exemptions.judge(Check::order_flag, exemption, is_wrong))
             findings.object("flag",

@@ -5,6 +5,7 @@
 #include "crypto/keeping.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
+#include "tests/unit/daemon/gossip/stage.h"
 
 // The rule under test: a host says `current` only once it has what the others held throughout.
 namespace hearsay::gossip {
@@ -193,6 +194,28 @@ TEST_CASE("a host that finds nobody stays isolated until the others are forgotte
     REQUIRE(lan.engine(2).forget(ground::node_of(1), lan.now()));
     lan.run_for(2ms);
     CHECK(lan.stage(2) == SyncStage::current);
+}
+
+TEST_CASE("an older neighbour that has just started too does not vouch for a missing host",
+          "[sync]") {
+    const bool has_just_started = GENERATE(false, true);
+    ground::Stage host;
+    SyncState sync(host.core, host.links, host.membership,
+                   {&host.kept, &host.kept, &host.kept, &host.kept});
+    sync.begin(
+        {{ground::node_of(3), false}}, true, [](const crypto::NodeId&) { return false; },
+        ground::kStart);
+    Link& link = host.add_tracking_link(2);
+    link.set_extras_read(wire::bit_of(wire::Extra::reads));
+    sync.handle_link_up(ground::after(0s));
+    wire::Heartbeat heartbeat;
+    heartbeat.wall_ms = link.peer_epoch() + (has_just_started ? 1000 : 3'600'000);
+    link.handle_heartbeat(heartbeat, {ground::kStart, {heartbeat.wall_ms}});
+    sync.handle_timeout(ground::after(30s));
+    CHECK(host.core.sync.overall() ==
+          (has_just_started ? SyncStage::isolated : SyncStage::current));
+    sync.handle_timeout(ground::after(SyncState::kFailedAfter));
+    CHECK(host.core.sync.overall() == SyncStage::current);
 }
 
 TEST_CASE("a host that was cut off catches up again", "[sync]") {

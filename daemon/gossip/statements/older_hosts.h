@@ -1,16 +1,29 @@
 #pragma once
 
 #include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/catalog.h"
 #include "daemon/gossip/statements/member.h"
 #include "daemon/gossip/store/chunk_store.h"
 #include "daemon/gossip/store/progress.h"
 
-// Hosts before 0.5.0 answer neither a CheckpointRequest nor a StartQuery. Beside them, clocks and
-// timers estimate what is older than this host, exactly as in 0.4.0. Add no cases here.
+// Hosts before 0.5.0 list no catalogs, and answer neither a CheckpointRequest nor a StartQuery.
+// Beside them, clocks and timers estimate whether this host has caught up and what is older than
+// it. Add no cases here.
 namespace hearsay::gossip::older_hosts {
 
 // Returns false while the neighbour has yet to say what it reads.
 bool is_older(const Link& link);
+
+// Silence means an empty table, so equal digests count only after five rounds.
+inline constexpr Duration kSilenceCountsAfter = std::chrono::seconds(1);
+// A neighbour with nothing to compare counts only after a better one has had time to link.
+inline constexpr Duration kUncomparedCountsAfter = std::chrono::seconds(10);
+// Two hosts may differ for good: one has less room, or follows another admin key.
+inline constexpr Duration kDifferingCountsAfter = std::chrono::minutes(1);
+
+// The age of the link from which this host is taken to have that neighbour's statements.
+Duration time_to_catch_up(const Catalog& catalog, bool is_access, bool was_current,
+                          const Link& link);
 
 // Beside an older neighbour, the numbers that this host heard of while it was joining are old.
 // Returns whether fewer numbers are owed than before.

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/older_hosts.h"
+#include "daemon/gossip/statements/older_hosts.h"
 
 #include "daemon/gossip/statements/clock.h"
 
@@ -7,6 +7,15 @@ namespace hearsay::gossip::older_hosts {
 bool is_older(const Link& link) {
     return !link.tracks_streams() ||
            (link.reads(wire::Extra::reads) && !link.reads(wire::Extra::checkpoint_request));
+}
+
+Duration time_to_catch_up(const Catalog& catalog, bool is_access, bool was_current,
+                          const Link& link) {
+    if (was_current) return kSilenceCountsAfter;
+    if (!catalog.is_compared_with(link))
+        return is_access && link.reads_extras() ? kSilenceCountsAfter : kUncomparedCountsAfter;
+    if (!catalog.agrees_with(link)) return kDifferingCountsAfter;
+    return catalog.digest(link) != 0 ? Duration{} : kSilenceCountsAfter;
 }
 
 bool excuse_by_joining_time(const Links& links, Progress& progress) {
