@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "api/selection.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/findings.h"
 #include "cli/shared/refusals.h"
@@ -129,8 +130,8 @@ void print_routes(const std::vector<api::Route>& routes) {
         print_field(i == 0 ? "routes" : "", words);
     }
     if (routes.size() > kShownMax)
-        print_field("", "and " + std::to_string(routes.size() - kShownMax) +
-                            " more; --json lists all");
+        print_field("",
+                    "and " + std::to_string(routes.size() - kShownMax) + " more; --json lists all");
 }
 
 void print_components(const std::vector<api::Component>& components) {
@@ -161,15 +162,27 @@ void print_health(const api::Status& status, const Painter& paint) {
                     total_text(lagged).c_str());
 }
 
-void print_sync(api::SyncStage state) {
+// Unlike the list of members, a selection has the hosts that are remembered from before the start.
+std::vector<std::string> missing_hosts(Visit& visit) {
+    std::vector<std::string> labels;
+    for (const api::SelectedHost& host : visit.ask<api::Selection>().hosts)
+        if (host.state == api::MemberState::failed || host.state == api::MemberState::left)
+            labels.push_back(printable(host.label));
+    return labels;
+}
+
+void print_sync(api::SyncStage state, Visit& visit) {
     if (state == api::SyncStage::current) return;
     const char* const hint = state == api::SyncStage::isolated
                                  ? "; if a host is gone for good: hearsay forget HOST"
                                  : "";
     print_field("sync", std::string(name_of(state)) + ", so lists may be incomplete" + hint);
+    if (const auto missing = missing_hosts(visit); !missing.empty())
+        print_field("missing", some_of(missing));
 }
 
-void print_status(const api::Status& status, const Painter& paint) {
+void print_status(Visit& visit, const Painter& paint) {
+    const auto status = visit.ask<api::Status>();
     const api::Self& self = status.daemon;
     std::printf("%s, hearsayd %s, up %s\n", paint(Color::bold, printable(self.name)).c_str(),
                 printable(self.version).c_str(), uptime_text(seconds_in(self.uptime)).c_str());
@@ -192,7 +205,7 @@ void print_status(const api::Status& status, const Painter& paint) {
     print_field("links", std::to_string(status.links));
     if (status.delivery) print_leaf(*status.delivery);
     print_field("members", member_words(status.members));
-    if (status.sync) print_sync(status.sync->state);
+    if (status.sync) print_sync(status.sync->state, visit);
     if (status.scan) print_field("scan", scan_words(*status.scan));
     print_rates(status.rates);
     if (status.delivery) print_routes(status.delivery->routes);
@@ -212,7 +225,7 @@ void add_status(CLI::App& app, Globals& globals) {
     on_run(verb, options, [&globals](const StatusOptions& chosen) {
         Visit visit(globals);
         if (chosen.is_json) return print_json(visit.ask(api::Status::kOperation));
-        print_status(visit.ask<api::Status>(), globals.paint);
+        print_status(visit, globals.paint);
     });
 }
 

@@ -58,6 +58,7 @@ class CatchingUp(Case):
 
     def test_forgetting_the_missing_host_completes_the_listings(self):
         eventually(lambda: self.beta.call("status")["sync"]["state"] == "isolated", "the deadline")
+        self.assertRegex(self.beta.command("status").stdout, r"\nmissing +alpha\n")
         self.assertEqual(self.beta.command("forget", "alpha").returncode, 0)
         self.assertEqual(self.beta.command("wait", "--synced").returncode, 0)
 

@@ -69,6 +69,21 @@ TEST_CASE("a possible repeat is flagged") {
     CHECK(Json::parse(message.line)["repeat"] == true);
 }
 
+TEST_CASE("only a message that is out of order says so, and it ends a run") {
+    gossip::Delivery from = delivery("t", "");
+    ApiMessage message;
+    ApiBatch batch;
+    for (const bool is_late : {false, true, false}) {
+        from.is_out_of_order = is_late;
+        CHECK_FALSE(batch.continues(from));
+        write_message(from, "", "", message);
+        CHECK(Json::parse(message.line).value("out_of_order", false) == is_late);
+        batch.add(from, message);
+        ++from.id.index;
+        CHECK(batch.continues(from));
+    }
+}
+
 TEST_CASE("a batch line carries the entries, the sizes and the payloads back to back") {
     ApiBatch batch;
     ApiMessage message;
