@@ -24,7 +24,7 @@ void Group::set_members(MemberId self, const std::vector<GroupMember>& members, 
     workers_.set_self(self, own == members.end() ? crypto::NodeId{} : own->host);
 }
 
-void Group::handle_update(ByteView bytes, Now now) {
+void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     std::optional<GroupUpdate> update = decode_update(bytes);
     if (!update || update->sender == view_.self()) return;
     view_.note_update(*update, now.monotonic);
@@ -33,7 +33,7 @@ void Group::handle_update(ByteView bytes, Now now) {
     for (const JobRange& jobs : update->jobs) {
         // An old farewell names jobs as open whose outcome nobody remembers any more.
         if (is_old && jobs.ends_ms <= now.wall.ms && !jobs.state.is_finished()) continue;
-        jobs_.merge(jobs, now);
+        jobs_.merge_from(update->sender, sent, jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
     if (jobs_.is_durable()) {

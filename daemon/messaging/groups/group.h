@@ -46,7 +46,8 @@ public:
     Group& operator=(const Group&) = delete;
 
     void set_members(MemberId self, const std::vector<GroupMember>& members, Now now);
-    void handle_update(ByteView bytes, Now now);
+    // `sent` is by the sender's clock, or zero if that is not known.
+    void handle_update(ByteView bytes, Now now, WallTime sent = {});
     void note_loss(const crypto::NodeId& host) { view_.note_loss(&host); }
     // Jobs that were created until then may have been started before this host crashed.
     void note_crash(WallTime at) { doubt_until_ = std::max(doubt_until_, at); }

@@ -9,8 +9,8 @@ namespace {
 // Both look at every entry of a table.
 constexpr Duration kSweepPause = std::chrono::milliseconds(500);
 constexpr Duration kForgetPause = std::chrono::seconds(10);
-// A parked job whose time is over is left to its delay if that ends so soon.
-constexpr std::uint64_t kParkingSkewMs = 1000;
+// A wrong clock may prolong a parking or a group's delay by this much before a host steps in.
+constexpr std::uint64_t kDelaySkewMs = 1000;
 
 // The wall clock may be set meanwhile, so this is never far ahead.
 Instant instant_of(std::uint64_t wall_ms, Now now) {
@@ -110,6 +110,7 @@ JobTable::Entry JobTable::erase(Entry entry) {
     dequeue(entry->second);
     drop_message(entry->second);
     set_parked_until(entry->second, std::nullopt);
+    clear_due_by(entry->second);
     if (entry->second.state.status == JobStatus::held) --held_count_;
     return open_.erase(entry);
 }
@@ -125,7 +126,19 @@ void JobTable::merge(const JobRange& jobs, Now now) {
         if (job->is_leased)
             take_back(*job, now);
         else if (job->parked_until)
-            unpark(*job, now);
+            make_due(*job, now);
+    }
+}
+
+void JobTable::merge_from(MemberId sender, WallTime sent, const JobRange& jobs, Now now) {
+    if (sent.ms <= now.wall.ms + kDelaySkewMs || !jobs.state.is_untaken()) return merge(jobs, now);
+    for (std::uint32_t i = 0; i < jobs.count; ++i) {
+        Job* const job = find(jobs.at(i));
+        // A delay that the sender only passes on was measured by another clock.
+        const bool is_handed_back = job != nullptr && job->state.holder == sender &&
+                                    job->state.version + 1 == jobs.state.version;
+        merge({jobs.at(i), 1, jobs.ends_ms, jobs.state}, now);
+        if (is_handed_back) limit_delay(*job, sent, now);
     }
 }
 
@@ -175,6 +188,23 @@ void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     state.has_timed_out |= why == Return::timed_out;
     if (why == Return::crashed && state.crashes < 2) ++state.crashes;
     decide(job, state, now);
+    limit_delay(job, now.wall, now);
+}
+
+// The clock that gave `began` and `due_ms` may be ahead, and a group's job can expire while the
+// others wait for that time. The difference of the two is right in any case.
+void JobTable::limit_delay(Job& job, WallTime began, Now now) {
+    if (is_durable_ || job.state.due_ms == 0) return;
+    const std::uint64_t delay_ms = job.state.due_ms - std::min(job.state.due_ms, began.ms);
+    if (delay_ms > UINT32_MAX) return;  // longer than any message lives
+    clear_due_by(job);
+    job.due_by = now.monotonic + std::chrono::milliseconds(delay_ms + kDelaySkewMs);
+    limited_.emplace(*job.due_by, job.id);
+}
+
+void JobTable::clear_due_by(Job& job) {
+    if (const auto due_by = std::exchange(job.due_by, std::nullopt))
+        limited_.erase({*due_by, job.id});
 }
 
 void JobTable::park(Job& job, Return why, Duration time, Now now) {
@@ -184,7 +214,7 @@ void JobTable::park(Job& job, Return why, Duration time, Now now) {
     untold_leases.insert(job.id);
 }
 
-void JobTable::unpark(Job& job, Now now) {
+void JobTable::make_due(Job& job, Now now) {
     JobState state = job.state;
     state.was_parked = false;
     state.due_ms = 0;
@@ -218,8 +248,8 @@ void JobTable::end_parking(Job& job, Now now) {
     if (job.is_leased) return;
     job.lease.reset();
     job.changed_at = now.monotonic;
-    if (job.state.due_ms > now.wall.ms + kParkingSkewMs)
-        unpark(job, now);
+    if (job.state.due_ms > now.wall.ms + kDelaySkewMs)
+        make_due(job, now);
     else if (is_available(job))
         enqueue(job, now);
 }
@@ -258,6 +288,7 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
     held_count_ -= was_held ? 1 : 0;
     job.changed_at = now.monotonic;
     ++revision_;
+    clear_due_by(job);
     set_parked_until(job, std::nullopt);
     if (state.is_parked() && state.due_ms > now.wall.ms) {
         const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.wall.ms, UINT32_MAX);
@@ -319,6 +350,8 @@ void JobTable::set_queue(const JobFilter& filter) {
 void JobTable::handle_timeout(Now now) {
     while (!parked_.empty() && parked_.begin()->first <= now.monotonic)
         end_parking(open_.at(parked_.begin()->second), now);
+    while (!limited_.empty() && limited_.begin()->first <= now.monotonic)
+        make_due(open_.at(limited_.begin()->second), now);
     while (!delayed_.empty() && delayed_.begin()->first <= now.wall.ms) {
         Job& job = open_.at(delayed_.extract(delayed_.begin()).value().second);
         job.changed_at = now.monotonic;
@@ -371,6 +404,7 @@ std::optional<Instant> JobTable::next_deadline(Now now) const {
     const bool may_forget = !finished_.empty() || (is_durable_ && !open_.empty());
     Instant next = may_forget ? forget_at_ : Instant::max();
     if (!parked_.empty()) next = std::min(next, parked_.begin()->first);
+    if (!limited_.empty()) next = std::min(next, limited_.begin()->first);
     if (!delayed_.empty()) next = std::min(next, instant_of(delayed_.begin()->first, now));
     if (!open_.empty() && !is_durable_)
         next = std::min(next, std::max(swept_at_ + kSweepPause,

@@ -46,6 +46,7 @@ struct Job {
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
     std::shared_ptr<const JobLease> lease{};  // null: it does not run, or its host has not said how
     std::optional<Instant> parked_until{};
+    std::optional<Instant> due_by{};  // in a group: its delay ends then, whatever the clocks say
 
     bool is_running() const { return state.status == JobStatus::held || parked_until || is_leased; }
     JobRange range() const { return {id, 1, ends_ms, state}; }
@@ -135,6 +136,8 @@ public:
     // Takes what another host says, as far as it is newer. Resumes a job that was taken from this
     // host while a worker here still has it.
     void merge(const JobRange& jobs, Now now);
+    // The same for an update, which was `sent` then by the clock of its sender.
+    void merge_from(MemberId sender, WallTime sent, const JobRange& jobs, Now now);
     void merge_lease(const ToldLease& told, Now now);
     // The same for what a database says. What is new is told to the others.
     void merge_and_tell(const JobRange& jobs, Now now);
@@ -143,7 +146,8 @@ public:
     void hand_back(Job& job, Return why, Now now, Duration delay = {});
     // Keeps a held job for its worker, whose daemon stops or is out of reach.
     void park(Job& job, Return why, Duration time, Now now);
-    void unpark(Job& job, Now now);
+    // Ends its parking or its delay, on all hosts.
+    void make_due(Job& job, Now now);
     // Returns a waiting job to the member that it was `taken_from`, whose attempt goes on.
     void resume(Job& job, Now now);
     // The same for a job that a worker of this host has.
@@ -213,6 +217,8 @@ private:
     void make_room(Now now);
     void set_state(Job& job, const JobState& state, Now now);
     void set_parked_until(Job& job, std::optional<Instant> until);
+    void limit_delay(Job& job, WallTime began, Now now);
+    void clear_due_by(Job& job);
     void end_parking(Job& job, Now now);
     void finish(const JobRange& jobs, bool is_own, Now now);
     void enqueue(Job& job, Now now);
@@ -227,6 +233,7 @@ private:
     std::map<std::string, Queue> queues_;
     std::set<std::pair<std::uint64_t, JobId>> delayed_;  // by due_ms
     std::set<std::pair<Instant, JobId>> parked_;         // by parked_until
+    std::set<std::pair<Instant, JobId>> limited_;        // by due_by
     std::size_t readable_count_ = 0;
     std::size_t held_count_ = 0;
     Instant confirmed_at_ = Instant::min();

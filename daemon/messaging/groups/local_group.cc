@@ -135,7 +135,7 @@ bool LocalGroup::misses_messages() const {
                                [](const auto& entry) { return entry.second.message.is_missing(); });
 }
 
-// A worker would find out only when the retry is due, which a wrong clock can put off by minutes.
+// A worker would find out only when the retry is due, which can be minutes later.
 void LocalGroup::report_lost_retries(Now now) {
     if (group_.workers().count() == 0 || now.monotonic < retries_checked_at_ + kStatePause) return;
     retries_checked_at_ = now.monotonic;

@@ -69,7 +69,7 @@ void LocalMember::handle_update(const gossip::Delivery& update, Now now) {
         std::chrono::milliseconds(now.wall.ms - std::min(update.created, now.wall).ms) >=
         kValueOutlastsMin;
     if (is_old_farewell || node_.has_used_key(update.publisher, key_))
-        return group_.handle_update(update.payload, now);
+        return group_.handle_update(update.payload, now, update.created);
     const bool is_farewell = update.letter == nullptr || update.letter->to.empty();
     if (is_farewell) patient_until_ = patient_until_.value_or(now.monotonic + kFarewellPatience);
     early_.push_back(

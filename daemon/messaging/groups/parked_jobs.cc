@@ -28,7 +28,7 @@ void ParkedJobs::free_others_of(const SavedLease& lease, Now now) {
             continue;
         Job* const job = jobs_.find(id);
         if (job != nullptr && job->parked_until && job->state.version == other.job.state.version)
-            jobs_.unpark(*job, now);
+            jobs_.make_due(*job, now);
     }
 }
 

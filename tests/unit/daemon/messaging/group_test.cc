@@ -65,6 +65,48 @@ TEST_CASE("a host with a database keeps what it has to revise while it is cut of
     CHECK(jobs.open().empty());
 }
 
+TEST_CASE("a clock that is ahead does not put off a group's retry", "[groups]") {
+    enum class Teller : std::uint8_t { self, holder, bystander };
+    constexpr MemberId kHolder = 7;
+    const auto after = [](Duration time) {
+        return Now{Instant(1h) + time, {1'800'000'000'000 + whole_ms(time)}};
+    };
+    const Now ahead{after(0s).monotonic, after(77s).wall};
+    JobBudget budget;
+    Group group([](const auto&, ByteView) { return true; }, budget);
+    JobTable& jobs = group.jobs();
+    Job& job = *jobs.find_or_make({}, after(1h).wall.ms);
+    jobs.decide(job, {.status = JobStatus::held, .holder = kHolder, .attempts = 1}, after(0s));
+    const Teller teller = GENERATE(Teller::self, Teller::holder, Teller::bystander);
+    if (teller == Teller::self) {
+        jobs.hand_back(job, JobTable::Return::failed, ahead, 5s);
+    } else {
+        GroupUpdate update;
+        update.sender = teller == Teller::holder ? kHolder : kHolder + 1;
+        update.jobs.push_back(
+            {job.id, 1, job.ends_ms, {.version = 2, .attempts = 1, .due_ms = after(82s).wall.ms}});
+        group.handle_update(encode_update(update), after(0s), ahead.wall);
+    }
+    jobs.untold.clear();
+    jobs.handle_timeout(after(4s));
+    CHECK(job.state.due_ms == after(82s).wall.ms);
+
+    const bool is_granted = GENERATE(false, true);
+    const JobState granted{.version = 3, .status = JobStatus::held, .holder = 9, .attempts = 2};
+    if (is_granted) jobs.merge({job.id, 1, job.ends_ms, granted}, after(5s));
+    const auto deadline = jobs.next_deadline(after(5s));
+    jobs.handle_timeout(after(6s));
+    if (is_granted || teller == Teller::bystander) {
+        CHECK(jobs.untold.empty());
+        return;
+    }
+    CHECK(deadline == after(6s).monotonic);
+    CHECK(job.state.due_ms == 0);
+    CHECK(job.state.attempts == 1);
+    CHECK(jobs.untold == JobRanges{job.range()});
+    CHECK((granted > job.state));
+}
+
 TEST_CASE("an update is read back, and refused if it is cut short or out of bounds", "[groups]") {
     const JobRange held{{{{7}}, 3}, 2, 99, {5, JobStatus::held, 11, 2, true, 17}};
     GroupUpdate update{1, 2, 3, true, {{3, 4}}, {5}, {{6, 7}}, {{8, {held}}}, {held}, {}};
