@@ -1,18 +1,7 @@
 #include "daemon/gossip/messages/delivery_frames.h"
 
-#include "base/byte_io.h"
-
 namespace hearsay::gossip {
 namespace {
-
-void write_stream_key(ByteWriter& writer, const StreamKey& key) {
-    writer.bytes(key.publisher.view());
-    writer.u64(key.epoch);
-}
-
-StreamKey read_stream_key(ByteReader& reader) {
-    return {reader.fixed<crypto::NodeId>(), reader.u64()};
-}
 
 bool is_tracked(const wire::NumberRange& range) {
     return range.first > 0 && range.first <= range.last && range.last <= Progress::kNumberMax;
@@ -62,6 +51,15 @@ bool read_range_set(ByteReader& reader, RangeSet& numbers) {
 }
 
 }  // namespace
+
+void write_stream_key(ByteWriter& writer, const StreamKey& key) {
+    writer.bytes(key.publisher.view());
+    writer.u64(key.epoch);
+}
+
+StreamKey read_stream_key(ByteReader& reader) {
+    return {reader.fixed<crypto::NodeId>(), reader.u64()};
+}
 
 Bytes encode_heads(std::span<const Head> heads) {
     Bytes bytes;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/byte_io.h"
 #include "daemon/gossip/store/progress.h"
 
 namespace hearsay::gossip {
@@ -133,5 +134,8 @@ struct MixingNotice {
 };
 Bytes encode_mixing_notice(const MixingNotice& notice);
 std::optional<MixingNotice> decode_mixing_notice(ByteView bytes);
+
+void write_stream_key(ByteWriter& writer, const StreamKey& key);
+StreamKey read_stream_key(ByteReader& reader);
 
 }  // namespace hearsay::gossip

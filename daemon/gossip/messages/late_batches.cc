@@ -2,19 +2,12 @@
 
 #include <algorithm>
 
+#include "daemon/gossip/messages/delivery_frames.h"
+
 #include "base/byte_io.h"
 
 namespace hearsay::gossip {
 namespace {
-
-void write_stream_key(ByteWriter& writer, const StreamKey& key) {
-    writer.bytes(key.publisher.view());
-    writer.u64(key.epoch);
-}
-
-StreamKey read_stream_key(ByteReader& reader) {
-    return {reader.fixed<crypto::NodeId>(), reader.u64()};
-}
 
 void write_batch_place(ByteWriter& writer, const BatchPlace& place) {
     writer.u64(place.seq);
