@@ -84,8 +84,8 @@ private:
     bool has_room_to_follow() const;
     gossip::ReplayFilter make_filter();
     void read(std::size_t looks, std::size_t queued_max);
-    // False: there is no room.
     bool precedes_start(const gossip::ReplayStep& step) const;
+    // False: there is no room.
     bool send(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     void tell_gap(const gossip::Gap& gap);
 
