@@ -277,7 +277,17 @@ void Conversation::serve_if_allowed(const ApiRequest& request) {
         if (const auto why = caller_.refuse(request, right_for(request), subject))
             return current_->output().reply_error(request, {"forbidden", *why});
     AuditEntry audit = is_audited(request) ? AuditEntry::of(request) : AuditEntry("");
-    may_change_network(request) ? serve_minding_trust(request, audit) : serve(request, audit);
+    if (may_change_network(request)) {
+        serve_minding_trust(request, audit);
+    } else if (is_audited(request) && request.op->name.starts_with("queue.")) {
+        // These defer their reply only once the change has been made, or sent to a holder.
+        const std::string reply = current_->output().divert([&] { serve(request, audit); });
+        if (const auto error = json_member(reply, "error"); !error.empty())
+            audit.set_result(text_at(error, "code"));
+        if (!reply.empty()) current_->output().reply(reply);
+    } else {
+        serve(request, audit);
+    }
     if (is_audited(request)) caller_.record(audit);
 }
 

@@ -103,6 +103,15 @@ class Copies(JobsCase):
             self.assertRaisesRegex(Refused, "bad_request.*nothing was done", a.call, op, queue="work", **keys)
         self.assertEqual(a.call("queue.purge", queue="work", batch=True)["count"], 10)
 
+    def test_the_audit_trail_has_the_error_of_a_refused_operation(self):
+        a, = self.queue_network("a")
+        for verb, keys in (("delete", {}), ("purge", {}), ("retry", {}), ("pause", {}), ("set", {"attempts": 1}),
+                           ("release", {"member": "a"})):
+            self.assertRaisesRegex(Refused, "no_such_queue", a.call, f"queue.{verb}", queue="none", **keys)
+        a.call("queue.purge", queue="work")
+        eventually(lambda: "op=queue.purge queue=work result=ok" in a.log, "the last entry")
+        self.assertEqual(re.findall(r"queue=none result=(\w+)", a.log), ["no_such_queue"] * 6)
+
 
 class Publishing(JobsCase):
     def test_a_job_is_stored_in_the_named_queue_or_refused(self):

@@ -67,9 +67,9 @@ Output::Later Output::defer() {
 }
 
 std::string Output::divert(const std::function<void()>& serve) {
-    diverted_.emplace();
+    std::optional<std::string> outer = std::exchange(diverted_, std::string());
     serve();
-    return std::exchange(diverted_, std::nullopt).value_or("");
+    return std::exchange(diverted_, std::move(outer)).value_or("");
 }
 
 void Output::begin_pending() {

@@ -100,13 +100,14 @@ void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output
 
 void QueueOperations::ask(const ApiRequest& request, const std::string& queue, JobCommand command,
                           Output& output, Describe describe) {
-    const auto finish = [id = request.id, send = output.defer()](
-                            const std::optional<ApiError>& error, std::string line = "") {
+    const auto send = std::make_shared<Output::Later>();
+    const auto finish = [id = request.id, send](const std::optional<ApiError>& error,
+                                                std::string line = "") {
         if (error) {
             line.clear();
             append_error(line, id, *error);
         }
-        send(line);
+        (*send)(line);
     };
     const auto on_result = [finish, id = request.id, alive = output.lifetime(),
                             describe = std::move(describe)](std::optional<CommandResult> result) {
@@ -122,7 +123,9 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
         reply.end();
         finish(error, line);
     };
-    if (const auto error = queues_.ask(queue, std::move(command), on_result)) finish(error);
+    if (const auto error = queues_.ask(queue, std::move(command), on_result))
+        return output.reply_error(request, *error);
+    *send = output.defer();  // the result comes in a later turn
 }
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
