@@ -3,11 +3,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <set>
 
 #include "api/transfer.h"
 #include "crypto/network.h"
 #include "daemon/job_store/sqlite_repair.h"
+#include "daemon/messaging/queues/job_batch.h"
 #include "daemon/state/state_file.h"
 
 namespace hearsay::host {
@@ -49,6 +52,7 @@ struct LaterReply {
 struct StateTransfer::Step {
     void read(const std::string& path);
     void bar_publishers(const NodePort& node);
+    std::optional<ApiError> allow_networks(const NodePort& node, DurableQueues& queues) const;
     // False: the disk is full.
     bool add_to(JobStore& store);
 
@@ -91,6 +95,28 @@ void StateTransfer::Step::bar_publishers(const NodePort& node) {
                            "its publisher was not admitted for its topic when it was imported"};
         }
     }
+}
+
+// Only those that the command has named, as any host of the queue could have put a batch with
+// another one into the file.
+std::optional<ApiError> StateTransfer::Step::allow_networks(const NodePort& node,
+                                                            DurableQueues& queues) const {
+    const crypto::NodeId self = node.identity().id;
+    std::set<crypto::NetworkId> networks;
+    for (const JobBatch& batch : page.batches) {
+        const auto former = imported_from(batch.bytes);
+        if (!former || std::ranges::count(options.former_networks, *former) == 0) continue;
+        networks.insert(*former);
+        for (const StoredJob& job : batch.jobs)
+            if (!node.allows(self, job.topic) && node.allows(batch.publisher, job.topic))
+                return ApiError{
+                    "no_role",
+                    "only a host that may publish on " + job.topic +
+                        " can import such jobs from a former network: see `hearsay network rules`"};
+    }
+    for (const crypto::NetworkId& former : networks)
+        if (auto error = queues.allow_import(queue, former)) return error;
+    return std::nullopt;
 }
 
 bool StateTransfer::Step::add_to(JobStore& store) {
@@ -214,11 +240,17 @@ void StateTransfer::store(const std::shared_ptr<Step>& step) {
         step->reply.send(step->counts);
     };
     if (const auto error = refuse(*step); error || step->page.batches.empty()) return finish(error);
+    if (const auto error = step->allow_networks(node_, queues_)) return finish(error);
     step->bar_publishers(node_);
     QueueDatabase* const database = queues_.database_of(step->queue);
     database->create();
+    const auto on_value_saved = [finish](const std::string& problem) {
+        finish(problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
+    };
     database->query([step](JobStore& jobs) { return step->add_to(jobs); },
-                    [finish, database](std::optional<bool> is_stored) {
+                    [this, step, finish, on_value_saved, database](std::optional<bool> is_stored) {
+                        if (is_stored.value_or(false) && step->page.has_former)
+                            return node_.when_saved("values", on_value_saved);
                         if (is_stored.value_or(false)) return finish(std::nullopt);
                         finish(ApiError{"cannot_write_state",
                                         is_stored ? "the disk is full" : database->problem()});

@@ -174,13 +174,16 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
 
 bool SqliteJobStore::carry_over(const QueueFile& file) {
     if (file.created <= file.deleted ||
-        !database_.number("SELECT 1 FROM batches WHERE created >= ?", file.created))
+        !database_.number(
+            "SELECT 1 FROM batches WHERE created >= ? OR (publisher = ? AND created >= ?)",
+            file.created, file.kept_publisher.view(), file.kept_since_ms))
         return false;
     transact(file.created, [&](JobStore&) {
         for (Batch batch;; erase(batch, 0, batch.head.count, Erasure::dropped)) {
             SqliteRows row = database_.query(
-                "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
-                batch.number, file.created);
+                "SELECT * FROM batches WHERE number > ? AND created < ? AND "
+                "(publisher != ? OR created < ?) ORDER BY number",
+                batch.number, file.created, file.kept_publisher.view(), file.kept_since_ms);
             if (!row.next()) break;
             batch = batch_in(row);
         }

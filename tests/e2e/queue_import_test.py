@@ -1,5 +1,6 @@
 """`hearsay queue import`, and moving queues to a new network."""
 import json
+import signal
 import unittest
 
 from support.harness import alive, key_of
@@ -80,6 +81,27 @@ class Importing(JobsCase):
         self.assertEqual(self.imported(b, former), {"known": 13})
         publish(a, [12])
         self.assert_done([self.worker(b)], [*range(11), 12])
+
+    def test_jobs_of_a_former_network_need_the_rights_of_the_host_that_imports_them(self):
+        a, = self.queue_network("a")
+        publish(a, range(3))
+        file = a.folder / "backup"
+        a.command("backup", file, check=True)
+        new, = self.queue_network("new")
+        a.call("network.leave")
+        a.call("network.join", token=new.call("network.invite", roles=["payer"])["token"], seeds=[new.address()])
+        self.await_holders([a, new], 2)
+        new.call("network.allow", topic="jobs/*", roles=["payer"])
+        self.assertIn("may publish on jobs/a", new.command("queue", "import", file).stderr)
+        new.call("network.role", member="new", name="payer")
+        self.assertEqual(self.imported(new, file), {"imported": 3})
+        self.restart(new, number=signal.SIGKILL)
+        new.call("network.role", member="new", name="payer", on=False)
+        worker = self.worker(new)
+        self.await_count([new], failed=3)
+        new.call("network.role", member="new", name="payer")
+        new.call("queue.retry", queue="work")
+        self.assert_done([worker], range(3))
 
 
 if __name__ == "__main__":

@@ -10,6 +10,24 @@ namespace {
 // The longest delay, and as long again for a backlog.
 constexpr auto kReleaseLastsMs =
     static_cast<std::uint64_t>(2 * QueueGroups::kJobTimeMax / std::chrono::milliseconds(1));
+// An import asks for its value with each page.
+constexpr std::uint64_t kImportRenewedAfterMs = 3'600'000;
+constexpr std::string_view kImportWordStart = "network:";
+
+std::string import_word(const crypto::NetworkId& former) {
+    return std::string(kImportWordStart).append(crypto::base32(former.view()));
+}
+
+std::optional<ApiError> set_released(const GroupName& queue, std::string text, NodePort& node,
+                                     WallTime now) {
+    const gossip::ValueOrder value{queue.key().append(api::kReleasedSuffix), std::move(text),
+                                   now.ms + kReleaseLastsMs, false, true};
+    if (value.key.size() + value.text.size() > gossip::Value::kSizeMax)
+        return ApiError{"too_many_hosts",
+                        "this host has released the jobs of too many hosts: do it on another"};
+    const auto refusal = node.set_value(value);
+    return refusal ? std::optional(error_of(*refusal)) : std::nullopt;
+}
 
 std::string warn_of_barred_holders(const LocalQueue& queue, const api::Queue& listed,
                                    const Rosters& rosters) {
@@ -97,15 +115,14 @@ std::optional<ApiError> release_jobs_of(const crypto::NodeId& publisher, const L
             "no_role",
             "only a host that may publish such jobs can release them: see `hearsay network rules`"};
     const GroupName name{queue.name(), true};
-    gossip::ValueOrder value{name.key().append(api::kReleasedSuffix), crypto::to_text(publisher),
-                             now.ms + kReleaseLastsMs, false, true};
+    std::set<std::string> words{crypto::to_text(publisher)};
     for (const auto& [earlier, by] : releases_in(rosters, name))
-        if (by == self && earlier != publisher) value.text += ' ' + crypto::to_text(earlier);
-    if (value.key.size() + value.text.size() > gossip::Value::kSizeMax)
-        return ApiError{"too_many_hosts",
-                        "this host has released the jobs of too many hosts: do it on another"};
-    const auto refusal = node.set_value(value);
-    return refusal ? std::optional(error_of(*refusal)) : std::nullopt;
+        if (by == self) words.insert(crypto::to_text(earlier));
+    for (const auto& [former, by] : imports_in(rosters, name))
+        if (by == self) words.insert(import_word(former));
+    std::string text;
+    for (const std::string& word : words) text.append(text.empty() ? "" : " ").append(word);
+    return set_released(name, std::move(text), node, now);
 }
 
 std::multimap<crypto::NodeId, crypto::NodeId> releases_in(const Rosters& rosters,
@@ -117,6 +134,35 @@ std::multimap<crypto::NodeId, crypto::NodeId> releases_in(const Rosters& rosters
                 keys.find(crypto::to_text(host.id)) != std::string::npos)
                 releases.emplace(host.id, by);
     return releases;
+}
+
+std::optional<ApiError> announce_import(const crypto::NetworkId& former, const GroupName& queue,
+                                        NodePort& node, WallTime now) {
+    const std::string key = queue.key().append(api::kReleasedSuffix);
+    std::string text = import_word(former);
+    for (const gossip::Value* const value : node.values()) {
+        if (value->key != key || value->host != node.identity().id) continue;
+        if (value->text.find(text) == std::string::npos)
+            text.append(" ").append(value->text);
+        else if (value->until_ms + kImportRenewedAfterMs < now.ms + kReleaseLastsMs)
+            text = value->text;
+        else
+            return std::nullopt;
+    }
+    return set_released(queue, std::move(text), node, now);
+}
+
+JobImports imports_in(const Rosters& rosters, const GroupName& queue) {
+    JobImports imports;
+    for (const auto& [by, text] : rosters.of(queue).released)
+        for (std::size_t at = text.find(kImportWordStart); at != std::string::npos;
+             at = text.find(kImportWordStart, at)) {
+            at += kImportWordStart.size();
+            const auto id = crypto::from_base32(text.substr(at, text.find(' ', at) - at));
+            if (id && id->size() == crypto::NetworkId::kSize)
+                imports.emplace(crypto::NetworkId::from(*id), by);
+        }
+    return imports;
 }
 
 }  // namespace hearsay::host

@@ -22,4 +22,10 @@ std::optional<ApiError> release_jobs_of(const crypto::NodeId& publisher, const L
 std::multimap<crypto::NodeId, crypto::NodeId> releases_in(const Rosters& rosters,
                                                           const GroupName& queue);
 
+// Likewise for jobs that were signed for a former network. They need the rights of both this host
+// and their publisher.
+std::optional<ApiError> announce_import(const crypto::NetworkId& former, const GroupName& queue,
+                                        NodePort& node, WallTime now);
+JobImports imports_in(const Rosters& rosters, const GroupName& queue);
+
 }  // namespace hearsay::host

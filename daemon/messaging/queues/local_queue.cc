@@ -51,6 +51,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     database_.set_record(record_.created, record_.deleted);
     replicator_.follow(rosters);
     releases_ = releases_in(rosters, name_);
+    imports_ = imports_in(rosters, name_);
 
     has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();
@@ -506,6 +507,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         seat_->window.read_again();
         replicator_.compare_again();
     }
+    seat_->window.follow_imports(imports_);
     const bool sees_holder =
         holders_.has_self || std::ranges::any_of(holders_.all, [&](const Holders::Holder& holder) {
             return std::ranges::count(group.view().members(), holder.id, &GroupMember::host) > 0;

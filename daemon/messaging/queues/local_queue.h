@@ -153,6 +153,7 @@ private:
     std::optional<Now> boot_;  // while the backlog is withheld
     bool is_disk_stalled_ = false;
     std::multimap<crypto::NodeId, crypto::NodeId> releases_;  // see releases_in()
+    JobImports imports_;
     std::optional<Instant> unused_since_;
     std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> uses_{};  // any use changes them
     // The queue counts as full until a job of this size fits.

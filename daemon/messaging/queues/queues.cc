@@ -48,11 +48,25 @@ DurableQueues::Entry& DurableQueues::entry_of(const std::string& name) {
         .first->second;
 }
 
+// Whoever deleted the queue has not seen the jobs that this host accepted while it was cut off.
+// They go only if they are older than its successor by more than two clocks may differ.
+void DurableQueues::keep_lone_jobs(LocalQueue& deleted, const api::QueueRecord& successor) {
+    const auto skew_ms = static_cast<std::uint64_t>(services_.node.config().flood.clock_skew_max /
+                                                    std::chrono::milliseconds(1));
+    QueueFile file{network_, deleted.name(), successor.created, successor.deleted};
+    file.kept_publisher = services_.node.identity().id;
+    file.kept_since_ms = std::max(deleted.own_jobs().alone_since_ms(),
+                                  successor.created - std::min(successor.created, skew_ms));
+    services_.disk->run(
+        std::move(file), [](JobStore&) {}, [](const QueueDisk::Outcome&) {});
+}
+
 void DurableQueues::set_record(const std::string& name, Entry& entry,
                                const api::QueueRecord& record) {
     if (record == entry.record) return;
     if (entry.queue && entry.record.created <= record.deleted) {
         entry.queue->flush();  // a new queue of its name takes over the newer jobs
+        if (record.exists()) keep_lone_jobs(*entry.queue, record);
         entry.queue->close("the queue has been deleted");
         entry.queue.reset();
         std::erase(living_, &entry);
@@ -598,6 +612,12 @@ std::optional<ApiError> DurableQueues::release(const std::string& name,
     if (auto error = refuse_setting(name, rosters)) return error;
     return release_jobs_of(publisher, *entries_.at(name).queue, rosters, services_.node,
                            now().wall);
+}
+
+std::optional<ApiError> DurableQueues::allow_import(const std::string& name,
+                                                    const crypto::NetworkId& former) {
+    is_stale_ = true;
+    return announce_import(former, {name, true}, services_.node, now().wall);
 }
 
 std::string DurableQueues::old_hosts() {

@@ -58,10 +58,11 @@ public:
                                 JobCommands::OnResult on_result);
     // `jobs` becomes the number that this host still has to hand over.
     std::optional<ApiError> retire(bool is_on, std::uint64_t& jobs);
-    // See access_changes.h for these three.
+    // See access_changes.h for these four.
     std::string warn_of_losing(const crypto::NodeId& host);
     api::Texts warn_of_decision(const std::optional<crypto::NodeId>& banned) const;
     std::optional<ApiError> release(const std::string& name, const crypto::NodeId& publisher);
+    std::optional<ApiError> allow_import(const std::string& name, const crypto::NetworkId& former);
     // The labels of the listed hosts that run 0.4.0, for people; empty: there are none.
     std::string old_hosts();
     // Likewise, of those that have workers of that queue.
@@ -115,6 +116,7 @@ private:
     ApiError no_such_queue(const std::string& name) const;
     ApiError unknown_queue(const std::string& name) const;
     Entry& entry_of(const std::string& name);
+    void keep_lone_jobs(LocalQueue& deleted, const api::QueueRecord& successor);
     void set_record(const std::string& name, Entry& entry, const api::QueueRecord& record);
     std::optional<ApiError> refuse_change(const std::string& name, const Rosters& rosters) const;
     std::optional<ApiError> refuse_setting(const std::string& name, const Rosters& rosters) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -29,6 +30,12 @@ void JobWindow::read_again() {
     group_.jobs().drop_messages();
     readers_.clear();
     fetch_.reset();
+}
+
+void JobWindow::follow_imports(const JobImports& imports) {
+    if (imports == imports_) return;
+    imports_ = imports;
+    if (std::exchange(awaits_import_until_, std::nullopt)) read_again();
 }
 
 bool JobWindow::wants_more(const JobTable::Queue& queue, Instant now) const {
@@ -91,7 +98,7 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
 void JobWindow::handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now) {
     JobTable& jobs = group_.jobs();
     for (std::size_t i = 0; i < std::min(asked.size(), page.batches.size()); ++i) {
-        const auto fetched = open(std::move(page.batches[i].bytes), false);
+        const auto fetched = open(std::move(page.batches[i].bytes), false, now.monotonic);
         for (auto entry = jobs.open().lower_bound({asked[i].uid, 0});
              entry != jobs.open().end() && entry->first.uid == asked[i].uid; ++entry) {
             const JobId& id = entry->first;
@@ -138,7 +145,11 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
 }
 
 // Null if it is not proven, or not for this host.
-std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own) {
+std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own, Instant now) {
+    if (const auto former = imported_from(bytes); former && !imports_.contains(*former)) {
+        awaits_import_until_ = awaits_import_until_.value_or(now + kImportPatience);
+        if (now < *awaits_import_until_) return nullptr;
+    }
     auto opened = node_.open_batch(std::move(bytes), !is_own);
     if (opened == nullptr || !opened->is_readable) return nullptr;
     if (opened_.size() >= sweep_opened_at_) {
@@ -161,7 +172,7 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
 
 // Returns whether the workers of that queue take any of them.
 bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now) {
-    const auto shared = open(std::move(batch.bytes), is_own);
+    const auto shared = open(std::move(batch.bytes), is_own, now.monotonic);
     if (shared == nullptr) return false;
     bool has_added = false;
     for (const StoredJob& job : batch.jobs)
@@ -218,6 +229,11 @@ bool JobWindow::is_unknown(const crypto::NodeId& publisher) {
 
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
+    if (const auto former = imported_from(job.message.batch->bytes);
+        former && std::ranges::none_of(imports_, [&](const auto& one) {
+            return one.first == *former && node_.allows(one.second, message.topic);
+        }))
+        return nullptr;
     return node_.allows(message.publisher, message.topic) || is_unknown(message.publisher) ||
                    (is_released && is_released(message))
                ? &message

@@ -6,6 +6,9 @@
 
 namespace hearsay::host {
 
+// Each former network with the hosts that have imported its jobs into a queue.
+using JobImports = std::multimap<crypto::NetworkId, crypto::NodeId>;
+
 // Keeps the JobTable of a queue filled with the oldest due jobs that this host's workers take. It
 // reads them from one holder, which may be this host. Workers with other patterns have a reader of
 // their own, so a backlog on one topic does not hide the jobs of another.
@@ -26,6 +29,8 @@ public:
     static constexpr Duration kRewindPauseMax = std::chrono::minutes(10);
     // A fetch is repeated after this, which doubles up to kPatience for the sake of slow links.
     static constexpr Duration kFetchPatienceMin = std::chrono::seconds(2);
+    // Jobs may outrun the value that tells of their import, so they fail only after this.
+    static constexpr Duration kImportPatience = std::chrono::seconds(20);
 
     // `bytes`: of the batches in all windows of this host.
     JobWindow(NodePort& node, Group& group, std::shared_ptr<std::size_t> bytes, SendToHost send)
@@ -36,6 +41,7 @@ public:
 
     // What it has read may be done by now, or other jobs may be wanted.
     void read_again();
+    void follow_imports(const JobImports& imports);
     void handle_page(const crypto::NodeId& sender, JobPage page, Now now);
     // `source`: the holder to read from, if there is one.
     void serve(const std::optional<crypto::NodeId>& source, Now now, Alarm& alarm);
@@ -63,7 +69,7 @@ private:
     void fetch_granted(const crypto::NodeId& source, Now now, Alarm& alarm);
     void handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now);
     bool wants_more(const JobTable::Queue& queue, Instant now) const;
-    std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own);
+    std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own, Instant now);
     bool is_unknown(const crypto::NodeId& publisher);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
     bool add_outline(const JobTable::Queue& queue, JobOutline job, Now now);
@@ -84,6 +90,8 @@ private:
     std::size_t sweep_opened_at_ = 0;  // that many entries
     // The hosts that have an admission or a ban, as of this turn; nullopt: not looked up yet.
     std::optional<std::set<crypto::NodeId>> decided_;
+    JobImports imports_;
+    std::optional<Instant> awaits_import_until_;
 };
 
 // A holder's side of that: it answers each read once it has jobs for it.

@@ -1,4 +1,6 @@
 // What the holders of a queue do when hosts stop, boot or hang, and when its record changes.
+#include "daemon/gossip/engine/stored_batches.h"
+#include "daemon/messaging/queues/job_batch.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/queues/queue_hosts.h"
@@ -170,6 +172,12 @@ TEST_CASE("a job from a cut-off host enters the queue that was made again", "[si
     HeldQueue queue(4);
     const std::size_t away = GENERATE(false, true) ? queue.holders[0] : queue.others[0];
     const std::size_t staying = queue.holders[1];
+    const int lag_s = GENERATE(0, 30, 240);
+    const bool is_creator_ahead = GENERATE(false, true);
+    CAPTURE(lag_s, is_creator_ahead);
+    const std::size_t wrong = is_creator_ahead ? staying : away;
+    queue.network.set_clock_offset(wrong, std::int64_t{lag_s} * (is_creator_ahead ? 1000 : -1000));
+    queue.network.run_for(5min);
     queue.publish(away, 1);
     queue.cut_off(away);
     REQUIRE(!queue.hosts.queues(staying).remove(QueueHosts::kQueue));
@@ -183,6 +191,40 @@ TEST_CASE("a job from a cut-off host enters the queue that was made again", "[si
     queue.network.run_for(1min);
     CHECK(queue.hosts.jobs[0].starts.empty());
     CHECK(queue.hosts.jobs[1].starts.size() == 1);
+}
+
+TEST_CASE("a job of another network runs only once an import has named that", "[sim][holders]") {
+    QueueHosts former(ethernet(1, base_seed() + 1));
+    former.create(0);
+    REQUIRE(former.publish(0, {}).empty());
+    former.network().run_for(10s);
+    const crypto::NetworkId id = former.network().secrets().id;
+    const Bytes bytes =
+        former.disk(0).find(QueueHosts::kQueue)->bytes_of(former.jobs[0].id.value());
+    const auto opened = gossip::open_portable(gossip::from_former_network(id, bytes), {}, nullptr);
+    REQUIRE(opened != nullptr);
+
+    HeldQueue queue(4);
+    queue.hosts.jobs = former.jobs;
+    queue.hosts.add_worker({.host = GENERATE(false, true) ? queue.holders[1] : queue.others[0]});
+    host::DurableQueues& importer = queue.hosts.queues(queue.holders[0]);
+    REQUIRE(!importer.allow_import("other", id));
+    REQUIRE(!importer.allow_import(QueueHosts::kQueue, {}));
+    const auto batch = host::jobs_in(*opened, [](const gossip::Delivery&) { return true; }).value();
+    importer.database_of(QueueHosts::kQueue)
+        ->run([batch](host::JobStore& store) { store.add(batch); }, [](bool) {});
+    queue.hosts.wake(queue.holders[0]);
+    const bool is_late = GENERATE(false, true);
+    queue.network.run_for(is_late ? 120s : 10s);
+    CHECK(queue.starts() == 0);
+    CHECK(queue.hosts.stored(queue.holders[2]).failed == (is_late ? 1 : 0));
+    REQUIRE(!importer.allow_import(QueueHosts::kQueue, id));
+    queue.network.run_for(3s);
+    if (is_late)
+        REQUIRE(queue.hosts.command(
+            0, {.verb = host::JobCommand::Verb::retry, .query = {host::JobPhase::failed}}));
+    queue.network.run_for(3s);
+    CHECK(queue.starts() == 1);
 }
 
 TEST_CASE("a publisher on any host is told of a duplicate of an open, failed or done job",
