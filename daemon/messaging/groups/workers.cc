@@ -419,7 +419,9 @@ void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
         const bool is_forbidden = handed == WorkerPort::Handed::forbidden;
         jobs_.lose_message(job, is_forbidden);
         if (is_forbidden && jobs_.is_durable()) {
-            note_failure(job, "its publisher is banned, or may no longer publish on its topic");
+            note_failure(job,
+                         "its publisher is banned, or may no longer publish on its topic, or it "
+                         "needs a new `queue import`");
             return jobs_.give_up(job, false, now);
         }
         return jobs_.hand_back(job, Return::unstarted, now);
