@@ -139,14 +139,18 @@ groups:
 
       # Every host reports every durable queue, so each of these fires once for a queue.
       - alert: HearsayQueueWithoutWorker
-        expr: max by (queue) (hearsay_queue_waiting_jobs > 0 and hearsay_queue_workers == 0)
+        expr: >-
+          max by (queue) (hearsay_queue_waiting_jobs > 0 and hearsay_queue_workers == 0)
+          unless on (queue) hearsay_queue_paused == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} jobs wait in the queue {{ $labels.queue }}, which has no worker"
 
       - alert: HearsayQueueBacklog
-        expr: max by (queue) (hearsay_queue_oldest_job_seconds) > 3600
+        expr: >-
+          max by (queue) (hearsay_queue_oldest_job_seconds) > 3600
+          unless on (queue) hearsay_queue_paused == 1
         labels: {severity: warning}
         annotations:
           summary: "A job of the queue {{ $labels.queue }} has been due for over an hour"

@@ -266,7 +266,8 @@ class Verdict(Console, RunCase):
         cases = {
             "well": [member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
                      {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
-                     {"files": {"files": [{"state": "coming"}]}}, queue(), queue("ok", "filling", "offline")],
+                     {"files": {"files": [{"state": "coming"}]}}, queue(), queue("ok", "filling", "offline"),
+                     queue(paused=True, workers=0, oldest_age=3601)],
             "unknown": [member(state="unknown"), run("rebooting"), run("checking"), queue(counts=None),
                         {"groups": [{**group, "waiting": None}]},
                         {"components": [{"state": "unknown"}]}, {"duties": [{"state": "unknown"}]},

@@ -161,7 +161,7 @@ const queues = {
   id: "queues", view: "queues", title: "Durable queues",
   rows: (state) => state.queues,
   key: (queue) => queue.name,
-  status({ name: subject, counts, full, workers, oldest_age, holders }, state) {
+  status({ name: subject, counts, full, paused, workers, oldest_age, holders }, state) {
     /** @type {(level: Trouble, word: string, code: string, problem: string) => Status} */
     const trouble = (level, word, code, problem) =>
       ({ level, word, subject, problem, isSaidBy: codedFor("queue " + subject, code) });
@@ -169,13 +169,14 @@ const queues = {
     if (full) return trouble("error", "full", "queue_full", "Queues that are full");
     if (copies === 0) return trouble("error", "no holder", "queue_copies", "Queues without a working holder");
     if (counts === null) return trouble("unknown", "unknown", "queue_copies", "Queues whose holders have not reported");
-    if (counts.waiting > 0 && workers === 0)
+    if (counts.waiting > 0 && workers === 0 && !paused)
       return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
     if (counts.failed > 0) return trouble("warning", "failed jobs", "queue_failed", "Queues with failed jobs");
     if (state.findings.some(codedFor("queue " + subject, "queue_retrying")))
       return trouble("warning", "retrying", "queue_retrying", "Queues in which many jobs fail");
+    if (paused) return { level: "plain", word: "paused" };
     if (Number(oldest_age) > kQueueBacklog)
       return trouble("warning", "backlog", "queue_backlog", "Queues with a backlog");
     return workers > 0 ? { level: "well", word: "working" } : { level: "plain", word: "idle" };
