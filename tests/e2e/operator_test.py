@@ -368,6 +368,52 @@ class Imaging(Host):
         self.assertEqual((tree(home), tree("/var/lib")), ([".config/hearsay/hearsay.toml"], ["hearsay/identity"]))
 
 
+class Confined(Host):
+    FILTER = """import errno, os, seccomp, sys
+rules = seccomp.SyscallFilter(seccomp.ERRNO(errno.EPERM))
+for name in sys.argv[1:]:
+    if seccomp.resolve_syscall(seccomp.Arch.NATIVE, name) >= 0:
+        rules.add_rule(seccomp.ALLOW, name)
+rules.load()
+os.execvp("hearsayd", ["hearsayd"])"""
+
+    def calls_in(self, names):
+        groups = [name for name in names if name.startswith("@")]
+        if not groups:
+            return set(names)
+        listed = subprocess.check_output(["systemd-analyze", "syscall-filter", *groups], text=True)
+        return set(names) - set(groups) | self.calls_in(re.findall(r"^ +([@\w-]+)$", listed, re.M))
+
+    def start_filtered(self):
+        unit = pathlib.Path(__file__).parents[2] / "packaging/debian/hearsay.service"
+        allowed = set()
+        for denies, names in re.findall(r"^SystemCallFilter=(~?)(.*)", unit.read_text(), re.M):
+            (allowed.difference_update if denies else allowed.update)(self.calls_in(names.split()))
+        daemon = self.begin("python3", "-c", self.FILTER, *allowed, user="_hearsay")
+        eventually(lambda: '"node"' in self.type("key show --json", code=None), "the daemon")
+        return daemon
+
+    @machine.needs("systemd-analyze", machine.module("seccomp"))
+    def test_backup_salvage_import_and_restore_work_with_the_user_and_filter_of_the_unit(self):
+        daemon = self.start_filtered()
+        self.type("network create office")
+        self.type("queue create work jobs")
+        for payload in ("first-job", "second-job"):
+            self.type(f"publish jobs {payload} --queue work")
+        self.type("backup /srv/backup")
+        self.stop(daemon)
+        database, = STATE.glob("jobs/*/work.db")
+        database.write_bytes(bytes(100) + database.read_bytes()[100:].replace(b"first-job", b"First-job"))
+        daemon = self.start_filtered()
+        eventually(lambda: "jobs salvaged: 1" in self.type("check", code=None), "the salvage")
+        self.assertIn("imported 1 job; 1 already", self.type("queue import /srv/backup"))
+        self.type("queue purge work --yes")
+        self.stop(daemon)
+        self.type("restore /srv/backup")
+        self.start_filtered()
+        eventually(lambda: re.search(r'"waiting": ?2', self.type("queue list --json")), "the jobs")
+
+
 def go_apart():
     if "HEARSAY_IS_APART" not in os.environ:
         apart = ["unshare", "--mount", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"]

@@ -88,8 +88,8 @@ class Importing(JobsCase):
         file = a.folder / "backup"
         a.command("backup", file, check=True)
         new, = self.queue_network("new")
-        a.call("network.leave")
-        a.call("network.join", token=new.call("network.invite", roles=["payer"])["token"], seeds=[new.address()])
+        a.call("network.join", token=new.call("network.invite", roles=["payer"])["token"], seeds=[new.address()],
+               replace=True)
         self.await_holders([a, new], 2)
         new.call("network.allow", topic="jobs/*", roles=["payer"])
         self.assertIn("may publish on jobs/a", new.command("queue", "import", file).stderr)

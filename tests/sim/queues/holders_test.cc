@@ -10,7 +10,9 @@ namespace {
 
 struct HeldQueue {
     explicit HeldQueue(std::size_t size, std::optional<Duration> expires = {})
-        : hosts(ethernet(size, base_seed())) {
+        : HeldQueue(ethernet(size, base_seed()), expires) {}
+    explicit HeldQueue(Options options, std::optional<Duration> expires = {})
+        : hosts(std::move(options)) {
         hosts.create(0, {.name = QueueHosts::kQueue, .topics = {"jobs/*"}, .expires = expires});
         network.run_for(5s);
         holders = hosts.holders(0);
@@ -194,8 +196,14 @@ TEST_CASE("a job from a cut-off host enters the queue that was made again", "[si
 }
 
 TEST_CASE("a job of another network runs only once an import has named that", "[sim][holders]") {
-    QueueHosts former(ethernet(1, base_seed() + 1));
+    // The simulation's cheap signatures are valid in one simulation only.
+    const auto with_real_keys = [](Options options) {
+        options.real_crypto = true;
+        return options;
+    };
+    QueueHosts former(with_real_keys(ethernet(2, base_seed() + 1)));
     former.create(0);
+    former.network().run_for(5s);
     REQUIRE(former.publish(0, {}).empty());
     former.network().run_for(10s);
     const crypto::NetworkId id = former.network().secrets().id;
@@ -204,7 +212,7 @@ TEST_CASE("a job of another network runs only once an import has named that", "[
     const auto opened = gossip::open_portable(gossip::from_former_network(id, bytes), {}, nullptr);
     REQUIRE(opened != nullptr);
 
-    HeldQueue queue(4);
+    HeldQueue queue(with_real_keys(ethernet(4, base_seed())));
     queue.hosts.jobs = former.jobs;
     queue.hosts.add_worker({.host = GENERATE(false, true) ? queue.holders[1] : queue.others[0]});
     host::DurableQueues& importer = queue.hosts.queues(queue.holders[0]);
