@@ -147,8 +147,10 @@ void restore(const Globals& globals, const TransferOptions& options) {
     std::printf("Restored %s. You can start hearsay now.\n",
                 printable(config.node.state_dir).c_str());
     if (!aside.empty())
-        std::printf("The former state is in %s; `%shearsay queue import` takes its jobs.\n",
-                    printable(aside).c_str(), config::hint::sudo().c_str());
+        std::printf(
+            "The former state is in %s; `%shearsay queue import` takes the jobs of each "
+            "jobs/NETWORK/NAME.db there.\n",
+            printable(aside).c_str(), config::hint::sudo().c_str());
 }
 
 }  // namespace hearsay::client

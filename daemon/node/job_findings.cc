@@ -154,10 +154,14 @@ private:
         const bool is_being_made = working >= queue.copies_wanted && queue.only_here == 0 &&
                                    (!queue.counts || queue.counts->jobs() == 0);
         if (queue.copies >= queue.copies_wanted || is_being_made) return;
+        // Such as those of a former holder that an ACL keeps from handing them over.
+        const std::string stranded = queue.counts && queue.only_here > queue.counts->jobs()
+                                         ? "; only this host has " + number_of_jobs(queue.only_here)
+                                         : "";
         advise("queue_few_copies",
                "its jobs have " + std::to_string(queue.copies) + " of " +
-                   std::to_string(queue.copies_wanted) +
-                   " copies; holders: " + (states.empty() ? "none yet" : some_of(states)),
+                   std::to_string(queue.copies_wanted) + " copies; holders: " +
+                   (states.empty() ? "none yet" : some_of(states)) + stranded,
                {"hearsay queue show " + queue.name});
     }
 

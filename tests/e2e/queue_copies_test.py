@@ -59,6 +59,20 @@ class Copies(JobsCase):
         eventually(lambda: a.command("check", "--copies").returncode == 0, "a second copy")
         self.assert_done([self.worker(b)], range(10))
 
+    def test_a_former_holder_tells_of_the_jobs_that_it_may_not_hand_over(self):
+        a, b = self.queue_network("a", "b", holders=["a"])
+        publish(b, range(10))
+        self.assertEqual(b.command("queue", "retire").returncode, 0)
+        b.stop()
+        self.restart(a)  # so the flood has them no longer
+        c = self.join("c", a, roles=["payer"])
+        a.call("network.allow", topic="hearsay/queue/work", roles=["payer"])
+        eventually(lambda: c.call("network.rules")["rules"], "the ACL")
+        c.call("queue.create", queue="work", holders=[])
+        self.await_advice(a, ".*only this host has 10 jobs")
+        a.call("network.role", member="a", name="payer")
+        self.assert_done([self.worker(c)], range(10))
+
     def test_the_jobs_of_a_retired_and_banned_host_can_be_released(self):
         a, b, old = self.queue_network("a", "b", "old")
         a.call("network.allow", topic="jobs/secret", roles=["trusted"])
