@@ -199,6 +199,21 @@ class Leases(Case):
         self.await_empty_queue()
         self.assertEqual(sorted(self.notes()), list("012345"))
 
+    def test_the_time_that_a_daemon_takes_to_stop_is_no_outage(self):
+        self.begin(1)
+        host, threads = self.hosts[0], self.enterContext(concurrent.futures.ThreadPoolExecutor(3))
+        queue = self.enterContext(kombu.Connection(self.url)).SimpleQueue("q")
+        # As during a handover, it has no socket and leaves its connections unanswered.
+        host._process.send_signal(signal.SIGSTOP)
+        os.unlink(host.path)
+        calls = [threads.submit(queue.put, number) for number in range(3)]
+        time.sleep(5)
+        host.kill()
+        host.start()
+        for call in calls:
+            call.result(WAIT)
+        self.assertEqual(len(self.client.queue_jobs("q")), 3)
+
     def test_cancel_with_stop_ends_running_and_prefetched_tasks(self):
         self.begin(1)
         results = [self.send(number) for number in range(3)]
@@ -274,6 +289,29 @@ class Kombu(Case):
         connection.SimpleQueue("by_argument", queue_opts={"durable": False}, queue_args=arguments)
         connection.SimpleQueue("by_option", queue_opts={"expires": 2})
         eventually(lambda: {each["name"] for each in self.client.queues()} == {"full", "used", "plain"}, "two to go")
+
+    def test_a_queue_that_has_expired_comes_back_with_its_next_use(self):
+        connection = self.connect()
+        written, read = (connection.SimpleQueue(name, queue_opts={"expires": 2}) for name in ("written", "read"))
+        eventually(lambda: not self.client.queues(), "both to go")
+        written.put("one")
+        read.consumer.consume()
+        self.assertEqual([(len(each["topics"]), each["expires"]) for each in self.client.queues()], [(2, 2)] * 2)
+        self.assertEqual(written.get(timeout=WAIT).payload, "one")
+
+    def test_only_the_queues_of_python_socketio_end_with_their_readers(self):
+        def declare(name):  # as its KombuManager does
+            return connection.SimpleQueue(kombu.Queue(name, kombu.Exchange("socketio", "fanout", durable=False),
+                                                      durable=False, queue_arguments={"x-expires": 300000}))
+
+        connection = self.connect()
+        for start in range(70):
+            with declare(f"{'python' if start % 2 else 'flask'}-socketio.{kombu.uuid()}") as queue:
+                queue.put(start)
+                self.assertEqual(queue.get(timeout=WAIT).payload, start)
+        eventually(lambda: self.client.status()["api"]["subscribers"] == 0, "the subscriptions to end")
+        declare("shared")
+        self.assertEqual([each["name"] for each in self.client.queues()], ["shared"])
 
     def test_the_subscription_of_an_unused_queue_expires(self):
         connection = self.connect()

@@ -325,9 +325,9 @@ class _Feed(Generic[_Item]):
         until = self._retry_at if deadline is None else min(self._retry_at, deadline)
         return max(0.0, until - time.monotonic())
 
-    def _no_answer(self) -> Error:
-        return self._trouble or NoAnswer(f"the daemon has not answered `{self._request['op']}` "
-                                         f"in {self._timeout:g} s")
+    def _give_up_opening(self) -> None:
+        raise self._trouble or NoAnswer(f"the daemon has not answered `{self._request['op']}` "
+                                        f"in {self._timeout:g} s")
 
 
 def _is_first_of_sharing() -> bool:
@@ -342,8 +342,8 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
 
     def _open(self) -> None:
         try:
-            if self._receive(self._timeout, _patience(self._reconnect), wants_reply=True) is None:
-                raise self._no_answer()
+            while self._receive(self._timeout, _patience(self._reconnect), wants_reply=True) is None:
+                self._give_up_opening()
         except BaseException:
             self.close()
             raise
@@ -427,8 +427,8 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
 
     async def _open(self) -> None:
         try:
-            if await self._receive(self._timeout, _patience(self._reconnect), wants_reply=True) is None:
-                raise self._no_answer()
+            while await self._receive(self._timeout, _patience(self._reconnect), wants_reply=True) is None:
+                self._give_up_opening()
         except BaseException:
             self.close()
             raise

@@ -1,7 +1,9 @@
 """What the kombu connections of one process share of a daemon."""
 from __future__ import annotations
 
+import contextlib
 import math
+import os
 import threading
 import time
 from collections.abc import Callable
@@ -15,6 +17,7 @@ _Result = TypeVar("_Result")
 
 _RESTART_CODES = ("leaving", "no_network", "too_many_clients")  # the last when all programs come back at once
 _SAME_OUTAGE = 5.0  # seconds between two failures; kombu's first pauses are 2 and 4
+_STOP_MAX = 8.0     # seconds in which a daemon stops: six to hand its jobs over, and two to leave the network
 
 
 class _Daemon:
@@ -31,11 +34,12 @@ class _Daemon:
         self._path = path
         self._client: Client | None = None
         self._lock = threading.RLock()
-        self._gave_up_at = -math.inf
+        self._gave_up_at = self._looked_at = self._stopping_at = -math.inf
 
     def call(self, function: Callable[[Client], _Result], patience: float, is_idempotent: bool = True) -> _Result:
-        """Waits so many seconds for a restart, but once in an outage, or kombu's retries would multiply that time."""
-        deadline = time.monotonic() + patience
+        """Waits so many seconds for a restart, but once in an outage, or kombu's retries would multiply that time.
+        They begin when the daemon has stopped."""
+        failed_at = math.inf  # a daemon that stops leaves a request unanswered until its end
         while True:
             try:
                 with self._lock:
@@ -44,13 +48,25 @@ class _Daemon:
             except Error as error:
                 if not _is_restart(error) or not (error.retryable or is_idempotent):
                     raise
-                if (now := time.monotonic()) >= deadline or now < self._gave_up_at + _SAME_OUTAGE:
+                now = time.monotonic()
+                failed_at = min(failed_at, now)
+                stopped_at = min(max(failed_at, self._last_seen_stopping(now)), failed_at + _STOP_MAX)
+                if now >= stopped_at + patience or now < self._gave_up_at + _SAME_OUTAGE:
                     self._gave_up_at = now
                     raise
                 time.sleep(_RETRY_PAUSE)
             else:
                 self._gave_up_at = -math.inf
                 return result
+
+    def _last_seen_stopping(self, now: float) -> float:
+        """A daemon removes its socket first, but the kernel lists its connections under that path until it ends."""
+        if now >= self._looked_at + _RETRY_PAUSE and not os.path.exists(self._path):
+            self._looked_at = now
+            with contextlib.suppress(OSError), open("/proc/net/unix", "rb") as sockets:
+                if b" %b\n" % os.fsencode(self._path) in sockets.read():
+                    self._stopping_at = now
+        return self._stopping_at
 
     def open(self, patience: float) -> None:
         """Raises NotRunning if there is no daemon."""

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from ._background import _background_loop
 from ._errors import Closed, Error, Refused
 from ._jobs import Job, Jobs
-from ._kombu_celery import _is_for_results, _obey_signals, _States, _Task
+from ._kombu_celery import _obey_signals, _States, _Task
 from ._protocol import ANSWER_TIMEOUT
 from ._records import Message
 from ._subscriptions import AsyncSubscription, subscribe_async
@@ -186,13 +186,13 @@ class _Transient(_Inbox):
     """A queue of this process. It has each message once, and for `lifetime` seconds if nobody takes it. A web server
     has one for each of its threads, so the background loop reads them all."""
 
-    def __init__(self, name: str, auto_delete: bool, lifetime: float, expires: float) -> None:
+    def __init__(self, name: str, auto_delete: bool, is_ordered: bool, lifetime: float, expires: float) -> None:
         super().__init__()
         self.name, self.auto_delete = name, auto_delete
         self.used_at = time.monotonic()
         self._subscriptions: dict[str, AsyncSubscription] = {}  # by pattern
         self._readers: list[asyncio.Task[None]] = []
-        self._lifetime, self._expires = lifetime, expires
+        self._is_ordered, self._lifetime, self._expires = is_ordered, lifetime, expires
         self._began = time.time()
         self._seen: collections.OrderedDict[str, float] = collections.OrderedDict()  # when each id came
         self._states = _States()
@@ -204,9 +204,7 @@ class _Transient(_Inbox):
     async def _subscribe(self, pattern: str, path: str) -> None:
         """Without a daemon it goes on trying in the background, and then reads from now on. rpc:// would repeat a
         failed declaration for ever, whatever the retry policy."""
-        # A task's states need their order. Elsewhere it would do harm: it can hold a command back for longer than
-        # remote control waits, and then give it to a worker that has started since.
-        feed = subscribe_async(pattern, path=path, ordered=_is_for_results(self.name))
+        feed = subscribe_async(pattern, path=path, ordered=self._is_ordered)
         feed._read(math.inf)  # which subscribes, if there is a daemon
         feed._began, deadline = time.monotonic(), _deadline(ANSWER_TIMEOUT)
         while not await feed._receive(_LOOK_PAUSE, math.inf, wants_reply=True):

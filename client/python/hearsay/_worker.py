@@ -213,6 +213,10 @@ class _Worker(_Feed["Job"]):
         self._lose(Refused("busy", reply["error"]["message"]), math.inf)
         return True
 
+    def _give_up_opening(self) -> None:
+        if not isinstance(self._trouble, Refused):  # a host may take any time to catch up
+            super()._give_up_opening()
+
     def _note_join_reply(self, reply: dict[str, Any]) -> None:
         if _refuses_key(reply, "resume", *_LEASE_OPTIONS):
             if not self._request.get("topics"):

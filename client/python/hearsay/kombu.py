@@ -6,8 +6,8 @@
     app = celery.Celery("shop", broker="hearsay://", backend="rpc://")
 
 A message has the topic PREFIX/EXCHANGE/ROUTING_KEY and a binding is a pattern, so hearsay does the routing. An
-exclusive or auto-delete queue, as for results and remote control, is a subscription of this process. Any other is a
-durable queue.
+exclusive or auto-delete queue, as for results and remote control, is a subscription of this process, and so is that of
+python-socketio. Any other is a durable queue.
 """
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ import functools
 import itertools
 import math
 import os
+import re
 import socket
 import threading
 import time
@@ -36,7 +37,7 @@ from . import Client, Closed, Job, Jobs, Message, NoAnswer, NotRunning, Refused,
 from ._connection import _socket_path
 from ._errors import _log
 from ._jobs import _DELAY_MAX
-from ._kombu_celery import _delay_of, _prepare_worker, _Task
+from ._kombu_celery import _delay_of, _is_for_results, _prepare_worker, _Task
 from ._kombu_daemon import _Daemon, _Result
 from ._kombu_inboxes import _Inbox, _Polled, _Share, _Transient
 from ._operations import _JOBS_MAX
@@ -52,11 +53,15 @@ _PREFIX = "kombu"
 _JOB_ID = "hearsay_job_id"  # a property of a message
 # A `#` stands for some words or for none, and a `*` for one or, as on Redis, for several.
 _WILDCARDS: dict[str, tuple[str | None, ...]] = {"#": ("*", None), "*": ("?*",)}
+# python-socketio makes one at each start, and only that process knows it. As a durable queue it would go on getting
+# broadcasts, and never expire. Its options do not tell it from a queue that workers share.
+_SOCKET_IO_QUEUE = re.compile(r"(python|flask)-socketio\.[0-9a-f-]{36}")
 
 # Celery declares a queue on one connection and reads it on another, so these are the process's. By socket and prefix.
 _transient: dict[tuple[str, str], dict[str, _Transient]] = collections.defaultdict(dict)
 # Patterns with their durable queues, and whether the daemon can publish into a named one.
 _bindings: dict[tuple[str, str], dict[tuple[str, str], bool]] = collections.defaultdict(dict)
+_expiring: dict[tuple[str, str], dict[str, int]] = collections.defaultdict(dict)  # durable queues, with their seconds
 
 
 def _forget_transient() -> None:
@@ -104,6 +109,7 @@ class Channel(virtual.Channel):
         self._call, self._path, self._wake = connection.call, connection.path, connection.waker.wake
         self._transient = _transient[self._path, self.prefix]
         self._bindings = _bindings[self._path, self.prefix]
+        self._expiring = _expiring[self._path, self.prefix]
         self._readers: dict[str, _Reader] = {}  # by consumer tag
         self._shares: list[_Share] = []  # cancelled ones too, whose jobs can still be acknowledged
         self._polled: dict[str, _Polled] = {}
@@ -122,26 +128,46 @@ class Channel(virtual.Channel):
     def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
         return super().queue_declare(queue, passive, **options)
 
-    def _new_queue(self, queue: str, auto_delete: bool = False, exclusive: bool = False,
+    def _new_queue(self, queue: str, auto_delete: bool = False, exclusive: bool = False, durable: bool = False,
                    arguments: dict[str, Any] | None = None, **_: Any) -> None:
         arguments = arguments or {}
         expires = float(arguments.get("x-expires") or math.inf) / 1000
+        is_of_socket_io = not durable and _SOCKET_IO_QUEUE.fullmatch(queue) is not None
+        auto_delete = auto_delete or is_of_socket_io
         if (auto_delete or exclusive) and queue not in self._transient:
             for name, other in list(self._transient.items()):
                 if other.has_expired() and self._transient.pop(name, None) is not None:
                     other.close()
+            # Packets and a task's states need their order. Elsewhere it would do harm: it can hold a command back for
+            # longer than remote control waits, and then give it to a worker that has started since.
+            is_ordered = is_of_socket_io or _is_for_results(queue)
             self._transient.setdefault(
-                queue, _Transient(queue, auto_delete, arguments.get("lifetime", math.inf), expires))
+                queue, _Transient(queue, auto_delete, is_ordered, arguments.get("lifetime", math.inf), expires))
         self._bind(queue, self._topic("", queue))
         if inbox := self._transient.get(queue):
             inbox.used_at = time.monotonic()
-        elif expires < math.inf and self._described(queue).get("expires") != math.ceil(expires):
+        elif expires < math.inf:
+            self._let_expire(queue, math.ceil(expires))
+
+    def _let_expire(self, queue: str, seconds: int) -> None:
+        self._expiring[queue] = seconds
+        if self._described(queue).get("expires") != seconds:
             try:
-                self._call(lambda client: client.create_queue(self._name(queue), expires=math.ceil(expires)))
+                self._call(lambda client: client.create_queue(self._name(queue), expires=seconds))
             except Refused as error:  # the queue works, also with an older daemon or without the right to change it
                 if error.retryable:
                     raise
                 _warn_once(f"a queue with x-expires will not expire: {error}")
+
+    def _renew(self, queue: str) -> None:
+        """Creates a queue again that has expired since this process declared it, as kombu may declare only once."""
+        seconds = self._expiring.get(queue)
+        if seconds is None or self._described(queue):
+            return
+        for pattern, bound in list(self._bindings):
+            if bound == queue:
+                self._bind(queue, pattern)
+        self._let_expire(queue, seconds)
 
     @_retryable_as_closed()
     def queue_bind(self, queue: str, exchange: str = "", routing_key: str = "", **_: Any) -> None:
@@ -172,10 +198,14 @@ class Channel(virtual.Channel):
         if inbox := self._transient.get(queue):
             if not (if_empty and self._size(queue)) and self._transient.pop(queue, None) is not None:
                 inbox.close()
-        elif self._described(queue) and not (if_empty and self._listed(queue, limit=1)):  # its counts lag
+            return
+        if self._described(queue):
+            if if_empty and self._listed(queue, limit=1):  # its counts lag
+                return
             self._call(lambda client: client.delete_queue(self._name(queue)), is_idempotent=False)
-            for binding in [binding for binding in list(self._bindings) if binding[1] == queue]:
-                self._bindings.pop(binding, None)
+        self._expiring.pop(queue, None)
+        for binding in [binding for binding in list(self._bindings) if binding[1] == queue]:
+            self._bindings.pop(binding, None)
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
         return queue in self._transient or bool(self._described(queue))
@@ -220,7 +250,10 @@ class Channel(virtual.Channel):
         if message["properties"].get("priority"):
             _warn_once("hearsay has no priorities, and ignores `priority`; give urgent messages a queue of their own")
         topic = self._topic(exchange, routing_key)
-        keys = self._job_keys(topic, message)
+        bindings = [binding for binding in list(self._bindings) if fnmatch.fnmatchcase(topic, binding[0])]
+        for _pattern, queue in bindings:
+            self._renew(queue)
+        keys = self._job_keys(topic, message, bindings) if bindings else {}
         try:
             sent = self._call(lambda client: client.publish(topic, json.dumps(message), **keys),
                               is_idempotent=bool(keys))
@@ -230,12 +263,9 @@ class Channel(virtual.Channel):
                 raise EncodeError(str(error)) from None
             raise
 
-    def _job_keys(self, topic: str, message: dict[str, Any]) -> dict[str, Any]:
+    def _job_keys(self, topic: str, message: dict[str, Any], bindings: list[tuple[str, str]]) -> dict[str, Any]:
         """With them a task is refused, and not lost, if its queue has been deleted. It is published again after an
         error that may have left it stored, and then with the same properties."""
-        bindings = [binding for binding in list(self._bindings) if fnmatch.fnmatchcase(topic, binding[0])]
-        if not bindings:
-            return {}
         pattern, queue = bindings[0]
         is_for_one = len(bindings) == 1 and pattern == topic and self._bindings.get(bindings[0])
         return {"copies": self.copies, "queue": self._name(queue) if is_for_one else None,
@@ -265,6 +295,7 @@ class Channel(virtual.Channel):
     def _join(self, queue: str, limit: int) -> Jobs:
         """A job is extended for as long as its process runs, since Celery has time limits of its own. The timeout has
         to outlast a task that holds the GIL."""
+        self._renew(queue)
         described = self._described(queue)
         patterns = [] if _knows_names(described) else described.get("topics") or [self._topic("", queue)]
         timeout = min(max(float(self.visibility_timeout or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
