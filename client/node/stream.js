@@ -55,10 +55,17 @@ class Stream {
     this.listeners.push(onAbort(signal, () => this.end(signal?.reason)), onAbort(context.closed, () => this.close()));
   }
 
-  /** Returns the reply once the daemon has accepted the request. */
-  async start() {
+  /**
+   * Returns the reply once the daemon has accepted the request.
+   * @param {boolean} awaitsSync waits while the host has not caught up, and so cannot judge the request
+   */
+  async start(awaitsSync = false) {
     try {
-      return await this.connect();
+      return await this.connect().catch((error) => {
+        if (!awaitsSync || error?.code !== "busy") throw error;
+        this.context.warn(`${error.message}; waiting`);
+        return this.reconnect();
+      });
     } catch (error) {
       throw this.end(error);
     }

@@ -88,7 +88,8 @@ class Worker {
   }
 
   async start() {
-    this.closed = this.#stream.serve(await this.#stream.start(), (frame) => this.#handle(frame));
+    const reply = await this.#stream.start(this.#kind === "queue");
+    this.closed = this.#stream.serve(reply, (frame) => this.#handle(frame));
     onAbort(this.#stream.life.signal, () => this.#endParking());
     this.closed.catch((error) => this.#warn(`a worker of ${this.#title} has ended: ${error.message}`));
     return this;

@@ -157,6 +157,15 @@ class LaterDaemon(OldDaemon):
         return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
 
 
+class BootingDaemon(LaterDaemon):
+    """It has not caught up, and so cannot say that a queue does not exist."""
+    refusals = 0
+
+    def reply(self, data):
+        self.refusals += data.count(b"no_such_queue")
+        return super().reply(data).replace(b"no_such_queue", b"busy")
+
+
 class StoppingDaemon(OldDaemon):
     """It stops in place of reading the next request of the operation `fatal`."""
     fatal = None
@@ -758,6 +767,16 @@ class Leases(WithQueue):
         worker = Program(self, self.host)
         self.assertEqual([worker("join qq"), worker("join q")], ["refused no_such_queue", "ok"])
         self.assertEqual([(one["name"], one["topics"]) for one in self.call("queues")["queues"]], [("q", ["t/*"])])
+
+    @unittest.skipIf(LANGUAGE == "c", "it leaves the waiting to programs, which may have an event loop")
+    def test_name_alone_waits_until_the_host_has_caught_up(self):
+        self.create_queue()
+        daemon = self.old_daemon(BootingDaemon)
+        worker = Program(self, daemon)
+        worker.tell("join later")
+        eventually(lambda: daemon.refusals > 1, "a second try")
+        self.call("queue.create", queue="later", topics=["u/*"])
+        self.assertEqual(worker.answer(), "ok")
 
     def test_grace_and_cut_off_wait_are_sent(self):
         self.create_queue()

@@ -301,6 +301,22 @@ func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
 	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
 }
 
+func TestTheContextOfAGroupsJobLastsAsLongAsItsConnection(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, contexts := hosts[0].Client(), make(chan context.Context, 2)
+	must(client.Work(ctx, "workers", []string{"t"}, func(ctx context.Context, _ *hearsay.Job) error {
+		contexts <- ctx
+		return nil
+	}, nil))
+	must(client.Publish(ctx, "t", nil, nil))
+	must(client.Publish(ctx, "t", nil, nil))
+	first := <-contexts
+	<-contexts // so the first handler has ended
+	equal(t, first.Err(), nil)
+	hosts[0].Stop()
+	<-first.Done()
+}
+
 func TestAFailedJobIsShownAndRetriedAndAFullQueueRefuses(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client, topics := hosts[0].Client(), []string{"t"}

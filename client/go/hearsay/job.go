@@ -15,7 +15,7 @@ type Job struct {
 
 	held   *heldJobs
 	key    requestID       // of its outcome
-	life   context.Context // the worker's: once that is closed, no result counts
+	life   context.Context // once it has ended, no result counts
 	ctx    context.Context
 	cancel context.CancelFunc
 	// The mutex of held guards these.

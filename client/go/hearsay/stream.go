@@ -21,6 +21,8 @@ type stream struct {
 	handle func(*conn, *frame) error
 	// onLoss, unless it is nil, is called when a connection has ended.
 	onLoss func()
+	// awaitsSync makes start wait while the host has not caught up, and so cannot judge the request.
+	awaitsSync bool
 
 	ctx     context.Context // ends with the stream
 	cancel  context.CancelFunc
@@ -52,6 +54,10 @@ func (s *stream) start(ctx context.Context) error {
 
 func (s *stream) run(accepted chan struct{}) error {
 	c, reply, err := s.connect()
+	if s.awaitsSync && codeOf(err) == "busy" {
+		s.client.logf("%v; waiting", err)
+		c, reply, err = s.reconnect()
+	}
 	if err == nil {
 		close(accepted)
 	}

@@ -135,7 +135,7 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 		w.held.mutex.Lock()
 		defer w.held.mutex.Unlock()
 		return w.request(w.kind == "queue")
-	}, optional: []string{"resume", "grace", "cut_off_wait"}}
+	}, optional: []string{"resume", "grace", "cut_off_wait"}, awaitsSync: len(topics) == 0}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}
@@ -236,7 +236,11 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		if err := f.decode(job); err != nil {
 			return err
 		}
-		job.ctx, job.cancel = context.WithCancel(w.stream.ctx)
+		if w.options.RunMax == 0 { // only in a group; what its handler starts may go on using the context
+			job.life, job.ctx, job.cancel = on.ctx, on.ctx, func() {}
+		} else {
+			job.ctx, job.cancel = context.WithCancel(w.stream.ctx)
+		}
 		w.held.mutex.Lock()
 		w.held.add(job)
 		w.held.mutex.Unlock()
