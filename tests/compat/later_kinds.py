@@ -18,6 +18,7 @@ from protocol.peer import Peer, chunks_of, wall_ms  # noqa: E402
 
 KIND = 77
 ROUNDS = 20  # of questions
+TRIES = 8
 SHORT, LONG = 10, 8  # batches of one chunk, and of several
 
 
@@ -31,12 +32,7 @@ def later_kinds(old: Build, new: Build) -> str:
         try:
             peer.dial(("127.0.0.1", 4327))
             assert peer.run_until(lambda: len(peer.members()) == len(hosts) + 1, 10), peer.refused
-            peer.run_until(lambda: False, 1.0)
-            before = [counters_of(host) for host in hosts]
-            publish(peer)
-            peer.run_until(lambda: False, 2.0)
-            seen = [{name: count - first[name] for name, count in counters_of(host).items()}
-                    for host, first in zip(hosts, before)]
+            seen = growth_by_publishing(peer, hosts)
         finally:
             peer.close()
     for host, grown in zip(hosts, seen):
@@ -47,18 +43,37 @@ def later_kinds(old: Build, new: Build) -> str:
             "was closed")
 
 
+def growth_by_publishing(peer: Peer, hosts: list[BuiltHost]) -> list[dict[str, int]]:
+    """About three seconds after the peer has joined, hosts suspect it, and it refutes that. Those records are verified
+    batches too, so only a round without them counts."""
+    first = [counters_of(host) for host in hosts]
+    for number in range(TRIES):
+        version = peer.version
+        peer.run_until(lambda: False, 1.0)
+        for counters, host in zip(first, hosts):
+            counters["batches_verified"] = counters_of(host)["batches_verified"]
+        publish(peer, number * (SHORT + LONG))
+        peer.run_until(lambda: False, 2.0)
+        seen = [{name: count - before[name] for name, count in counters_of(host).items()}
+                for host, before in zip(hosts, first)]
+        peer.run_until(lambda: False, 0.5)
+        if peer.version == version:
+            return seen
+    raise AssertionError(f"the peer was suspected in each of {TRIES} rounds")
+
+
 def counters_of(host: BuiltHost) -> dict[str, int]:
     counters = host.ask(op="status")["counters"]
     return {name: counters.get(name, 0)
             for name in ("batches_verified", "links_lost", "refused_bad_signature")}
 
 
-def publish(peer: Peer) -> None:
+def publish(peer: Peer, earlier: int) -> None:
     for number in range(SHORT + LONG):
         payloads = [b"x" * (100 if number < SHORT else 2500)]
         made = batch.Batch.make(peer.network.id, peer.identity,
                                 batch.pieces_at(payloads, batch.cuts_for(payloads, 0)),
-                                epoch=peer.epoch, seq=number + 1, created_ms=wall_ms(),
+                                epoch=peer.epoch, seq=earlier + number + 1, created_ms=wall_ms(),
                                 lifetime_ms=60_000, kind=KIND, flags=0)
         for link in peer.links.values():
             link.chunks += chunks_of(made)
