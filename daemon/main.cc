@@ -116,6 +116,7 @@ void run(const config::Config& config, const std::string& config_file,
     Control control(
         loop, node, config, [&node](std::string_view text) { node.log().warning("api", text); },
         [&node](std::string_view text) { node.log().audit(text); }, config_file);
+    control.report_losses_to([&node](std::string_view text) { node.log().warning("", text); });
     Service service(loop, node, os::SdNotify::from_environment(), [&] {
         control.take_no_more();
         control.stop_node();

@@ -454,6 +454,10 @@ void Control::take_no_more() {
     }
 }
 
+void Control::report_losses_to(std::function<void(std::string_view)> report) {
+    parts_->hub.workers().on_loss = std::move(report);
+}
+
 void Control::stop_node() {
     if (parts_) parts_->stop_node_when_ready();
 }

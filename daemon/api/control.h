@@ -35,6 +35,8 @@ public:
     // The daemon says goodbye: it takes no connections and requests any more, as if it had ended.
     // Subscribers still get what comes, as it counts as delivered.
     void take_no_more();
+    // Where the warnings about lost jobs go instead, as the log limits the rate of the others.
+    void report_losses_to(std::function<void(std::string_view)> report);
     // Stops the node, as soon as other holders have the jobs of this host's queues.
     void stop_node();
 

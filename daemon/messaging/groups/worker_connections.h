@@ -37,6 +37,10 @@ public:
                        const std::vector<JobTable::Lost>& jobs)>
         on_report;
     std::function<void(std::string_view sentence)> on_warning;
+    // For a warning that jobs are lost or have their only copy here, which no log may leave out.
+    std::function<void(std::string_view sentence)> on_loss = [this](std::string_view sentence) {
+        warn(sentence);
+    };
     void warn(std::string_view sentence) const {
         if (on_warning) on_warning(sentence);
     }

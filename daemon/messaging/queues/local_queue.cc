@@ -28,6 +28,10 @@ SendToHost LocalQueue::sender() {
     };
 }
 
+void LocalQueue::warn_of_loss(const std::string& sentence) const {
+    services_.dispatch.workers.on_loss(name_.text() + ": " + sentence);
+}
+
 void LocalQueue::warn(const std::string& sentence) const {
     services_.dispatch.workers.warn(name_.text() + ": " + sentence);
 }
@@ -82,9 +86,10 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     if (const std::uint64_t jobs = database_.status().counts.jobs();
         was_handing_over && handover_.is_over() && !handover_.own().is_copied && jobs > 0 &&
         has_company_ && !(holders_.is_single && holders_.has_self))
-        warn("this host stops with " + std::to_string(jobs) +
-             " jobs, and no running holder is known to have them all. To remove it for good, start "
-             "it again and run `hearsay queue retire`");
+        warn_of_loss(
+            "this host stops with " + std::to_string(jobs) +
+            " jobs, and no running holder is known to have them all. To remove it for good, start "
+            "it again and run `hearsay queue retire`");
     return earliest(earliest(handover_ends, follow_use(rosters, now.monotonic)),
                     choice_.next_deadline(now.monotonic));
 }
@@ -484,8 +489,13 @@ bool LocalQueue::serve(Alarm& alarm) {
     const bool has_news = handover_.serve(own_jobs_.is_idle());
     database_.serve(now, alarm);
     watch_disk(now.monotonic, alarm);  // a transaction may have begun
-    if (const std::string problem = disk_problem(); std::exchange(problem_, problem) != problem)
-        warn(problem.empty() ? "its database works again" : problem);
+    if (const std::string problem = disk_problem(); std::exchange(problem_, problem) != problem) {
+        // A database that works has no other problem than the report of its salvage.
+        if (!problem.empty() && !is_disk_stalled_ && !database_.is_failing())
+            warn_of_loss(problem);
+        else
+            warn(problem.empty() ? "its database works again" : problem);
+    }
     return has_news;
 }
 

@@ -131,6 +131,7 @@ private:
     bool misses_topics() const;
     api::HolderState own_state(Running running) const;
     void warn(const std::string& sentence) const;
+    void warn_of_loss(const std::string& sentence) const;
 
     QueueServices& services_;
     GroupName name_;
