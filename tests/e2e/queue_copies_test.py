@@ -67,7 +67,7 @@ class Copies(JobsCase):
         self.restart(a)  # so the flood has them no longer
         c = self.join("c", a, roles=["payer"])
         a.call("network.allow", topic="hearsay/queue/work", roles=["payer"])
-        eventually(lambda: c.call("network.rules")["rules"], "the ACL")
+        eventually(lambda: "hearsay/queue/work" in str(c.call("network.rules")), "the ACL")
         c.call("queue.create", queue="work", holders=[])
         self.await_advice(a, ".*only this host has 10 jobs")
         a.call("network.role", member="a", name="payer")

@@ -80,7 +80,13 @@ class Importing(JobsCase):
         self.await_count([a, b, new], waiting=11, delayed=1, failed=1)
         self.assertEqual(self.imported(b, former), {"known": 13})
         publish(a, [12])
-        self.assert_done([self.worker(b)], [*range(11), 12])
+        self.assertEqual(b.call("queue.retry", queue="work")["count"], 1)
+        worker = self.worker(b)
+        self.await_count([b], waiting=0, failed=1)
+        self.assert_done([worker], [*range(11), 12])
+        new.call("network.ban", member=key_of(thief))
+        new.call("queue.release", queue="work", member=key_of(thief))
+        eventually(lambda: b.call("queue.retry", queue="work") and 666 in worker.done, "the released job")
 
     def test_jobs_of_a_former_network_need_the_rights_of_the_host_that_imports_them(self):
         a, = self.queue_network("a")
@@ -88,8 +94,9 @@ class Importing(JobsCase):
         file = a.folder / "backup"
         a.command("backup", file, check=True)
         new, = self.queue_network("new")
-        a.call("network.join", token=new.call("network.invite", roles=["payer"])["token"], seeds=[new.address()],
-               replace=True)
+        token = a.folder / "token"
+        token.write_text(new.call("network.invite", roles=["payer"])["token"])
+        a.command("network", "join", "--replace", "--token-file", token, "--seed", new.address(), check=True)
         self.await_holders([a, new], 2)
         new.call("network.allow", topic="jobs/*", roles=["payer"])
         self.assertIn("may publish on jobs/a", new.command("queue", "import", file).stderr)

@@ -229,12 +229,14 @@ bool JobWindow::is_unknown(const crypto::NodeId& publisher) {
 
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
-    if (const auto former = imported_from(job.message.batch->bytes);
-        former && std::ranges::none_of(imports_, [&](const auto& one) {
+    const auto former = imported_from(job.message.batch->bytes);
+    if (former && std::ranges::none_of(imports_, [&](const auto& one) {
             return one.first == *former && node_.allows(one.second, message.topic);
         }))
         return nullptr;
-    return node_.allows(message.publisher, message.topic) || is_unknown(message.publisher) ||
+    // A host that was left behind in a former network may be the reason for the move.
+    return node_.allows(message.publisher, message.topic) ||
+                   (!former && is_unknown(message.publisher)) ||
                    (is_released && is_released(message))
                ? &message
                : nullptr;
