@@ -122,10 +122,10 @@ private:
     JobTable jobs_;
     Workers workers_{jobs_};
     CutOff cut_off_;
-    bool has_left_ = false;
     WallTime doubt_until_;  // jobs that are older may have been started without this host knowing
     std::optional<Stop> last_stop_;  // until the first view after a restart
     Stop stop_ = Stop::crash;        // what save() says
+    bool has_left_ = false;
     Instant served_at_{};
     std::optional<Instant> deadline_;
 
