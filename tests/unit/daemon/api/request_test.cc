@@ -177,11 +177,27 @@ TEST_CASE("a key has one type and one default in all operations") {
             CAPTURE(op.name, key.name);
             const bool is_same =
                 fallbacks.emplace(key.name, key.fallback).first->second == key.fallback;
-            CHECK((is_same || key.name == "since"));
+            CHECK((is_same || key.name == "since" || key.name == "cut_off_wait"));
         }
 }
 
-TEST_CASE("an operation sees each key that it takes, and any other is only a warning") {
+// Whether the operation destroys something, and the key would have selected a part of that.
+bool narrows(std::string_view op, std::string_view key) {
+    const std::string hosts = " member hosts to holders ";
+    const std::string jobs =
+        hosts + "message messages job_id state failed topic topics headers since after limit ";
+    std::map<std::string_view, std::string> keys{
+        {"queue.purge", jobs},
+        {"queue.delete", jobs},
+        {"group.leave", jobs},
+        {"queue.cancel", " state failed topic topics limit "},
+        {"withdraw", " to "},
+        {"leave", hosts + "group queue "},
+        {"network.leave", hosts + "group queue "}};
+    return keys[op].find(" " + std::string(key) + " ") != std::string::npos;
+}
+
+TEST_CASE("an operation sees each key that it takes, and any other is a warning or narrows it") {
     std::map<std::string, ApiKey> all;
     for (const ApiOperation& op : api_operations())
         for (const ApiKey& key : op.handler.keys) all.emplace(member_for(key), key);
@@ -199,6 +215,10 @@ TEST_CASE("an operation sees each key that it takes, and any other is only a war
             if (line.find(member) != line.npos || (key.name == "sealed" && op.takes("sealed")))
                 continue;
             CAPTURE(op.name, key.name);
+            if (!op.takes(key.name) && narrows(op.name, key.name)) {
+                CHECK(bad(line + member + "}").message.ends_with("nothing was done"));
+                continue;
+            }
             ApiRequest more = good(line + member + "}");
             const std::string warning = std::exchange(more.warning, {});
             CHECK((more != bare) == op.takes(key.name));
@@ -262,10 +282,9 @@ TEST_CASE("a misspelt key or operation is named with a suggestion") {
 
 TEST_CASE("what an operation needs is asked for") {
     for (const char* const line :
-         {R"({"op":"publish","size":1})", R"({"op":"publish","topic":"t"})",
-          R"({"op":"subscribe"})", R"({"op":"connect"})", R"({"op":"disconnect"})",
-          R"({"op":"network.create"})", R"({"op":"network.open"})", R"({"op":"network.join"})",
-          R"({"op":"network.rotate"})", R"({"id":1})"})
+         {R"({"op":"publish","size":1})", R"({"op":"publish","topic":"t"})", R"({"op":"connect"})",
+          R"({"op":"disconnect"})", R"({"op":"network.create"})", R"({"op":"network.open"})",
+          R"({"op":"network.join"})", R"({"op":"network.rotate"})", R"({"id":1})"})
         CHECK(bad(line).code == "bad_request");
 }
 

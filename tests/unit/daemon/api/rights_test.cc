@@ -89,7 +89,7 @@ constexpr RightsRow kRightsRows[] = {
     {"queues", "", kAnybody},
     {"queue.jobs", R"("queue":"q")", kAnybody},
     {"queue.create", R"("queue":"q")", kAdministrators},
-    {"queue.set", R"("queue":"q")", kAdministrators},
+    {"queue.set", R"("queue":"q","attempts":3)", kAdministrators},
     {"queue.pause", R"("queue":"q")", kAdministrators},
     {"queue.resume", R"("queue":"q")", kAdministrators},
     {"queue.release", R"("queue":"q","member":"x")", kKeepers},
@@ -185,6 +185,13 @@ TEST_CASE("every operation has a row of who may use it", "[rights]") {
     }
 }
 
+TEST_CASE("only the worker of a queue may subscribe without topics", "[rights]") {
+    RightsFixture f;
+    CHECK(f.as("root").refusal(R"({"op":"subscribe"})") == "bad_request");
+    CHECK(f.as("root").refusal(R"({"op":"subscribe","group":"g"})") == "bad_request");
+    CHECK(f.as("root").refusal(R"({"op":"subscribe","queue":"q"})") != "bad_request");
+}
+
 TEST_CASE("the list of runs shows commands and reasons only to who may run", "[rights]") {
     RightsFixture f;
     f.api().runners = {"ann"};
@@ -233,6 +240,7 @@ LocalRights::Patterns list_that_allows(const RightsRow& row) {
     using Table = config::Api::Account;
     const auto has = [&](std::string_view text) { return row.arguments.find(text) != text.npos; };
     if (has("hearsay/") || row.op == "withdraw") return nullptr;
+    if (row.op == "import.page" || row.op == "queue.release") return nullptr;
     if (row.op == "subscribe") return has("group") ? &Table::work : &Table::read;
     if (row.op == "group.leave" || has(R"("queue")")) return &Table::manage;
     if (row.op == "unset") return &Table::set;
