@@ -592,13 +592,13 @@ void LocalQueue::survey(Instant now, Alarm& alarm) {
         uncopied_since_.reset();
     else if (!uncopied_since_ || uncopied_since_->first != after)
         uncopied_since_ = {after, now};
-    const auto inputs = std::tuple(database_.status().revision, after, until);
+    // Alone it has all of them, which needs no counting.
+    const std::uint64_t last = holders_.count_able_others() == 0 ? 0 : until;
+    const auto inputs = std::tuple(database_.status().revision, after, last);
     if (inputs == surveyed_ || !survey_from_) return;
     if (now < *survey_from_) return alarm.set(*survey_from_);
     surveyed_ = inputs;
     survey_from_.reset();
-    // Alone it has all of them, which needs no counting.
-    const std::uint64_t last = holders_.count_able_others() == 0 ? 0 : until;
     database_.query(
         [first = after, last](JobStore& store) {
             return std::pair(store.causes(), store.count_jobs(first, last));
