@@ -84,9 +84,8 @@ class Importing(JobsCase):
         worker = self.worker(b)
         self.await_count([b], waiting=0, failed=1)
         self.assert_done([worker], [*range(11), 12])
-        new.call("network.ban", member=key_of(thief))
-        new.call("queue.release", queue="work", member=key_of(thief))
-        eventually(lambda: b.call("queue.retry", queue="work") and 666 in worker.done, "the released job")
+        new.call("network.accept", member=key_of(thief), name="thief")
+        eventually(lambda: b.call("queue.retry", queue="work") and 666 in worker.done, "the admitted job")
 
     def test_jobs_of_a_former_network_need_the_rights_of_the_host_that_imports_them(self):
         a, = self.queue_network("a")
