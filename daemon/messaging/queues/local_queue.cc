@@ -466,10 +466,14 @@ bool LocalQueue::serve(Alarm& alarm) {
     // The counts here may lag behind those of the host that has refused the job.
     if (refused_size_ > 0 && now.monotonic >= refused_at_ + kStatePause && !is_full(refused_size_))
         refused_size_ = 0;
-    if (!holders_.has_self && !(seat_ && has_old_hosts_)) {
+    // A host chooses no holders while it catches up. An old publisher keeps no copy, so its jobs
+    // would expire meanwhile.
+    const bool stores_all =
+        holders_.has_self || (has_old_hosts_ && holders_.all.empty() && !holders_.are_known);
+    if (!stores_all && !(seat_ && has_old_hosts_)) {
         flooded_jobs_.stop();
     } else {
-        const gossip::Gap gap = flooded_jobs_.read(record_, holders_.has_self, now.wall);
+        const gossip::Gap gap = flooded_jobs_.read(record_, stores_all, now.wall);
         if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_ &&
             holders_.has_self)
             warn(
