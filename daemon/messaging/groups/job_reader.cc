@@ -35,8 +35,10 @@ gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns) {
 // a daemon has arrived after its start, so for an older group the time of publishing has to do.
 void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began, Now now) {
     read_before_ = {};
+    // A group that begins now is not older, even if the clock has been set back.
+    const bool begins_now = began_ != began && now.wall.ms - began.ms <= 1;
     began_ = began;
-    const bool is_older = began < node_.identity().started_wall;
+    const bool is_older = began < node_.identity().started_wall && !begins_now;
     if (is_older) note_catching_up(now.monotonic, now);
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     began_at_ = now.monotonic - age;

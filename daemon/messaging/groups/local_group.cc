@@ -9,6 +9,14 @@ namespace {
 // Releases before 0.5.0 read either bit as `restarted`.
 constexpr unsigned kSavedGapRestarted = 1;
 constexpr unsigned kSavedGapNeverCame = 2;
+// Neighbours' clocks are compared with each heartbeat, so several times within this.
+constexpr Duration kClocksComparedWithin = std::chrono::seconds(1);
+
+// How far the wall clock has been set forward in between.
+std::int64_t clock_step_ms(Now from, Now to) {
+    return static_cast<std::int64_t>(to.wall.ms - from.wall.ms) -
+           (to.monotonic - from.monotonic) / std::chrono::milliseconds(1);
+}
 
 }  // namespace
 
@@ -71,15 +79,20 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     began_ = std::min(began_, of_roster);
     announced_began_ = std::min(announced_began_, of_roster);
     if (!is_clock_confirmed_) {
-        const std::int64_t step_ms = static_cast<std::int64_t>(now.wall.ms - made_at_.wall.ms) -
-                                     (now.monotonic - made_at_.monotonic) / kMs;
+        const std::int64_t step_ms = clock_step_ms(made_at_, now);
         const bool was_set = std::abs(step_ms) > kClockErrorMs;
         const auto own_plus = [&](std::int64_t ms) {
             if (!own_began_) return began_;
             ms += static_cast<std::int64_t>(own_began_->ms) + (was_set ? step_ms : 0);
             return WallTime{static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0))};
         };
-        const std::optional<std::int64_t> lag_ms = rosters.snapshot.clock_offset_ms;
+        std::optional<std::int64_t> lag_ms = rosters.snapshot.clock_offset_ms;
+        // The clock may have been set back since that was measured.
+        const NodeIdentity self = node_.identity();
+        const std::int64_t set_back_ms = -clock_step_ms({self.started, self.started_wall}, now);
+        if (lag_ms && set_back_ms > kClockErrorMs &&
+            now.monotonic < made_at_.monotonic + kClocksComparedWithin)
+            lag_ms = std::max(*lag_ms, set_back_ms);
         const gossip::SyncStage stage = node_.sync().values;
         is_clock_confirmed_ =
             lag_ms ? std::abs(*lag_ms) <= kClockErrorMs
@@ -245,7 +258,10 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 // ---- on disk, and for people --------------------------------------------------------------------
 
 void LocalGroup::save(ByteWriter& writer) const {
-    writer.u64(began_.ms);
+    // The next run announces this, so it has the measured lag of the clock, but no mere doubt.
+    const bool is_measured =
+        announced_began_.ms - began_.ms < whole_ms(node_.config().flood.clock_skew_max);
+    writer.u64(is_measured ? announced_began_.ms : began_.ms);
     const bool is_complete = member_.has_left() && !has_unread_ && !untold_gap;
     writer.u8(static_cast<std::uint8_t>((is_complete ? 0U : kSavedGapRestarted) |
                                         (untold_loss_ ? kSavedGapNeverCame : 0U)));

@@ -567,7 +567,7 @@ TEST_CASE("a host does not keep asking about copies that it has no room for",
     CHECK(datagrams_at_rest() < before * 5 / 4);
 }
 
-TEST_CASE("a job whose retry a wrong clock has put off is reported when its message goes",
+TEST_CASE("a clock that was ahead does not put a retry off until its message has gone",
           "[sim][programs][catch_up]") {
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
@@ -580,7 +580,8 @@ TEST_CASE("a job whose retry a wrong clock has put off is reported when its mess
     publish_evenly(hosts, {0, "t", 4s}, 1, 10ms);
     network.set_clock_offset(0, 0);
     network.run_for(20s);
-    CHECK(worker.reader().gaps.size() == 1);
+    CHECK(worker.reader().receipts.size() == 5);
+    CHECK(worker.reader().gaps.empty());
 }
 
 }  // namespace
