@@ -41,7 +41,6 @@ struct HostHistory {
     std::vector<Period> offline;  // it has started before its network; each is also a cut
     std::vector<Period> wrong_clock;
     std::vector<Period> paused;
-    std::vector<Period> responder_ends;  // a responder has ended with its work undone
     bool is_outcast = false;      // it is banned at some time
     bool is_old = false;          // from its next start on it knows nothing of routes
 };
@@ -132,6 +131,7 @@ struct RequestHistory {
 
     Instant asked{};
     std::map<std::size_t, std::size_t> runs{};  // by host
+    std::set<std::size_t> dropped_on{};  // hosts where a responder has ended while it was running
     std::size_t answers = 0;
     std::set<crypto::NodeId> unstarted{};  // hosts at which, by their answer, nothing has run
     bool is_refused = false;               // so nothing has run anywhere

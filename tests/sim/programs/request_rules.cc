@@ -12,11 +12,10 @@ constexpr Duration kFloodWait = 5s;
 
 void check_runs(const History& history, const RequestHistory& request, const std::string& name,
                 Findings& findings) {
-    const Instant until = request.asked + request.timeout + kNewsTime;
     for (const auto& [number, count] : request.runs) {
         const HostHistory& host = history.hosts[number];
         Exemption exemption = request.may_retry ? Exemption::retried : Exemption::none;
-        if (!request.is_for_one && touches(host.responder_ends, request.asked, until))
+        if (!request.is_for_one && request.dropped_on.contains(number))
             exemption = Exemption::responder_ended;
         const bool has_run_elsewhere = request.is_for_one && request.runs.size() > 1;
         if (findings.exemptions.judge(Check::run, exemption, count > 1 || has_run_elsewhere))

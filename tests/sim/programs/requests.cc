@@ -41,6 +41,13 @@ void Responder::handle(Connection& connection, const Connection::Item& item) {
                      [this, &connection, id = item.id] { reply(connection, id); });
 }
 
+void Responder::handle_disconnect() {
+    if (is_stopped)
+        for (const auto& [id, number] : open_)
+            around_.history.requests[number].dropped_on.insert(host());
+    open_.clear();
+}
+
 void Responder::reply(Connection& connection, const gossip::MessageId& id) {
     const auto open = open_.extract(id);
     host::Questions& questions = connection.daemon().messaging().questions();

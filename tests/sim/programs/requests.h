@@ -23,7 +23,7 @@ public:
 private:
     void begin(Connection& connection) override;
     void handle(Connection& connection, const Connection::Item& item) override;
-    void handle_disconnect() override { open_.clear(); }
+    void handle_disconnect() override;
     bool wants_connection() const override { return !is_draining_; }
     void reply(Connection& connection, const gossip::MessageId& id);
 

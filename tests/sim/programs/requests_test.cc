@@ -138,7 +138,6 @@ private:
         hosts_.wake(ending.host());
         network_.run_for(1ms);
         end_trouble();
-        history_.hosts[ending.host()].responder_ends.push_back(history_.noise.back());
     }
     // Links go stale, end, or are renewed, and the judge forgets earlier trouble.
     void idle() {
