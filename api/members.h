@@ -30,6 +30,7 @@ struct Member {
     bool is_leaf = false;
     bool is_auto_leaf = false;
     bool opens_sealed = false;
+    bool is_draining = false;
     Duration age{};  // of its state
     Duration last_heard{};
     std::optional<Duration> rtt;
@@ -52,6 +53,7 @@ struct Member {
         field.defaulted("leaf", self.is_leaf);
         field.sparse("auto_leaf", self.is_auto_leaf);
         field.defaulted("opens_sealed", self.opens_sealed);
+        field.sparse("draining", self.is_draining);
         field.required("age", self.age);
         field.required("last_heard", self.last_heard);
         field.required("rtt", self.rtt);

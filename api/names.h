@@ -17,6 +17,10 @@ inline constexpr const char* kOffersTopic = "hearsay/files";
 inline constexpr const char* kWholeFileTopic = "hearsay/files/whole";
 // A question that every daemon answers itself, to whoever may read: whom it is linked with.
 inline constexpr const char* kLinksTopic = "hearsay/links";
+// Another one: its table of programs. The payload is a pattern of the topics that are of interest.
+inline constexpr const char* kClientsTopic = "hearsay/clients";
+// The key of the tag that a host has while it is draining.
+inline constexpr const char* kDrainingTag = "hearsay.draining";
 // Followed by the name of a queue group: the topic on which its hosts talk, and the key of the
 // value by which each belongs to it. So one ACL on this name says who may join.
 inline constexpr std::string_view kGroupPrefix = "hearsay/group/";

@@ -32,6 +32,9 @@ struct QueueCounts {
     std::uint64_t oldest_ms = 0;
     // The most frequent last errors of the newest failed and delayed jobs, with their numbers.
     Entries<std::uint64_t> causes = {};
+    // Of the newest delayed jobs: those that have failed, and how many attempts they have had.
+    std::uint64_t retrying = 0;
+    std::uint64_t failed_attempts = 0;
 
     std::uint64_t jobs() const { return waiting + delayed + failed; }
     bool operator==(const QueueCounts&) const = default;
@@ -44,6 +47,8 @@ struct QueueCounts {
         field.required("done", self.done);
         field.required("oldest_ms", self.oldest_ms);
         field.required("causes", self.causes);
+        field.sparse("retrying", self.retrying);
+        field.sparse("failed_attempts", self.failed_attempts);
     }
 };
 
@@ -76,6 +81,8 @@ struct Queue {
     Duration expires{};             // 0: never
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
+    // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
+    std::optional<std::uint64_t> done_total = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -102,6 +109,7 @@ struct Queue {
         field.sparse("attempts", self.attempts);
         field.sparse("expires", self.expires);
         field.sparse("withheld_here", self.withheld_here);
+        field.sparse("done_total", self.done_total);
         field.source(self.json);
     }
 };

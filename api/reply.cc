@@ -1,5 +1,6 @@
 #include "api/reply.h"
 
+#include "api/clients.h"
 #include "api/groups.h"
 #include "api/json/fields.h"
 #include "api/kept.h"
@@ -39,12 +40,15 @@ void write_fields(JsonWriter& json, const Struct& from) {
     template void write_fields<Struct>(JsonWriter&, const Struct&)
 // NOLINTEND(bugprone-macro-parentheses)
 HEARSAY_API_STRUCT(CheckerRecord);
+HEARSAY_API_STRUCT(Clients);
+HEARSAY_API_STRUCT(Drain);
 HEARSAY_API_STRUCT(Finding);
 HEARSAY_API_STRUCT(GroupRecord);
 HEARSAY_API_STRUCT(GroupState);
 HEARSAY_API_STRUCT(Groups);
 HEARSAY_API_STRUCT(Health);
 HEARSAY_API_STRUCT(HolderState);
+HEARSAY_API_STRUCT(HostClients);
 HEARSAY_API_STRUCT(ImportedJobs);
 HEARSAY_API_STRUCT(Keeper);
 HEARSAY_API_STRUCT(Kept);

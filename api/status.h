@@ -1,5 +1,6 @@
 #pragma once
 
+#include "api/clients.h"
 #include "api/groups.h"
 #include "api/members.h"
 #include "api/queues.h"
@@ -407,6 +408,8 @@ struct Status {
     std::vector<Group> groups;  // those that this host belongs to
     std::vector<Queue> queues;  // of the whole network
     Health health;
+    std::optional<std::vector<WorkTotals>> work;  // none: the daemon is too old to count it
+    std::optional<Drain> drain;                   // none: this host is not draining
 
     bool is_synced() const {
         return sync ? sync->state == SyncStage::current : daemon.uptime >= kAssumedSyncTime;
@@ -432,6 +435,8 @@ struct Status {
         field.defaulted("components", self.components);
         field.defaulted("groups", self.groups);
         field.defaulted("queues", self.queues);
+        field.sparse("work", self.work);
+        field.sparse("drain", self.drain);
         Health::fields(field, self.health);
     }
 };

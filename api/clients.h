@@ -1,0 +1,158 @@
+#pragma once
+
+#include "api/reply.h"
+#include "api/words.h"
+
+// The table of programs, and what a draining host waits for (docs/API.md, "clients").
+namespace hearsay::api {
+
+enum class ClientKind : std::uint8_t { subscriber, responder, worker, unknown };
+constexpr auto words_of(ClientKind) {
+    return std::array{"subscriber", "responder", "worker", "unknown"};
+}
+
+// One connection or channel in one role. Its counts begin when it connects.
+struct Client {
+    ClientKind kind = ClientKind::unknown;
+    std::uint64_t pid = 0;  // 0: the process is outside the daemon's PID namespace
+    std::string user;
+    std::string name = {};  // see `client.name`
+    Texts topics = {};      // the first of its patterns
+    std::uint64_t more_topics = 0;
+    // At most one of these three.
+    std::string queue = {};
+    std::string group = {};
+    std::string durable = {};  // the name of a durable subscription
+
+    std::uint64_t done = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t dropped = 0;
+    std::uint64_t open = 0;    // requests or jobs that it has or that wait for it
+    std::uint64_t unread = 0;  // bytes that wait for it in the daemon
+    Duration lag{};
+    std::optional<Duration> latency = {};  // a moving average; null: it has finished nothing
+
+    std::string problem = {};  // "failing", "dropping" or "behind"; empty: none
+    // Of its last failure or loss: "error", "timeout", "crash", "overload", "slow" or "gap".
+    std::string cause = {};
+    std::optional<Duration> cause_age = {};
+    std::string error = {};  // only on its own host, and if "errors" were asked for
+    bool has_ended = false;
+
+    static void fields(auto& field, auto& self) {
+        field.required("kind", self.kind);
+        field.required("pid", self.pid);
+        field.required("user", self.user);
+        field.sparse("name", self.name);
+        field.required("topics", self.topics);
+        field.sparse("more_topics", self.more_topics);
+        field.sparse("queue", self.queue);
+        field.sparse("group", self.group);
+        field.sparse("durable", self.durable);
+        field.required("done", self.done);
+        field.required("failed", self.failed);
+        field.required("dropped", self.dropped);
+        field.required("open", self.open);
+        field.required("unread", self.unread);
+        field.required("lag", self.lag);
+        field.required("latency", self.latency);
+        field.sparse("problem", self.problem);
+        field.sparse("cause", self.cause);
+        field.sparse("cause_age", self.cause_age);
+        field.sparse("error", self.error);
+        field.sparse("ended", self.has_ended);
+    }
+};
+
+// It is also the payload by which a daemon answers on kClientsTopic.
+struct HostClients {
+    std::string id;
+    std::string label;
+    bool is_self = false;
+    bool is_draining = false;
+    // "ok"; or why its programs are unknown: "silent", "offline", "too_old" or "error".
+    std::string status = "ok";
+    std::vector<Client> clients = {};  // those with a problem first
+    std::uint64_t omitted = 0;         // beyond the limit of one host
+
+    static void fields(auto& field, auto& self) {
+        field.required("id", self.id);
+        field.required("label", self.label);
+        field.required("self", self.is_self);
+        field.sparse("draining", self.is_draining);
+        field.required("status", self.status);
+        field.required("clients", self.clients);
+        field.sparse("omitted", self.omitted);
+    }
+};
+
+struct Clients {
+    static constexpr const char* kOperation = "clients";
+
+    std::vector<HostClients> hosts;  // by label
+    bool is_complete = true;         // this host has caught up, so it knows whom to ask
+    Texts warnings = {};
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("hosts", self.hosts);
+        field.required("complete", self.is_complete);
+        field.sparse("warnings", self.warnings);
+        field.source(self.json);
+    }
+};
+
+// The upper bounds of WorkTotals::buckets, in microseconds.
+inline constexpr std::array<std::uint64_t, 14> kLatencyBoundsUs{
+    1'000,   2'500,   5'000,     10'000,    25'000,     50'000,     100'000,
+    250'000, 500'000, 1'000'000, 2'500'000, 10'000'000, 60'000'000, 600'000'000};
+
+// What all programs of a host have done for one service, queue or group. These only rise, whichever
+// programs come and go, and start at zero with the daemon.
+struct WorkTotals {
+    std::string kind;  // "request", "queue" or "group"
+    // A responder's pattern, or the name of the queue or group. Empty: all beyond the first 64.
+    std::string subject;
+    std::uint64_t done = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t dropped = 0;
+    // How many of the done and failed ones took up to each bound and more than the one before. The
+    // last is for longer ones.
+    std::vector<std::uint64_t> buckets = {};
+    Duration time{};  // of them all
+
+    static void fields(auto& field, auto& self) {
+        field.required("kind", self.kind);
+        field.required("subject", self.subject);
+        field.required("done", self.done);
+        field.required("failed", self.failed);
+        field.required("dropped", self.dropped);
+        field.required("buckets", self.buckets);
+        field.required("time", self.time);
+    }
+};
+
+// The findings on which `check --programs` fails.
+constexpr bool is_about_programs(std::string_view code) {
+    return code.starts_with("program_") || code == "queue_failing";
+}
+
+struct DrainWait {
+    std::string code;
+    std::string text;
+    bool needs_successor = false;  // it ends only when another host can do this work
+
+    static void fields(auto& field, auto& self) {
+        field.required("code", self.code);
+        field.required("text", self.text);
+        field.sparse("needs_successor", self.needs_successor);
+    }
+};
+
+struct Drain {
+    std::vector<DrainWait> waiting_for;  // none: the host may be switched off
+
+    static void fields(auto& field, auto& self) { field.required("waiting_for", self.waiting_for); }
+};
+
+}  // namespace hearsay::api
