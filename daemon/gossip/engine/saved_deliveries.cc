@@ -8,6 +8,8 @@ namespace {
 
 constexpr std::string_view kDeliveriesMagic = "hearsay-deliveries-1\n";
 constexpr std::string_view kTopicsMagic = "hearsay-delivered-topics-1\n";
+constexpr std::uint8_t kSavedDisplaced = 1;
+constexpr std::uint8_t kSavedReadAhead = 2;
 
 // Both files begin with their magic and the hash of the state that they belong to, and end with the
 // hash of all before it.
@@ -37,7 +39,9 @@ bool read_batch(ByteReader& reader, PastDeliveries::Batch& batch) {
     batch.stream.publisher = reader.fixed<crypto::NodeId>();
     batch.stream.epoch = reader.u64();
     batch.seq = reader.u64();
-    batch.is_displaced = reader.u8() != 0;
+    const std::uint8_t order = reader.u8();
+    batch.was_read_ahead = order == kSavedReadAhead;
+    batch.is_displaced = order != 0 && !batch.was_read_ahead;
     return reader.ok() && batch.message_count > 0;
 }
 
@@ -59,7 +63,9 @@ Bytes encode_deliveries(const PastDeliveries& past, ByteView state) {
         writer.bytes(batch.stream.publisher.view());
         writer.u64(batch.stream.epoch);
         writer.u64(batch.seq);
-        writer.u8(batch.is_displaced ? 1 : 0);
+        writer.u8(batch.is_displaced     ? kSavedDisplaced
+                  : batch.was_read_ahead ? kSavedReadAhead
+                                         : 0);
     }
     writer.u32(static_cast<std::uint32_t>(past.ordered.size()));
     for (const std::uint32_t place : past.ordered) writer.u32(place);

@@ -561,6 +561,9 @@ PastDeliveries Deliveries::save(Now now) const {
         if (!place) return;
         past.ordered.push_back(place.mapped());
         numbers.push_back(number);
+        const LateBatches::Late* const late = order_.late().find(number);
+        past.arrived[place.mapped()].was_read_ahead =
+            late != nullptr && late->read_at.first < number;
     };
     for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten())
         add_in_order(entry.uid, entry.number);
@@ -607,7 +610,8 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.message_count = batch.message_count;
         last = std::max(last, std::min(instant_of(batch.delivered_ms, now), now.monotonic));
         entry.at = last;
-        entry.is_displaced = batch.is_displaced;
+        entry.is_displaced =
+            batch.is_displaced || (batch.was_read_ahead && past.late_batches.empty());
         entry.is_kept = kept_.shelf().mark_of(batch.uid) != nullptr;
         entry.deadline = instant_of(batch.ends_ms, now);
         if (!entry.is_kept) entry.deadline = std::min(entry.deadline, now.monotonic + kLifetimeMax);

@@ -26,6 +26,9 @@ struct PastDeliveries {
         bool is_displaced = false;       // DeliveryLog
         // nullopt: unknown, as older releases do not save them.
         std::optional<std::vector<Pattern>> topics{};
+        // A reader has had it before entries that stand before it in `ordered`. Only `late_batches`
+        // says where that reader resumes, so without those it counts as displaced.
+        bool was_read_ahead = false;
         bool operator==(const Batch&) const = default;
     };
     std::uint64_t epoch = 0;         // of that run

@@ -343,6 +343,14 @@ TEST_CASE("a stop changes no ordered reader's sequence", "[sim][routed][catch_up
         CHECK(resume_at_each() == before);
         CHECK(OrderedReplay(network, host, {.since = 1min}).numbers == all.numbers);
     }
+    // Releases before 0.5.0 know nothing of late batches. Readers may then repeat, but not skip.
+    network.stop_and_wait(host);
+    const_cast<Node&>(network.node(host)).saved.deliveries.topics.clear();
+    network.restart(host);
+    network.run_for(5s);
+    const auto after = resume_at_each();
+    for (std::size_t i = 0; i < before.size(); ++i)
+        for (const std::size_t number : before[i]) CHECK(std::ranges::count(after[i], number) == 1);
 }
 
 TEST_CASE("spare copies that have come late are replayed in order", "[sim][routed][catch_up]") {

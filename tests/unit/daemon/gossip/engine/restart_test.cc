@@ -177,6 +177,7 @@ TEST_CASE("saved deliveries belong to the state of the same stop", "[engine][res
     past.restarted_ms = 8;
     past.arrived.push_back({crypto::Uid{{1}}, 2, 3, 4, {ground::node_of(5), 6}, 7, true});
     past.arrived.push_back({crypto::Uid{{2}}, 1, 3, 4, {}, 0, false});
+    past.arrived.back().was_read_ahead = true;
     past.ordered = {1, 0};
     const Bytes state{1, 2, 3};
     const Bytes bytes = encode_deliveries(past, state);
