@@ -22,6 +22,8 @@ struct CatalogEntry {
     auto operator<=>(const CatalogEntry&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
+enum CatalogIndex : std::uint8_t { kMemberCatalog, kAccessCatalog, kValueCatalog, kKeptCatalog };
+
 // One kind of replicated state, as SyncState sees it. Entries come in any order.
 class Catalog {
 public:

@@ -9,13 +9,17 @@ bool is_older(const Link& link) {
            (link.reads(wire::Extra::reads) && !link.reads(wire::Extra::checkpoint_request));
 }
 
-Duration time_to_catch_up(const Catalog& catalog, bool is_access, bool was_current,
+Duration time_to_catch_up(const Catalog& catalog, std::size_t index, bool awaits_better,
                           const Link& link) {
-    if (was_current) return kSilenceCountsAfter;
-    if (!catalog.is_compared_with(link))
+    if (!awaits_better) return kSilenceCountsAfter;
+    const bool is_access = index == kAccessCatalog;
+    if (!catalog.is_compared_with(link)) {
+        if (index == kMemberCatalog) return kMembersCountAfter;
         return is_access && link.reads_extras() ? kSilenceCountsAfter : kUncomparedCountsAfter;
+    }
     if (!catalog.agrees_with(link)) return kDifferingCountsAfter;
-    return catalog.digest(link) != 0 ? Duration{} : kSilenceCountsAfter;
+    // The digest of decisions is told even if there are none.
+    return is_access || catalog.digest(link) != 0 ? Duration{} : kSilenceCountsAfter;
 }
 
 bool excuse_by_joining_time(const Links& links, Progress& progress) {

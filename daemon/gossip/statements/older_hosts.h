@@ -18,11 +18,17 @@ bool is_older(const Link& link);
 inline constexpr Duration kSilenceCountsAfter = std::chrono::seconds(1);
 // A neighbour with nothing to compare counts only after a better one has had time to link.
 inline constexpr Duration kUncomparedCountsAfter = std::chrono::seconds(10);
+// Every release passes members on, but those before 0.3.0 do not say when it is done. Programs of
+// 0.4.0 allow as long.
+inline constexpr Duration kMembersCountAfter = std::chrono::seconds(2);
+// Work waits only this long for what no neighbour compares, as groups and queues of 0.4.0 do.
+inline constexpr Duration kUncomparedDeadline = std::chrono::milliseconds(500);
 // Two hosts may differ for good: one has less room, or follows another admin key.
 inline constexpr Duration kDifferingCountsAfter = std::chrono::minutes(1);
 
 // The age of the link from which this host is taken to have that neighbour's statements.
-Duration time_to_catch_up(const Catalog& catalog, bool is_access, bool was_current,
+// `awaits_better`: it has not been current yet, and another neighbour may know more.
+Duration time_to_catch_up(const Catalog& catalog, std::size_t index, bool awaits_better,
                           const Link& link);
 
 // Beside an older neighbour, the numbers that this host heard of while it was joining are old.

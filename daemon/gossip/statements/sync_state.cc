@@ -6,8 +6,6 @@
 namespace hearsay::gossip {
 namespace {
 
-enum CatalogIndex : std::uint8_t { kMemberCatalog, kAccessCatalog, kValueCatalog, kKeptCatalog };
-
 // Statements arrive without this class hearing of it, so it looks, less often as progress stalls.
 constexpr Duration kUpdatePauseMin = std::chrono::milliseconds(2);
 constexpr Duration kUpdatePauseMax = std::chrono::seconds(1);
@@ -128,10 +126,18 @@ void SyncState::catch_up(std::size_t catalog, Now now) {
         all.push_back(&link);
         if (source_of(&link).announced == kCurrent && best.size() < kSources) best.push_back(&link);
     });
+    // Nothing will show progress then, and only a further host can know more.
+    const bool is_uncompared = std::ranges::all_of(all, [&](const Link* link) {
+        return older_hosts::is_older(*link) && !catalogs_[catalog]->is_compared_with(*link);
+    });
+    if (is_uncompared && now.monotonic >= linked_at_ + older_hosts::kUncomparedDeadline)
+        state.progress_at = std::min(state.progress_at, now.monotonic - kDeadline);
+    const bool is_last_source = is_uncompared && own_[kMemberCatalog].is_current() &&
+                                membership_.alive_count() <= all.size() + 1;
     const bool is_stalled = now.monotonic >= state.progress_at + kDeadline;
     for (Link* const link : best.empty() || is_stalled ? all : best) {
         if (older_hosts::is_older(*link))
-            judge_older(catalog, *link, now.monotonic);
+            judge_older(catalog, *link, is_last_source, now.monotonic);
         else
             read(catalog, *link, now);
     }
@@ -168,11 +174,11 @@ void SyncState::read(std::size_t catalog, Link& link, Now now) {
 
 // An older release does not say whether it has caught up itself. It is taken to have, unless it has
 // just started too and a remembered host is missing.
-void SyncState::judge_older(std::size_t catalog, const Link& link, Instant now) {
-    const bool was_current = own_[catalog].level == kCurrent;
-    if (now - link.opened_at < older_hosts::time_to_catch_up(*catalogs_[catalog],
-                                                             catalog == kAccessCatalog, was_current,
-                                                             link))
+void SyncState::judge_older(std::size_t catalog, const Link& link, bool is_last_source,
+                            Instant now) {
+    const bool awaits_better = own_[catalog].level != kCurrent && !is_last_source;
+    if (now - link.opened_at <
+        older_hosts::time_to_catch_up(*catalogs_[catalog], catalog, awaits_better, link))
         return;
     const bool may_lack = !link.has_peer_run_for(kFailedAfter) && misses_remembered_host(now);
     peers_[link.slot()].sources[catalog].read_at = may_lack ? std::uint8_t{0} : kCurrent;

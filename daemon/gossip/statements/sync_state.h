@@ -92,7 +92,7 @@ private:
     void restart_deadlines(Instant now);
     void catch_up(std::size_t catalog, Now now);
     void read(std::size_t catalog, Link& link, Now now);
-    void judge_older(std::size_t catalog, const Link& link, Instant now);
+    void judge_older(std::size_t catalog, const Link& link, bool is_last_source, Instant now);
     bool misses_remembered_host(Instant now) const;
     void note_compared(Instant now);
     bool tell_levels(Instant now);

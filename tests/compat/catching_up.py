@@ -1,0 +1,67 @@
+"""Catching up beside hosts of a release, and readers' places over a downgrade."""
+import tempfile
+
+from full_host import FullHost, network
+from release import Build
+from support.routes import await_route
+from support.waiting import eventually
+
+ROUNDS = 4
+LARGE = 100_000
+
+
+def catching_up(old: Build, new: Build) -> str:
+    """By the daemon's own uptime. A neighbour that compares nothing counts after 10 s if it is not the only other."""
+    with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as (_, host):
+        host.stop()
+        host.start()
+        eventually(lambda: host.call("status")["sync"]["state"] == "current", "the host to catch up", 30)
+        uptime = host.call("status")["self"]["uptime"]
+        assert uptime < 9, f"it took {uptime} s"
+    return f"a host whose only neighbour is of the release had caught up {uptime:.0f} s after its start"
+
+
+def read_until_silent(host: FullHost, since: str | int, topic: str = "t/*") -> list[tuple[str, bytes]]:
+    messages = []
+    with host.daemon.api() as api:
+        api.call("subscribe", topics=[topic], since=since, ordered=True)
+        while not api.is_silent(2):
+            event, payload = api.read_event()
+            if payload:
+                messages.append((event["id"], payload.strip()))
+    return messages
+
+
+def bytes_stored(host: FullHost) -> int:
+    return int(host.call("status")["tables"]["bytes_stored"])
+
+
+def downgraded_reader(old: Build, new: Build) -> str:
+    """A host fetches one route only when a reader looks back, who gets it ahead of what the host has logged."""
+    if not old.has_queues:
+        return "nothing to show: the release has no routes"
+    with tempfile.TemporaryDirectory() as place, \
+            network(place, source=new, b=new, c=new, d=new, e=new) as (source, *others):
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n')
+        source.call("reload")
+        sent = [b"%d" % number for number in range(2 * ROUNDS)]
+        with source.daemon.api() as api:
+            await_route(api, "t/b", lifetime=600)
+            api.call("publish", sent[0].ljust(LARGE), topic="t/b", lifetime=600)
+            eventually(lambda: any(bytes_stored(other) >= LARGE for other in others), "a spare copy")
+            host = min(others, key=bytes_stored)
+            host.enter_context(host.daemon.api()).call("subscribe", topics=["t/a"])
+            await_route(api, "t/a", lifetime=600)
+            for number in range(1, len(sent)):
+                api.call("publish", sent[number], topic=("t/b", "t/a")[number % 2], lifetime=600)
+        assert len(read_until_silent(host, 600, "t/a")) == ROUNDS
+        assert bytes_stored(host) < LARGE, "the reader's host has a copy"
+        before = read_until_silent(host, 600)
+        assert [payload for _, payload in before] == sent, before
+        host.stop()
+        host.build = old
+        host.start().wait_for(source, "alive")
+        eventually(lambda: len(read_until_silent(host, 600)) == len(sent), "the history to come again", 30)
+        skipped = set(before[1:]) - set(read_until_silent(host, before[0][0]))
+        assert not skipped, f"{len(skipped)} of {len(sent) - 1} messages were skipped"
+    return "an ordered reader that had read a fetched message ahead skipped nothing after a downgrade"
