@@ -474,8 +474,7 @@ bool LocalQueue::serve(Alarm& alarm) {
         flooded_jobs_.stop();
     } else {
         const gossip::Gap gap = flooded_jobs_.read(record_, stores_all, now.wall);
-        if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_ &&
-            holders_.has_self)
+        if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_ && stores_all)
             warn(
                 "messages did not reach this holder. If a host before 0.4.0 has published jobs "
                 "among them, they are kept only if another holder got them");
