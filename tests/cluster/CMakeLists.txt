@@ -1,4 +1,4 @@
 # Real daemons in network namespaces; exit code 77 where those cannot be made.
 hearsay_scripts(cluster)
 hearsay_slow(cluster_amplification cluster_days cluster_doctor cluster_faults cluster_keeper cluster_service_names
-  cluster_sites cluster_turnover)
+  cluster_sites cluster_slow_restart cluster_turnover)
