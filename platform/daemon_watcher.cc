@@ -81,8 +81,9 @@ void DaemonWatcher::ask_who_is_expected() {
     request(Fields().text("op", api::Selection::kOperation), [this](std::string_view reply) {
         if (!flag_at(reply, "ok")) return;
         const std::size_t count = client::read_reply<api::Selection>(reply).hosts.size();
+        if (count > 1) return;
         state_.take_expected(count);
-        if (count <= 1) awaits_first_sync_ = false;  // there is nobody to warn of
+        awaits_first_sync_ = false;  // there is nobody to warn of
     });
 }
 
@@ -133,8 +134,11 @@ void DaemonWatcher::read() try {
 
 void DaemonWatcher::handle_event(const client::Frame& frame) {
     const std::string kind = text_at(frame.line, "event");
-    if (kind == "isolated") return;  // no value of an earlier connection is kept here
-    if (kind == "value") {
+    if (kind == "isolated") {
+        // The daemon expects nobody any more. That comes early if it was alone before its start.
+        state_.take_expected(1);
+        has_changed_ = true;
+    } else if (kind == "value") {
         state_.take_value(api::read_leniently<api::Value>(frame.line));
         has_changed_ = true;
     } else if (kind == "listing") {

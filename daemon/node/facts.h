@@ -27,6 +27,7 @@ struct NodeStatus : NodeIdentity {
     std::uint32_t network_secrets = 0;
     bool is_leaving = false;  // a network: saying goodbye, and not ready for another
     bool is_clock_skewed = false;
+    bool was_alone = false;             // see Roll::is_alone()
     std::uint64_t receive_buffer = 0;   // as the kernel granted it
     std::uint64_t receive_dropped = 0;  // by the kernel: SO_RXQ_OVFL
     Duration loop_lag_max{};            // in the last minute

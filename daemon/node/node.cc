@@ -576,6 +576,7 @@ NodeStatus Node::status() const {
     }
     status.is_leaving = p.leaving == Parts::Leaving::network;
     status.is_clock_skewed = p.engine && p.engine->is_clock_skewed();
+    status.was_alone = p.roll.is_alone();
     status.started = p.started;
     status.started_wall = p.started_wall;
     status.receive_buffer = p.sockets.receive_buffer();

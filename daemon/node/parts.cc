@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/sync.h"
 #include "base/insist.h"
 #include "config/keys.h"
 #include "config/load.h"
@@ -354,6 +355,11 @@ gossip::Snapshot Node::Parts::call_roll() {
     roll.note(
         members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall(),
         mere_namesakes(members, keeping), name_owners);
+    // Hosts that stop together see each other leave, and neither has gone on without the other.
+    const bool has_outlived_others =
+        leaving == Leaving::no && engine->sync().members == gossip::SyncStage::current;
+    roll.set_alone(engine->alive_count() == 1 && (roll.is_alone() || has_outlived_others ||
+                                                  Loop::now() >= alone_since + api::kSyncPatience));
     return roll.with_absent(std::move(members));
 }
 

@@ -8,7 +8,8 @@
 #include "daemon/messaging/port/unset_clock.h"
 
 // As bytes, each text with its size u8 in front:
-//   (id[32] | day u64 | flags u8 | name | tag_count u8 | (key | value)...)...
+//   (id[32] | day u64 | flags u8 | name | tag_count u8 | (key | value)...)... | is_alone u8
+// The last byte is there only if it is 1. Releases before 0.5.0 skip it as an incomplete host.
 namespace hearsay::host {
 namespace {
 
@@ -37,6 +38,7 @@ Roll::Roll(ByteView saved) {
     ByteReader reader(saved);
     const auto text = [&] { return std::string(text_of(reader.bytes(reader.u8()))); };
     while (!reader.rest().empty() && hosts_.size() < kCountMax) {
+        is_alone_ = reader.rest().size() == 1 && reader.rest().front() == 1;
         const auto id = reader.fixed<crypto::NodeId>();
         Host host;
         host.day = reader.u64();
@@ -81,6 +83,7 @@ void Roll::write(Bytes& bytes, const crypto::NodeId& id, const Host& host) {
 Bytes Roll::encode() const {
     Bytes bytes;
     for (const auto& [id, host] : hosts_) write(bytes, id, host);
+    if (is_alone()) bytes.push_back(1);
     return bytes;
 }
 

@@ -53,6 +53,10 @@ public:
     // The hosts that were alive on that day or the one before, which a start expects to find, and
     // whether each has left.
     std::map<crypto::NodeId, bool> last_seen() const;
+    // Whether this host has gone on without all the others, and has met none since. Its next start
+    // then has less reason to think that the network is only late.
+    bool is_alone() const { return is_alone_ && !hosts_.empty(); }
+    void set_alone(bool is_alone) { is_alone_ = is_alone; }
     // For a neighbour: those that are offline in `snapshot` and were alive on that day or later.
     std::vector<Bytes> offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const;
     // One of those parts. False: it had no news.
@@ -80,6 +84,7 @@ private:
 
     std::map<crypto::NodeId, Host> hosts_;
     std::uint64_t first_day_ = 0;  // of note() since the start
+    bool is_alone_ = false;
 };
 
 }  // namespace hearsay::host

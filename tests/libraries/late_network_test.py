@@ -114,6 +114,22 @@ class Alone(Holding):
         self.assertEqual(only.once(self.notes, "backup").wait(30), 0)
         self.assertEqual((lines_of(self.notes), only.said()), (["backup h1"], ""))
 
+    def test_a_survivor_that_restarts_does_not_wait_long_for_the_hosts_that_it_has_outlived(self):
+        dead, survivor = self.lan(2)
+        eventually(lambda: survivor.host.states().get("h1") == "alive", "the link")
+        self.assertEqual(survivor.host.command("wait", "--synced").returncode, 0)
+        dead.kill()
+        eventually(lambda: survivor.host.states()["h1"] == "failed", "the failure", 30)
+        self.assertIn("h1", survivor.host.command("members", "--to", "h1").stdout)
+        for job in ("backup", "report"):  # the second run has seen no host go
+            survivor.host.stop()
+            survivor.host.start().wait_ready(30)
+            self.assertEqual(survivor.once(self.notes, job).wait(60), 0)
+            status = survivor.host.call("status")
+            self.assertEqual(status["sync"]["state"], "isolated")
+            self.assertLess(status["self"]["uptime"], 40)
+        self.assertEqual(lines_of(self.notes), ["backup h2", "report h2"])
+
 
 class Long(Watched):
     def test_a_hundred_restarts(self):

@@ -180,6 +180,8 @@ void Values::get(const GetRequest& request, Output& client) {
     if (request.watch)
         watchers_[&client].watch(std::move(wanted), values,
                                  request.sync ? found.is_complete : std::nullopt);
+    // A duty waits for the event `isolated`.
+    if (request.sync && node_.status().was_alone) isolation_due_ = {};
     std::string line;
     ApiReply reply(line, request.id, true);
     api::write_fields(reply.json(), found);
@@ -260,7 +262,9 @@ bool Values::has_isolated_watchers() const {
 }
 
 void Values::tell_isolation(Instant now) {
-    isolation_due_ = node_.status().started + api::kSyncPatience;
+    const NodeStatus status = node_.status();
+    isolation_due_ =
+        status.started + (status.was_alone ? api::kAssumedSyncTime : api::kSyncPatience);
     if (now < isolation_due_) return;
     isolation_due_ = now + kIsolationPause;
     const std::string line = R"({"event":"isolated","at":")" + utc_text(now_().wall.ms) + "\"}\n";

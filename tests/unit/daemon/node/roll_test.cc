@@ -36,6 +36,17 @@ TEST_CASE("a host that is off is expected until it is forgotten or banned", "[ro
     CHECK(roll.with_absent({}).members.size() == 2);
 }
 
+TEST_CASE("a roll remembers that its host was alone, in a byte that is no host", "[roll]") {
+    Roll roll = roll_of_three();
+    CHECK_FALSE(Roll(roll.encode()).is_alone());
+    roll.set_alone(true);
+    const Roll restored(roll.encode());
+    CHECK(restored.is_alone());
+    CHECK(restored.all().size() == 3);
+    roll.note({}, [](const crypto::NodeId&) { return true; }, {kRollDayMs});
+    CHECK(roll.encode().empty());
+}
+
 // So many hosts, numbered from `first`, that are alive together.
 gossip::Snapshot pods(std::size_t first, std::size_t count) {
     gossip::Snapshot snapshot;
