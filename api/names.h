@@ -49,6 +49,11 @@ constexpr bool is_service_topic(std::string_view topic) {
     return topic == kRunTopic || topic == kOffersTopic;
 }
 
+// Questions that no program gets, as the daemon answers them.
+constexpr bool is_daemon_topic(std::string_view topic) {
+    return topic == kLinksTopic || topic == kClientsTopic;
+}
+
 // Topics and keys of groups and queues, which are the daemon's own.
 constexpr bool is_dispatch_topic(std::string_view topic) {
     return topic.starts_with(kGroupPrefix) || topic.starts_with(kQueuePrefix);

@@ -16,6 +16,7 @@ namespace {
 struct CheckOptions {
     int members = 0;
     bool needs_copies = false;
+    bool needs_programs = false;
     bool is_json = false;
 };
 
@@ -60,6 +61,14 @@ std::optional<Conclusion> judge_copies(const api::Status& status) {
         if (queue.copies < queue.copies_wanted)
             return Conclusion{Verdict::warning,
                               "the queue " + printable(queue.name) + " has too few copies"};
+    return std::nullopt;
+}
+
+std::optional<Conclusion> judge_programs(const api::Status& status) {
+    if (!status.work) return Conclusion{Verdict::unknown, "the daemon is too old for --programs"};
+    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
+        if (api::is_about_programs(finding.code))
+            return Conclusion{Verdict::warning, "programs fail or lose work"};
     return std::nullopt;
 }
 
@@ -121,6 +130,8 @@ void check_host(const Globals& globals, const CheckOptions& options) {
     Conclusion found = conclusion_of(status, options.members);
     if (options.needs_copies && found.verdict == Verdict::ok)
         found = judge_copies(status).value_or(found);
+    if (options.needs_programs && found.verdict == Verdict::ok)
+        found = judge_programs(status).value_or(found);
     conclude(found, &status, options.is_json);
 }
 
@@ -143,6 +154,8 @@ void add_check(CLI::App& app, Globals& globals) {
         ->type_name("N");
     verb.add_flag("--copies", options->needs_copies,
                   "Warning if the jobs of a queue have fewer copies than wanted");
+    verb.add_flag("--programs", options->needs_programs,
+                  "Warning if a program fails its work, loses messages or is far behind");
     add_json_flag(verb, options->is_json);
     verb.footer("");  // the exit codes of the other verbs are not this one's
     on_run(verb, options, [&globals](const CheckOptions& chosen) { check_host(globals, chosen); });

@@ -36,14 +36,15 @@ std::string token_is_seen() {
 
 void group_verbs(CLI::App& app) {
     constexpr std::pair<const char*, const char*> kGroups[] = {
-        {"Monitoring", "status top doctor metrics check"},
+        {"Monitoring", "status top clients doctor metrics check"},
         {"Membership", "members links ping tags events network connect disconnect forget wait"},
         {"Messaging", "publish subscribe queue queues groups kept withdraw ask answer"},
         {"Remote execution", "run handlers"},
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},
         {"File distribution", "share files"},
-        {"This host", "setup key leave version config rights reload backup restore prepare-image"}};
+        {"This host",
+         "setup key drain leave version config rights reload backup restore prepare-image"}};
     for (const auto& [group, verbs] : kGroups) {
         std::istringstream names(verbs);
         for (std::string name; names >> name;) app.get_subcommand(name)->group(group);
@@ -70,6 +71,7 @@ void build(CLI::App& app, Globals& globals) {
     add_ping(app, globals);
     add_tags(app, globals);
     add_top(app, globals);
+    add_clients(app, globals);
     add_publish(app, globals);
     add_subscribe(app, globals);
     add_queue(app, globals);
@@ -83,6 +85,7 @@ void build(CLI::App& app, Globals& globals) {
     add_files(app, globals);
     add_network(app, globals);
     add_control(app, globals);
+    add_drain(app, globals);
     add_setup(app, globals);
     add_config(app, globals);
     add_rights(app, globals);
@@ -121,6 +124,9 @@ std::string suggestion_by_meaning(const std::string& word) {
         {"kv", R"("set", "get" or "unset")"},
         {"lock", R"("hold" or "once")"},
         {"nodes", R"("members")"},
+        {"cordon", R"("drain")"},
+        {"uncordon", R"("drain --undo")"},
+        {"undrain", R"("drain --undo")"},
         {"init", R"("setup")"},
         {"sysprep", R"("prepare-image")"},
         {"revoke", R"("network ban" or "network role --remove")"}};

@@ -34,6 +34,11 @@ Color color_of(api::MemberState state) {
     return state == api::MemberState::failed ? Color::red : Color::dim;
 }
 
+std::string state_text(const api::Member& member) {
+    return std::string(name_of(member.state)) +
+           (member.is_draining && !api::is_gone(member.state) ? ",draining" : "");
+}
+
 std::string tags_text(const api::Entries<std::string>& tags) {
     std::string text;
     for (const auto& [key, value] : tags)
@@ -56,7 +61,7 @@ std::string members_text(const MemberList& listing, const Painter& paint) {
     for (const api::Member& member : listing.members)
         table.row(with_mode(member.is_leaf ? "leaf" : "full",
                             {label_of(member), member.addresses.empty() ? "-" : member.addresses[0],
-                             name_of(member.state), age_text(member.age),
+                             state_text(member), age_text(member.age),
                              member.is_self ? "self" : optional_rtt(member.rtt),
                              optional_offset(member.clock_offset), printable(member.version),
                              tags_text(member.tags)}),

@@ -47,6 +47,7 @@ void NetworkState::take_members(const api::Members& reply) {
         hosts_[member.id] = {member.short_id, member.name,      member.label,
                              state,           member.addresses, member.epoch};
         hosts_[member.id].since = now - std::chrono::duration_cast<Span>(member.age);
+        hosts_[member.id].is_draining = member.is_draining;
         if (member.is_self) self_ = member.id;
         if (member.is_linked) has_link_ = true;
     }

@@ -25,6 +25,7 @@ struct Host {
     std::vector<std::string> addresses;
     std::uint64_t epoch = 0;  // grows with each start of its daemon
     Moment since = {};        // of its state; for this host, when it started or joined
+    bool is_draining = false;
 
     bool is_gone() const { return api::is_gone(state); }
 };

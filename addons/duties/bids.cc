@@ -98,7 +98,9 @@ bool Bids::is_outbid(const std::string& item, const Own& own) const {
 
 void Bids::bid(const std::vector<std::string>& waiting) {
     const Moment now = moment_now();
-    const Span stagger(lot_of(topic_, own_name()) / (UINT64_MAX / kStaggerMs));
+    Span stagger(lot_of(topic_, own_name()) / (UINT64_MAX / kStaggerMs));
+    // A draining host gets only the items for which no other has bid by then.
+    if (lookout_.state().host(lookout_.state().self()).is_draining) stagger += kBidPause;
     auto before = std::exchange(own_, {});
     std::vector<std::string> due;
     for (const std::string& item : waiting) {

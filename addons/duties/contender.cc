@@ -75,9 +75,13 @@ void Contender::advance() {
     raise_term();
     const bool may_stand = here == all_.end() ? lookout_.is_steady() && !lets_others_go_first()
                                               : here->run == own_.run;
-    if (own_.term > 0 || may_stand) lookout_.hold(duty_.key(), own_.value());
+    // Others would wait for one that stands before them, so it has to step out of the line.
+    const bool steps_aside = own_.term == 0 && gives_way();
+    if (steps_aside && here != all_.end() && here->run == own_.run) lookout_.unset(duty_.key());
+    if (own_.term > 0 || (may_stand && !steps_aside)) lookout_.hold(duty_.key(), own_.value());
 
-    if (here == all_.end() || *here != own_ || !lookout_.is_steady() || !obstacle().empty()) {
+    if (here == all_.end() || *here != own_ || steps_aside || !lookout_.is_steady() ||
+        !obstacle().empty()) {
         standing_since_ = turn_at_ = std::nullopt;
         is_heir_ = false;
         return;
@@ -124,6 +128,16 @@ std::string Contender::obstacle() const {
     return "it needs " + std::to_string(duty_.among / 2 + 1) + " of " +
            std::to_string(duty_.among) + " candidate hosts, and this one sees " +
            std::to_string(seen);
+}
+
+bool Contender::gives_way() const {
+    const NetworkState& picture = lookout_.state();
+    const auto can_take_over = [&](const Standing& each) {
+        const Host& host = picture.host(each.host);
+        return host.state == HostState::alive && !host.is_draining;
+    };
+    return picture.host(picture.self()).is_draining && picture.has_link() &&
+           std::cmp_greater(2 * std::ranges::count_if(all_, can_take_over), duty_.among);
 }
 
 std::string Contender::refusal() const {

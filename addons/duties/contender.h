@@ -29,6 +29,8 @@ public:
     bool is_its_turn();
     // Why it may not do the duty, whoever else does; empty: it may.
     std::string obstacle() const;
+    // Whether this host is draining, and enough others stand that are not.
+    bool gives_way() const;
     // What the daemon or the keeper's rules refuse it; empty: nothing.
     std::string refusal() const;
     // Those of Duty::preferred that name no member.

@@ -157,6 +157,7 @@ private:
     }
 
     std::string why_outranked() const {
+        if (contender_.gives_way()) return "this host is draining";
         const Standing& own = contender_.own();
         for (const Standing& other : contender_.all())
             if (other.run != own.run && other.term == 0 && other.preference > own.preference &&

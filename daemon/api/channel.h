@@ -22,7 +22,7 @@ public:
     ApiChannel& operator=(const ApiChannel&) = delete;
 
     ApiHub& hub() { return hub_; }
-    const Caller& caller() const { return caller_; }
+    Caller& caller() { return caller_; }
     Output& output() { return output_; }
     const Output& output() const { return output_; }
     SocketProgram& program() { return program_; }
@@ -57,7 +57,7 @@ private:
     Caller& caller_;
     const ApiReader& reader_;
     Output output_;
-    SocketProgram program_{hub_.lines(), output_, hub_.spool_disk()};
+    SocketProgram program_{hub_.lines(), output_, hub_.spool_disk(), hub_.programs().ledger()};
     std::optional<Publisher> publisher_;
     SubscriberConnection subscriber_{hub_.feed(), program_};
     ApiHub::Place place_;

@@ -55,6 +55,7 @@ void ApiHub::remove(Place place) {
     SubscriberConnection& subscriber = *place->subscriber;
     Output& output = subscriber.output();
     messaging_.remove(subscriber.program());
+    programs_.note_end(subscriber);
     runs_.remove(output);
     values_.remove(output);
     clients_.erase(place);
@@ -88,6 +89,7 @@ void ApiHub::handle_reload() {
 void ApiHub::sample_rates() {
     rates_.sample(target_.snapshot().counters, now().monotonic);
     messaging_.keep_house();
+    programs_.keep_house();
 }
 
 ApiContext ApiHub::context() {
@@ -103,6 +105,9 @@ ApiContext ApiHub::context() {
         return of_groups + kQueueHint + (of_queues.empty() ? "" : "; ") + of_queues;
     };
     use.warn_of_decision = [this](const auto& banned) { return queues().warn_of_decision(banned); };
+    use.troubled_programs = [this](const Caller& caller) { return programs_.problems(caller); };
+    use.work = [this](const Caller& caller) { return programs_.totals(caller); };
+    use.drain = [this](const Caller& caller) { return drain_.describe(caller); };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         SubscriberConnection& subscriber = *client.subscriber;
@@ -160,7 +165,19 @@ void ApiHub::handle_event(const gossip::Event& event) {
         if (with_sync || !is_sync) client->output().add_event(line);
 }
 
+// The engine reports the tags of other hosts only. A `hold` on this one has to learn of it too.
+void ApiHub::follow_drain() {
+    drain_.follow_tag();
+    gossip::Event event;
+    event.kind = gossip::EventKind::member_updated;
+    event.member = target_.identity().id;
+    event.name = target_.status().name;
+    handle_event(event);
+}
+
 void ApiHub::serve_letters() {
+    if (drain_.has_tag_changed()) follow_drain();
+    surveys_.serve();
     have_rules_changed_ |= workers().take_expelled();
     if (std::exchange(have_rules_changed_, false))
         for (const Client& client : clients_) client.check_rights();
@@ -169,7 +186,8 @@ void ApiHub::serve_letters() {
 }
 
 std::optional<Instant> ApiHub::next_deadline() const {
-    return earliest(messaging_.next_deadline(), values_.next_deadline());
+    return earliest(messaging_.next_deadline(),
+                    earliest(values_.next_deadline(), surveys_.next_deadline()));
 }
 
 }  // namespace hearsay::host

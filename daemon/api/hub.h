@@ -6,6 +6,8 @@
 
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
+#include "daemon/api/programs/client_surveys.h"
+#include "daemon/api/programs/drain.h"
 #include "daemon/api/programs/group_operations.h"
 #include "daemon/api/programs/queue_operations.h"
 #include "daemon/api/programs/subscriber_connection.h"
@@ -83,18 +85,23 @@ public:
     GroupOperations& group_operations() { return group_operations_; }
     RunRecorder& runs() { return runs_; }
     MemberPings& pings() { return pings_; }
+    ProgramTable& programs() { return programs_; }
+    ClientSurveys& surveys() { return surveys_; }
+    HostDrain& drain() { return drain_; }
     ApiContext context();
 
     // Questions and answers that have come, values that have changed, and jobs: a turn of their own
     // serves them, as what is asked of the node then could not be asked while it delivers.
     bool has_letters() const {
-        return messaging_.has_work() || values_.has_work() || messaging_.workers().has_expelled();
+        return messaging_.has_work() || values_.has_work() || messaging_.workers().has_expelled() ||
+               drain_.has_tag_changed();
     }
     void serve_letters();
     std::optional<Instant> next_deadline() const;
 
 private:
     Now now() const { return environment_.now(); }
+    void follow_drain();
 
     NodeCommands& target_;
     Environment environment_;
@@ -110,6 +117,12 @@ private:
     QueueOperations queue_operations_{target_, messaging_};
     Publishing publishing_{
         {target_, questions(), queues(), runs_, sealed_, environment_.now, environment_.run_aside}};
+    ProgramTable programs_{messaging_, environment_.now, [this](const auto& visit) {
+                               for (const Client& client : clients_) visit(*client.subscriber);
+                           }};
+    ClientSurveys surveys_{target_, questions(), programs_, environment_.now,
+                           std::bind_front(&Publishing::when_accepted, &publishing_)};
+    HostDrain drain_{target_, messaging_, environment_.now};
     std::list<Client> clients_;                          // connections, and their channels
     std::map<SubscriberConnection*, bool> with_events_;  // true: also sync_changed
     std::map<uid_t, std::size_t> channels_;              // by user

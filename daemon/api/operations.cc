@@ -8,6 +8,7 @@
 #include "daemon/api/conversation.h"
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/state_transfer.h"
+#include "wire/signed_bytes.h"
 
 namespace hearsay::host {
 namespace {
@@ -198,6 +199,31 @@ void ping_member(ApiChannel& from, const MemberRequest& request) {
     from.hub().pings().ping(request, from.output());
 }
 
+void list_clients(ApiChannel& from, const ClientsRequest& request) {
+    from.hub().surveys().ask(request, from.output());
+}
+
+struct ClientNameRequest : TypedRequest {
+    std::string name = needed_text("name");
+};
+void name_client(ApiChannel& from, const ClientNameRequest& request) {
+    constexpr std::size_t kNameSizeMax = 64;
+    if (request.name.size() > kNameSizeMax || !wire::is_valid_topic(request.name))
+        return from.output().reply_error(
+            request,
+            {"bad_name", "a program's name has 1 to 64 bytes of UTF-8 without control characters"});
+    from.caller().program_name = request.name;
+    from.output().reply_result(request);
+}
+
+struct DrainRequest : TypedRequest {
+    bool on = flag("on", true);
+};
+void drain_host(ApiChannel& from, const DrainRequest& request) {
+    const auto error = from.hub().drain().set(request.on);
+    error ? from.output().reply_error(request, *error) : from.output().reply_result(request);
+}
+
 void leave(Conversation& from, const ApiRequest& request) {
     from.output().reply_result(request);
     if (from.on_leave) from.on_leave();
@@ -264,6 +290,8 @@ ApiOperations api_operations() {
         {"status", inspect, {answer_status}},
         {"members", inspect, {answer_members}},
         {"links", inspect, {answer_links}},
+        {"clients", inspect, by_channel<list_clients>()},
+        {"client.name", inspect, by_channel<name_client>()},
         {"key", inspect, {answer_key}},
         {"topics", inspect, {answer_topics}},
         {"config.show", inspect, {answer_config}},
@@ -277,6 +305,7 @@ ApiOperations api_operations() {
         {"connect", administer, by_node<answer_connect>()},
         {"disconnect", administer, by_node<answer_disconnect>()},
         {"reload", administer, {answer_reload}},
+        {"drain", administer, by_channel<drain_host>(), "tags"},
         {"leave", administer, {leave}},
 
         {"health.report", report, by_node<answer_health_report>()},

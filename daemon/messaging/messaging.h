@@ -39,6 +39,12 @@ public:
         queues_.leave();
     }
 
+    // It takes effect with the next serve(). See docs/decisions/0100.
+    void set_draining(bool is_draining) {
+        dispatch_.is_draining = is_draining;
+        questions_.set_draining(is_draining);
+    }
+
     bool has_work() const {
         return questions_.has_work() || groups_.has_work() || queues_.has_work() ||
                dispatch_.workers.has_news();

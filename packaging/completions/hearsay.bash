@@ -10,7 +10,7 @@ _hearsay()
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     local selection="--to --to-file --where --except --except-exactly"
-    verbs+=" services duties once hold backup restore prepare-image setup rights"
+    verbs+=" services duties once hold backup restore prepare-image setup rights clients drain"
 
     case $prev in
         --socket | --config | --token-file | --to-file | --script)
@@ -95,6 +95,11 @@ _hearsay()
         links) choices="--json" ;;
         members) choices="$selection --json --watch --reconnect" ;;
         top) choices="--reconnect --interval --count --json" ;;
+        clients)
+            choices="$selection --local --problems --timeout --json"
+            [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
+            ;;
+        drain) choices="--timeout --force --undo" ;;
         services | duties) choices="--json --watch" ;;
         once | hold)
             case $prev in
@@ -224,7 +229,7 @@ _hearsay()
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --delete-jobs --user --config" ;;
         wait) choices="--members --synced --timeout" ;;
-        check) choices="--members --copies --json" ;;
+        check) choices="--members --copies --programs --json" ;;
     esac
     local found
     mapfile -t found < <(compgen -W "$choices" -- "$cur")

@@ -67,6 +67,7 @@ complete -c hearsay -n __hearsay_verb_is -a answer -d 'Answer questions with wha
 complete -c hearsay -n __hearsay_verb_is -a set -d 'Leave a value for all hosts'
 complete -c hearsay -n __hearsay_verb_is -a get -d 'What hosts have set'
 complete -c hearsay -n __hearsay_verb_is -a unset -d 'Delete a value of this host'
+complete -c hearsay -n __hearsay_verb_is -a clients -d 'List the subscribers, responders and workers of all hosts'
 complete -c hearsay -n __hearsay_verb_is -a top -d 'Rates by topic and link, and what is refused'
 complete -c hearsay -n __hearsay_verb_is -a share -d 'Give a file to all hosts, or some'
 complete -c hearsay -n __hearsay_verb_is -a files -d 'The shared files here'
@@ -87,10 +88,11 @@ complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive, or this host has caught up'
 complete -c hearsay -n __hearsay_verb_is -a check -d 'One line for monitoring'
 complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration of the daemon'
+complete -c hearsay -n __hearsay_verb_is -a drain -d 'Leave work to others, and wait until this host may be off'
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Show the versions of this command and the daemon'
 
-for verb in setup status share files doctor handlers members links ping tags publish queue queues groups kept withdraw subscribe events ask set get unset top key reload version check
+for verb in setup status share files doctor handlers members links ping tags publish queue queues groups kept withdraw subscribe events ask set get unset top key reload version check clients
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep the list updated'
@@ -170,7 +172,7 @@ for verb in subscribe events
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-jobs -x -d 'So many at once at most'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-timeout -x -a '5s 10s 30s 1min'
 end
-for verb in publish ask run share members
+for verb in publish ask run share members clients
     complete -c hearsay -n "__hearsay_verb_is $verb" -l to -x -a '(__hearsay_ask recipients)' -d 'Add these hosts'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l to-file -r -F -d 'Add the hosts in this file'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l where -x -a '(__hearsay_ask recipients)' -d 'Only those that also match'
@@ -232,6 +234,13 @@ complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'
 complete -c hearsay -n '__hearsay_verb_is wait' -l synced -d 'Until this host has caught up'
 complete -c hearsay -n '__hearsay_verb_is wait' -l timeout -x -a '10s 30s 1min'
 complete -c hearsay -n '__hearsay_verb_is check' -l copies -d 'Warning when jobs have too few copies'
+complete -c hearsay -n '__hearsay_verb_is clients' -a '(__hearsay_ask topics)' -d Topic
+complete -c hearsay -n '__hearsay_verb_is clients' -l local -d 'Only this host'
+complete -c hearsay -n '__hearsay_verb_is clients' -l problems -d 'Only programs that fail, lose work or are far behind'
+complete -c hearsay -n '__hearsay_verb_is clients; or __hearsay_verb_is drain' -l timeout -x -a '10s 30s 1min'
+complete -c hearsay -n '__hearsay_verb_is drain' -l force -d 'Do not wait for a successor'
+complete -c hearsay -n '__hearsay_verb_is drain' -l undo -d 'Take work again'
+complete -c hearsay -n '__hearsay_verb_is check' -l programs -d 'Warning when a program fails or loses work'
 complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when fewer are alive'
 
 complete -c hearsay -n '__hearsay_verb_is setup' -l create -x -d 'Create this network'

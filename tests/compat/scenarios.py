@@ -27,6 +27,7 @@ from loaded_upgrade import loaded_upgrade
 from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
+from on_call import clients_and_drain
 from planned_network import planned_network
 from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
@@ -152,4 +153,5 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
-             loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader]
+             loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
+             clients_and_drain]

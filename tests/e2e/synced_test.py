@@ -34,6 +34,8 @@ OPERATIONS = [
                                 network.token""".split()),
     ("recipients", {"to": ["<beta>"]}, ""),
     ("member.ping", {"member": "beta"}, ""),
+    ("clients", {}, ""),
+    ("client.name", {"name": "test"}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
     ("health.report", {"name": "files"}, ""),
     ("publish", {"topic": "t", "payload": b"x"}, ""),
@@ -62,6 +64,8 @@ OPERATIONS = [
     ("run.record", {"run": RUN, "command": ["true"]}, "runs"),
     ("tags.set", {"tags": ["b=2"], "persist": True}, "tags"),
     ("tags.remove", {"tags": ["b"]}, "tags"),
+    ("drain", {}, "tags"),
+    ("drain", {"on": False}, "tags"),
     ("member.forget", {"member": "gamma"}, "hosts"),
     ("network.pin", {}, "trust"),
     ("network.trust", {}, ""),  # nobody has changed the network since

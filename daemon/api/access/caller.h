@@ -51,6 +51,8 @@ public:
         access_.meet(peer_);
     }
 
+    std::string program_name;  // see `client.name`
+
     const Peer& peer() const { return peer_; }
     // "ann", or "1000" while that is not known.
     std::string user() const { return access_.audit().name_of(peer_.uid); }

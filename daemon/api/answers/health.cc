@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "daemon/messaging/hosts/draining.h"
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/job_findings.h"
+#include "daemon/node/program_findings.h"
 
 namespace hearsay::host {
 
@@ -22,9 +24,10 @@ std::vector<api::Queue> visible_queues(const ApiCall& to) {
     return queues;
 }
 
-std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
+std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
                                   const std::vector<Components::State>& components,
                                   const std::vector<api::Queue>& queues) {
+    const ApiContext& context = to.context;
     std::vector<Finding> findings = find_problems(facts, context.target.config());
     const auto add = [&](Finding finding) {
         const auto place = std::ranges::find_if(
@@ -37,6 +40,9 @@ std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& fa
                                               context.now - facts.status.started))
         add(std::move(finding));
     if (context.use.crowd) findings.push_back(*context.use.crowd);
+    for (Finding& finding : find_program_problems(context.use.troubled_programs(to.caller)))
+        add(std::move(finding));
+    if (has_draining_tag(context.target.tags())) add(draining_finding());
     return findings;
 }
 

@@ -16,7 +16,7 @@ void answer_health_report(const ApiCall& to, const HealthRequest& request);
 // As `queues` lists them: without errors that an allow list keeps from the caller.
 std::vector<api::Queue> visible_queues(const ApiCall& to);
 // Everything that is wrong on this host, the gravest first.
-std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
+std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
                                   const std::vector<Components::State>& components,
                                   const std::vector<api::Queue>& queues);
 std::vector<Components::State> component_states(const ApiContext& context);

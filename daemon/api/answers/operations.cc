@@ -88,7 +88,9 @@ void answer_status(const ApiCall& to) {
     status.groups = context.use.groups(true);
     status.queues = visible_queues(to);
     status.components = listed_components(components);
-    status.health = health_of(all_findings(context, facts, components, status.queues));
+    status.work = context.use.work(to.caller);
+    status.drain = context.use.drain(to.caller);
+    status.health = health_of(all_findings(to, facts, components, status.queues));
     to.send(status);
 }
 
@@ -96,8 +98,7 @@ void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = facts_of(to.context);
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
-        auto findings =
-            all_findings(to.context, facts, component_states(to.context), visible_queues(to));
+        auto findings = all_findings(to, facts, component_states(to.context), visible_queues(to));
         for (const auto advise : {advice_on_sites, advice_on_routes})
             if (const auto advice = advise(facts.snapshot, to.context.target.config().flood))
                 findings.push_back(*advice);

@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 
+#include "api/clients.h"
 #include "api/queues.h"
 #include "daemon/api/access/caller.h"
 #include "daemon/api/answers/planned_network.h"
@@ -27,6 +28,10 @@ struct ApiUse {
     std::function<std::string(const crypto::NodeId& host)> warn_of_losing{};
     // Of what the decision that has just been made means for queues.
     std::function<api::Texts(const std::optional<crypto::NodeId>& banned)> warn_of_decision{};
+    // Each as far as that caller may see it.
+    std::function<std::vector<api::Client>(const Caller&)> troubled_programs{};
+    std::function<std::vector<api::WorkTotals>(const Caller&)> work{};
+    std::function<std::optional<api::Drain>(const Caller&)> drain{};
 };
 
 // What an answer is made from.

@@ -5,6 +5,7 @@
 
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
+#include "daemon/messaging/hosts/draining.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/delivery_findings.h"
 
@@ -228,6 +229,7 @@ api::Members members_of(const gossip::Snapshot& snapshot) {
                                  .is_leaf = member.is_leaf,
                                  .is_auto_leaf = member.is_auto_leaf,
                                  .opens_sealed = member.opens_sealed,
+                                 .is_draining = has_draining_tag(member.tags),
                                  .age = member.age,
                                  .last_heard = member.last_heard,
                                  .rtt = member.rtt,

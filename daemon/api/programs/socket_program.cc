@@ -50,11 +50,13 @@ ProgramAccount SocketProgram::account() const {
 }
 
 void SocketProgram::offer_message(const gossip::Delivery& delivery) {
+    count_message();
     output_.offer_message(delivery,
                           output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
 }
 
 void SocketProgram::add_message(const gossip::Delivery& delivery) {
+    count_message();
     lines_.begin_delivery();
     output_.add_message(delivery,
                         output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
@@ -125,6 +127,17 @@ void SocketProgram::cancel_question(const gossip::MessageId& id) {
     json.begin_object().key("event").text("cancelled");
     json.key("question").text(message_id_text(id)).end_object();
     output_.hand(line += '\n', {}, kNoticeRoom);
+}
+
+void SocketProgram::note_work(const WorkEnd& end) {
+    const bool is_request = end.kind == WorkEnd::Kind::request;
+    record(is_request ? api::ClientKind::responder : api::ClientKind::worker).note(end);
+    ledger_.note(end);
+}
+
+const WorkRecord* SocketProgram::find_record(api::ClientKind kind) const {
+    const auto found = records_.find(kind);
+    return found == records_.end() ? nullptr : &found->second;
 }
 
 void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSummary& summary) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/api/output/answer_spool.h"
+#include "daemon/api/programs/work_record.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/program.h"
@@ -26,8 +27,21 @@ private:
 // A connection as daemon/messaging sees it. What it is given becomes lines of the local API.
 class SocketProgram final : public Program {
 public:
-    SocketProgram(MessageLines& lines, Output& output, const AnswerSpool::Disk& disk)
-        : lines_(lines), output_(output), spool_(output, disk) {}
+    // What ProgramTable needs to know of it as a subscriber.
+    struct Reading {
+        std::string first_pattern;  // empty: it has never subscribed
+        std::string durable;
+        std::uint64_t messages = 0;  // that were offered, so with those that it has lagged
+        // The table sets it, and a message that finds nothing waiting clears it.
+        std::optional<Instant> behind_since;
+        // The losses that its record has.
+        std::uint64_t lagged = 0;
+        std::uint64_t missed = 0;
+    };
+
+    SocketProgram(MessageLines& lines, Output& output, const AnswerSpool::Disk& disk,
+                  WorkLedger& ledger)
+        : lines_(lines), output_(output), spool_(output, disk), ledger_(ledger) {}
 
     uid_t user() const override { return output_.caller().peer().uid; }
     bool may(ApiRight right, std::string_view topic) const override {
@@ -47,7 +61,10 @@ public:
     std::size_t room_in_run(gossip::DeliveryRun rest) const override {
         return output_.room_in_run(rest);
     }
-    void add_to_run(gossip::DeliveryRun rest) override { output_.add_to_run(rest); }
+    void add_to_run(gossip::DeliveryRun rest) override {
+        reading_.messages += rest.size();
+        output_.add_to_run(rest);
+    }
     void add_message(const gossip::Delivery& delivery) override;
     void add_job(const gossip::Delivery& delivery, const GroupName& group,
                  std::uint32_t attempt) override;
@@ -61,18 +78,30 @@ public:
     bool hand_answer(const HostAnswer& answer) override;
     void cancel_question(const gossip::MessageId& id) override;
     void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
+    void note_work(const WorkEnd& end) override;
 
+    Reading& reading() { return reading_; }
+    WorkRecord& record(api::ClientKind kind) { return records_[kind]; }
+    // Null: it has nothing to record in that role.
+    const WorkRecord* find_record(api::ClientKind kind) const;
     Output& output() const { return output_; }
     AnswerSpool& spool() { return spool_; }
     const AnswerSpool& spool() const { return spool_; }
 
 private:
+    void count_message() {
+        ++reading_.messages;
+        if (reading_.behind_since && queued() == 0 && !is_lagging()) reading_.behind_since.reset();
+    }
     // An answer or the end of a question, behind those before it. False: there is no room.
     bool hand_outcome(std::string_view line, ByteView payload);
 
     MessageLines& lines_;
     Output& output_;
     AnswerSpool spool_;
+    WorkLedger& ledger_;
+    Reading reading_;
+    std::map<api::ClientKind, WorkRecord> records_;  // most channels have none
     ApiMessage job_;  // reused
     std::uint32_t last_attempt_ = 0;
 };

@@ -38,6 +38,8 @@ void SubscriberConnection::subscribe(const SubscribeRequest& request) {
             request.topics, {{after, request.since, request.ordered}, request.name, request.keep}))
         return output().reply_error(request, *error);
     uncovered_by_.reset();
+    program_.reading().first_pattern = patterns().front();
+    if (request.name) program_.reading().durable = *request.name;
     std::string reply = subscribed_reply(request, node_, output());
     if (!follower().is_unsaved()) return output().reply(reply);
     follower().when_placed(reply_when_subscribed(std::move(reply), output()));

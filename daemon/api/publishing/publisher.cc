@@ -130,6 +130,9 @@ void Publisher::take_payload() {
     ApiPublish& publish = *publish_;
     if (const auto refusal = std::exchange(publish.seal_refusal, std::nullopt))
         return refuse_message(error_of(*refusal));
+    if (publish.is_plain_error && !reader_.is_payload_too_large())
+        client_.record(api::ClientKind::responder)
+            .set_error(text_of(reader_.payload()), publish.answer->failed_topic);
     const bool needs_sealing = !publish.recipients.empty() && !publish.sealed && !publish.refusal &&
                                !reader_.is_payload_too_large();
     if (needs_sealing) return seal_payload();
@@ -216,7 +219,7 @@ bool Publisher::publish_payload() {
 
 std::optional<ApiError> Publisher::begin_for_one(const SendRequest& request) {
     const std::string& topic = publish_->topic;
-    if (api::is_service_topic(topic) || topic == api::kLinksTopic)
+    if (api::is_service_topic(topic) || api::is_daemon_topic(topic))
         return ApiError{"bad_request", topic + " belongs to hearsay, and is not for \"one\""};
     if (!wire::is_valid_topic(topic)) return error_of(refusals::kBadTopic);
     publish_->for_one = {.asker = &client_,
@@ -413,6 +416,8 @@ std::optional<ApiError> Publisher::begin_answer(const ReplyRequest& request) {
         return ApiError{"no_such_question",
                         "it was already answered, has timed out, or was cancelled"};
     publish_->letter = answer->letter;
+    publish_->is_plain_error =
+        !answer->failed_topic.empty() && !answer->letter.is_sealed && !request.sealed;
     if ((answer->letter.is_sealed || request.sealed) && answer->letter.asker != node_.identity().id)
         publish_->recipients = {answer->letter.asker};
     return std::nullopt;

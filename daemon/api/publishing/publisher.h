@@ -55,6 +55,7 @@ struct ApiPublish {
     bool is_direct = false;                  // likewise, once it is accepted
     std::vector<crypto::NodeId> named;       // likewise: PublishOptions::recipients
     std::optional<OutgoingAnswer> answer;
+    bool is_plain_error = false;             // that answer says, unsealed, why it has failed
     std::vector<MeantHost> meant;            // of a message to some hosts and of a question
     std::optional<KeptReach> kept;           // in its place, of a kept message
     std::vector<crypto::NodeId> recipients;  // of a sealed one; else empty

@@ -65,6 +65,8 @@ public:
     // after a restart a reader waits for batches that the neighbours are bringing back, and
     // those of routes may have to be fetched.
     bool is_replaying();
+    // Whether its program has to read or confirm before it gets more.
+    bool waits_for_reader() const { return is_on() && !has_room_to_follow(); }
     // Whether there is more to read and room for it.
     bool can_follow() const;
     // Reads on, as far as there is room and one turn may take. Not for one that shares the Tail.

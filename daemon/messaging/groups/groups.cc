@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "daemon/messaging/hosts/draining.h"
 
 namespace hearsay::host {
 namespace {
@@ -224,7 +225,14 @@ bool QueueGroups::has_work() const {
 void QueueGroups::follow_rosters() {
     const Rosters rosters = read_rosters(node_);
     const Others others = farewells_due_ ? Others::awaited : others_of(node_, rosters);
-    for (auto& [name, group] : groups_) group.follow(rosters, others, now());
+    with_successor_.clear();
+    for (auto& [name, group] : groups_) {
+        group.follow(rosters, others, now());
+        for (const GroupMember& member : rosters.of({name}).members)
+            if (member.is_alive && member.workers > 0 &&
+                can_take_over(*rosters.member(member.host)))
+                with_successor_.insert(name);
+    }
 }
 
 void QueueGroups::serve() {
@@ -236,6 +244,7 @@ void QueueGroups::serve() {
     }
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
     for (auto& [name, group] : groups_) {
+        group.group().workers().set_paused(dispatch_.is_draining && has_successor(name));
         tell_gap(group, {});
         if (const Instant until = catching_up_until(); now().monotonic < until)
             group.reader().note_catching_up(until, now());

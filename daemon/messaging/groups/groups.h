@@ -16,6 +16,7 @@ struct Dispatch {
 
     JobBudget budget;
     WorkerConnections workers;
+    bool is_draining = false;  // so workers get no new jobs
 };
 
 // The queue groups of this host. It serves their operations, and passes on what the node says. A
@@ -57,6 +58,8 @@ public:
     std::optional<ApiError> leave_group(const std::string& name, std::string& warning);
     // Which jobs may never be done without this host, of one group or all; empty: none.
     std::string warn_of_leaving(const std::optional<std::string>& only = std::nullopt) const;
+    // Whether a host that is not draining has workers in this group, so that those here can rest.
+    bool has_successor(const std::string& name) const { return with_successor_.contains(name); }
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 
@@ -103,6 +106,7 @@ private:
     std::map<std::string, LocalGroup> groups_;
     // By group, who has joined it first since this daemon started.
     std::map<std::string, uid_t> users_;
+    std::set<std::string> with_successor_;
     std::uint64_t revision_ = 0;
     std::uint64_t left_ = 0;  // groups, since the daemon started
     std::uint64_t saved_revision_ = 0;

@@ -40,6 +40,13 @@ bool TopicPatterns::match(std::string_view topic, Instant published) const {
     });
 }
 
+std::string_view TopicPatterns::first_match(std::string_view topic) const {
+    for (const Pattern& pattern : patterns_)
+        if (pattern.is_glob ? glob_matches(pattern.text, topic) : pattern.text == topic)
+            return pattern.text;
+    return {};
+}
+
 bool TopicPatterns::overlap(std::string_view pattern) const {
     return std::ranges::any_of(
         patterns_, [&](const Pattern& own) { return globs_overlap(own.text, pattern); });

@@ -31,6 +31,8 @@ public:
     void set_beginning(std::string_view pattern, Instant began);
     // Those that began after `published` do not count.
     bool match(std::string_view topic, Instant published = Instant::max()) const;
+    // The first pattern that matches; empty: none.
+    std::string_view first_match(std::string_view topic) const;
     // Whether some topic matches both one of them and this pattern.
     bool overlap(std::string_view pattern) const;
     // Whether the topic itself is among them.

@@ -5,6 +5,7 @@
 #include "api/names.h"
 #include "daemon/messaging/port/node_port.h"
 #include "daemon/messaging/port/rights.h"
+#include "daemon/messaging/port/work_end.h"
 
 namespace hearsay::host {
 
@@ -72,7 +73,7 @@ struct GroupName {
     std::string key() const {
         return std::string(is_queue ? api::kQueuePrefix : api::kGroupPrefix) + name;
     }
-    bool operator==(const GroupName&) const = default;
+    auto operator<=>(const GroupName&) const = default;
 };
 
 // The rights of a program's user. It stays valid after the program has gone.
@@ -81,9 +82,20 @@ struct ProgramAccount {
     std::function<bool(ApiRight, std::string_view topic)> may;
 };
 
+// Whoever waits for the answers to a request: a program, or the daemon itself.
+class Asker {
+public:
+    // False: there is no room.
+    virtual bool hand_answer(const HostAnswer& answer) = 0;
+    virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
+
+protected:
+    ~Asker() = default;
+};
+
 // A local program: a connection to the socket, or a program of the simulator. All that is given to
 // it is only queued, so no method calls back into daemon/messaging.
-class Program {
+class Program : public Asker {
 public:
     // So much may wait for a reader of the store or a worker, and one message more. That keeps it
     // busy, while the rest stays in the store.
@@ -118,11 +130,11 @@ public:
     virtual void add_loss(std::uint64_t messages) = 0;
     virtual void add_sealed_gap() = 0;
 
-    // The first two return false if there is no room.
+    // False: there is no room.
     virtual bool hand_question(const IncomingQuestion& question, Instant now) = 0;
-    virtual bool hand_answer(const HostAnswer& answer) = 0;
     virtual void cancel_question(const gossip::MessageId& id) = 0;
-    virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
+    // For the table of programs.
+    virtual void note_work(const WorkEnd& /*end*/) {}
 
     // Whether the payload may be shown. A sealed one that may not leaves a gap.
     bool admits(const gossip::Delivery& delivery) {

@@ -33,6 +33,7 @@ void Answering::listen(Program& program, TopicPatterns topics, std::optional<std
     Responder& responder = responders_[number];
     responder.program = &program;
     if (limit || !topics.empty()) responder.limit = limit;
+    if (responder.open > 0 && !responder.topics.empty()) responder.former_topics = responder.topics;
     responder.topics = std::move(topics);
     dispatch_waiting(now);
 }
@@ -56,7 +57,10 @@ void Answering::remove(const Program& program, Instant now) {
     std::vector<Held*> left;
     for (auto& [id, held] : held_)
         if (held.responder == number) left.push_back(&held);
-    for (Held* const held : left) release(*held);
+    for (Held* const held : left) {
+        if (!held->is_over) count_end(*held, {}, WorkEnd::Outcome::crash, now);
+        release(*held);
+    }
     responders_.erase(number);
     balancer_.remove(number);
     for (Held* const held : left) {
@@ -138,6 +142,7 @@ void Answering::dispatch(Held& held, Instant now) {
                          "root, or be named in `read` of an [[api.topic]] table of that host");
     if (question.is_again) leave_out_holders_of_copies(takers, held);
     if (takers.empty()) return turn_down(held, "");
+    if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
     // Only a question for one reply lets go of its payload when it is handed over.
     const bool has_room = charge(held, takers);
     if ((has_room || question.is_for_one) && !queues_.contains(takers) &&
@@ -146,7 +151,10 @@ void Answering::dispatch(Held& held, Instant now) {
     const auto ahead = queues_.find(takers);
     const bool is_full =
         ahead != queues_.end() && ahead->second.bytes + held.bytes > kQueueBytesMax;
-    if (!has_room || is_full) return turn_down(held, OutgoingAnswer::kBusy);
+    if (!has_room || is_full) {
+        count_end(held, takers, WorkEnd::Outcome::overload, now);
+        return turn_down(held, OutgoingAnswer::kBusy);
+    }
     Queue& queue = queues_[takers];
     queue.questions.emplace(held.number, question.id);
     queue.bytes += held.bytes;
@@ -203,6 +211,7 @@ void Answering::end_wait_if_due(Held& held, Instant now) {
     if (const Instant end = end_of_wait(held); end > now) return set_due(held, end);
     for (const Number number : held.takers)
         responders_.at(number).overload.note_miss(held.wait_until(now), now);
+    count_end(held, held.takers, WorkEnd::Outcome::overload, now);
     held.question.is_for_one ? turn_down(held, OutgoingAnswer::kBusy) : erase(held);
 }
 
@@ -222,10 +231,10 @@ void Answering::fill(Number responder, Instant now) {
         const auto is_stale = [&](const Held& one) {
             return taker.overload.is_stale(one.wait_until(now), now);
         };
-        if (question.until <= now) {
-            erase(held);
-        } else if (is_stale(held) && !is_stale(held_.at(oldest->questions.rbegin()->second))) {
-            turn_down(held, OutgoingAnswer::kBusy);
+        if (question.until <= now ||
+            (is_stale(held) && !is_stale(held_.at(oldest->questions.rbegin()->second)))) {
+            count_end(held, held.takers, WorkEnd::Outcome::overload, now);
+            question.until <= now ? erase(held) : turn_down(held, OutgoingAnswer::kBusy);
         } else if (!taker.program->may(ApiRight::answer, question.topic) ||
                    (question.is_sealed &&
                     !taker.program->may(ApiRight::read_sealed, question.topic))) {
@@ -258,11 +267,17 @@ std::optional<OutgoingAnswer> Answering::take(const gossip::MessageId& id, const
     if (responder.program != &program) return std::nullopt;
     // The program or the asker may notice the deadline just before this host does.
     if ((held.is_over || has_failed) && !held.is_late &&
-        held.question.until - now < refusal_lead(held.timeout()))
+        held.question.until - now < refusal_lead(held.timeout())) {
         responder.overload.note_miss(held.wait_until(held.handed_at), now);
+        count_end(held, {}, WorkEnd::Outcome::timeout, now);
+    } else if (!held.is_over) {
+        count_end(held, {}, has_failed ? WorkEnd::Outcome::error : WorkEnd::Outcome::done, now);
+    }
     std::optional<OutgoingAnswer> answer;
     if (!held.is_over) {
         answer.emplace(held.question, has_failed ? Outcome::failed : Outcome::answered);
+        if (has_failed && !api::is_service_topic(held.question.topic))
+            answer->failed_topic = held.question.topic;
         answer->letter.is_sealed = held.question.is_sealed;
         balancer_.note_reply(number, held.question.topic);
         has_failed ? balancer_.note_failure(number, "", now) : balancer_.note_success(number, "");
@@ -294,6 +309,29 @@ void Answering::cancel(const gossip::MessageId& id, const crypto::NodeId& asker)
     const Responder& responder = responders_.at(held.responder);
     if (responder.limit && !std::exchange(held.is_over, true))
         responder.program->cancel_question(id);
+}
+
+// The questions that wait for several programs are shared out among them.
+const Answering::Responder& Answering::responder_of(const Held& held, const Takers& takers) const {
+    return responders_.at(takers.empty() ? held.responder : takers[held.number % takers.size()]);
+}
+
+void Answering::count_end(const Held& held, const Takers& takers, WorkEnd::Outcome outcome,
+                          Instant now) {
+    const std::string& topic = held.question.topic;
+    // hearsay's own services report their health, and a command's failure is not theirs.
+    if (api::is_service_topic(topic)) return;
+    const Responder& responder = responder_of(held, takers);
+    std::string_view pattern = responder.topics.first_match(topic);
+    if (pattern.empty()) pattern = responder.former_topics.first_match(topic);
+    responder.program->note_work(
+        {WorkEnd::Kind::request, pattern, outcome, now, now - held.came, topic});
+}
+
+void Answering::for_each_open(
+    const std::function<void(const Program&, const Question&, Instant)>& visit) const {
+    for (const auto& [id, held] : held_)
+        visit(*responder_of(held, held.takers).program, held.question, held.came);
 }
 
 // To an asker of one reply, `nobody` means that it may try another host.
@@ -363,6 +401,7 @@ void Answering::handle_timeout(Instant now) {
             balancer_.note_silence(held.responder, held.question.topic, now);
         Responder& responder = responders_.at(held.responder);
         responder.overload.note_miss(held.wait_until(held.handed_at), now);
+        count_end(held, {}, WorkEnd::Outcome::timeout, now);
         if (responder.limit) {
             drop_payload(held);
             held.is_late = true;

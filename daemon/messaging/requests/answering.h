@@ -60,6 +60,12 @@ public:
     // The program's own answer could not be sent.
     void refuse(OutgoingAnswer answer, std::string_view why, Instant now);
 
+    // Each question that a program has or that waits for one, with when it came.
+    void for_each_open(
+        const std::function<void(const Program&, const Question&, Instant)>& visit) const;
+    // When a question for one reply last came to a program.
+    Instant last_for_one() const { return last_for_one_; }
+
     // Answers that this host gives itself, until they are sent.
     void add(OutgoingAnswer answer) { answers_.push_back(std::move(answer)); }
     std::vector<OutgoingAnswer> take_answers() { return std::exchange(answers_, {}); }
@@ -75,6 +81,7 @@ private:
     struct Responder {
         Program* program = nullptr;
         TopicPatterns topics = {};
+        TopicPatterns former_topics = {};  // by which it has got questions that are still open
         std::optional<std::size_t> limit = {};
         std::size_t open = 0;
         std::size_t late = 0;     // of those, past their deadline
@@ -114,6 +121,8 @@ private:
     void end_wait_if_due(Held& held, Instant now);
     void fill(Number responder, Instant now);
     void dispatch_waiting(Instant now);
+    const Responder& responder_of(const Held& held, const Takers& takers) const;
+    void count_end(const Held& held, const Takers& takers, WorkEnd::Outcome outcome, Instant now);
     void turn_down(Held& held, std::string_view why);
     // Returns whether there is room for it.
     bool charge(Held& held, const Takers& takers);
@@ -133,6 +142,7 @@ private:
     std::set<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_;
     std::deque<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_order_;
     bool is_leaving_ = false;
+    Instant last_for_one_ = Instant::min();
     std::size_t bytes_ = 0;
     std::map<uid_t, std::size_t> bytes_of_user_;
     Number last_number_ = 0;

@@ -34,6 +34,7 @@ struct OutgoingAnswer {
     Instant until;
     bool is_named;   // IncomingQuestion::is_named
     bool is_direct;  // its question was: the asker sends no reminder
+    std::string failed_topic;  // if this counts as a failure of its program
 };
 
 // Short answers to flooded questions go back by one way, and may be lost with a host on it. They

@@ -25,12 +25,12 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
 
 }  // namespace
 
-std::size_t AskedQuestions::count_of(const Program& asker) const {
+std::size_t AskedQuestions::count_of(const Asker& asker) const {
     const auto found = counts_.find(&asker);
     return found == counts_.end() ? 0 : found->second;
 }
 
-void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
+void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Asker& asker,
                            std::vector<MeantHost> hosts, Instant now, Terms terms) {
     Question question{&asker, now, std::move(terms), now + kRemindAfter};
     for (MeantHost& host : hosts) {
@@ -61,7 +61,7 @@ AskedQuestions::Question AskedQuestions::extract(Questions::iterator question) {
     return std::move(asked);
 }
 
-void AskedQuestions::tell(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+void AskedQuestions::tell(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
                           const Outcome& outcome, Duration took, QuestionSummary& summary) {
     constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
     const std::string_view status = outcome.status;
@@ -72,7 +72,7 @@ void AskedQuestions::tell(const gossip::MessageId& id, Program& asker, const Mea
     if (!has_room || (status != "ok" && status != "nobody")) summary.missing.push_back(host.label);
 }
 
-void AskedQuestions::conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+void AskedQuestions::conclude(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
                               const Outcome& outcome, Duration took) {
     QuestionSummary summary;
     tell(id, asker, host, outcome, took, summary);
@@ -115,7 +115,7 @@ void AskedQuestions::handle_gone(const crypto::NodeId& host, Instant now) {
     for (const gossip::MessageId& id : affected) settle(questions_.find(id), host, {"gone"}, now);
 }
 
-bool AskedQuestions::is_asked_by(const gossip::MessageId& id, const Program& asker) const {
+bool AskedQuestions::is_asked_by(const gossip::MessageId& id, const Asker& asker) const {
     const auto found = questions_.find(id);
     return found != questions_.end() && found->second.asker == &asker &&
            !found->second.terms.on_outcome;
@@ -129,7 +129,7 @@ void AskedQuestions::cancel(const gossip::MessageId& id, bool tells_hosts, Insta
     extract(found);
 }
 
-void AskedQuestions::cancel_all(const Program& asker, bool is_gone, Instant now) {
+void AskedQuestions::cancel_all(const Asker& asker, bool is_gone, Instant now) {
     if (count_of(asker) == 0) return;
     std::vector<std::pair<gossip::MessageId, bool>> ended;
     for (const auto& [id, question] : questions_)

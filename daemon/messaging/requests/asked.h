@@ -46,23 +46,23 @@ public:
     static constexpr std::size_t kNoticeSizeMax = std::size_t{32} << 10;
 
     // Attempts do not count, here and in is_asked_by() and cancel_all().
-    std::size_t count_of(const Program& asker) const;
+    std::size_t count_of(const Asker& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure. One that has
     // ended since it was selected is "gone" at once.
-    void begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
+    void begin(const gossip::MessageId& id, std::string_view topic, Asker& asker,
                std::vector<MeantHost> hosts, Instant now, Terms terms);
-    bool is_asked_by(const gossip::MessageId& id, const Program& asker) const;
+    bool is_asked_by(const gossip::MessageId& id, const Asker& asker) const;
     // The asker hears no more of it, and with `tells_hosts` those that have not answered learn
     // that.
     void cancel(const gossip::MessageId& id, bool tells_hosts, Instant now);
     // For a question that has never begun here.
     void tell_cancelled(const gossip::MessageId& id, const crypto::NodeId& host);
     // Its connection ends. Unless `is_gone`, it still reads the answers to the others.
-    void cancel_all(const Program& asker, bool is_gone, Instant now);
+    void cancel_all(const Asker& asker, bool is_gone, Instant now);
     // Tells the asker of a question to one host all about it.
-    static void conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+    static void conclude(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
                          const Outcome& outcome, Duration took);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
@@ -76,7 +76,7 @@ public:
 
 private:
     struct Question {
-        Program* asker = nullptr;
+        Asker* asker = nullptr;
         Instant asked;
         Terms terms;
         Instant remind_at{};
@@ -90,7 +90,7 @@ private:
     // The host is awaited no more. That may end the question, and other attempts.
     void settle(Questions::iterator question, const crypto::NodeId& host, const Outcome& outcome,
                 Instant now);
-    static void tell(const gossip::MessageId& id, Program& asker, const MeantHost& host,
+    static void tell(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
                      const Outcome& outcome, Duration took, QuestionSummary& summary);
     void finish(Questions::iterator question, Instant now);
     Question extract(Questions::iterator question);
@@ -98,7 +98,7 @@ private:
     void add_notice(Notice notice);
 
     Questions questions_;
-    std::map<const Program*, std::size_t> counts_;
+    std::map<const Asker*, std::size_t> counts_;
     RecentEnds recent_ends_;
     Times deadlines_;
     Times reminders_;

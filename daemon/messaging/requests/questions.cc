@@ -64,9 +64,9 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.may_have_run = delivery.may_repeat;
     // hearsay's own services keep a journal, and know whether it has.
     if (delivery.may_repeat && !api::is_service_topic(question.topic) &&
-        question.topic != api::kLinksTopic)
+        !api::is_daemon_topic(question.topic))
         answering_.add({question, gossip::Letter::Outcome::failed, OutgoingAnswer::kEnded});
-    else if (question.asker == node_.identity().id || question.topic == api::kLinksTopic)
+    else if (question.asker == node_.identity().id || api::is_daemon_topic(question.topic))
         postponed_.push_back(std::move(question));
     else
         answer(std::move(question));
@@ -75,6 +75,13 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
 void Questions::answer(IncomingQuestion question) {
     if (question.topic == api::kLinksTopic)
         return answering_.add({question, gossip::Letter::Outcome::answered, own_links()});
+    if (question.topic == api::kClientsTopic && list_clients)
+        return answering_.add(
+            {question, gossip::Letter::Outcome::answered, list_clients(text_of(question.payload))});
+    // Any other asker has come here only for want of a better host.
+    if (is_draining_ && question.is_for_one && responders_.ignores_draining(question.asker) &&
+        responders_.has_successor(question.topic))
+        return answering_.add({question, gossip::Letter::Outcome::nobody, "its host is draining"});
     const MemberNames::Names& names = names_.of(question.asker);
     question.asker_name = names.name;
     question.asker_label = names.label;
@@ -135,6 +142,14 @@ void Questions::remove(const Program& program) {
     for_one_.cancel_all(program, true);
     asked_.cancel_all(program, true, now_().monotonic);
     stop_listening(program);
+}
+
+std::vector<std::string> Questions::patterns_without_successor() {
+    std::vector<std::string> found;
+    for (const std::string& pattern : answering_.patterns())
+        if (!api::is_service_topic(pattern) && !responders_.has_successor(pattern))
+            found.push_back(pattern);
+    return found;
 }
 
 void Questions::leave() {

@@ -15,6 +15,9 @@ public:
     Questions(NodePort& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now), responders_(node, now) {}
 
+    // The answer on api::kClientsTopic, for a pattern.
+    std::function<std::string(std::string_view topic)> list_clients;
+
     AskedQuestions& asked() { return asked_; }
     OneReplyQuestions& for_one() { return for_one_; }
     Answering& answering() { return answering_; }
@@ -39,6 +42,9 @@ public:
     // It will say no more, and may still read.
     void stop_listening(const Program& program);
     void remove(const Program& program);
+    void set_draining(bool is_draining) { is_draining_ = is_draining; }
+    // Those that programs answer here, and on no other host that could take over.
+    std::vector<std::string> patterns_without_successor();
     // The daemon stops.
     void leave();
 
@@ -64,10 +70,11 @@ private:
     Responders responders_;
     OneReplyQuestions for_one_{asked_, responders_, now_};
     RecentAnswers recent_;
-    // Those of this host itself, whose asker gets its reply first, and those about its links.
+    // Those of this host itself, whose asker gets its reply first, and those for the daemon.
     std::vector<IncomingQuestion> postponed_;
     std::optional<Instant> answer_again_at_;
     bool have_patterns_changed_ = false;
+    bool is_draining_ = false;
 };
 
 }  // namespace hearsay::host

@@ -6,6 +6,7 @@
 #include "api/names.h"
 #include "api/values.h"
 #include "config/text/acl.h"
+#include "daemon/messaging/hosts/draining.h"
 
 namespace hearsay::host {
 namespace {
@@ -146,7 +147,9 @@ Responders::Choice Responders::select(const SelectionWords& words, bool is_seale
         if (one.is_away() || !one.reads_letters) continue;
         const KnownHosts::Host& host = *known.with_key(one.id);
         choice.hosts.push_back({std::move(one), host.member.is_self, host.member.reads_headers,
-                                can_announce(host, keeping), now - host.member.age});
+                                can_announce(host, keeping), now - host.member.age,
+                                has_draining_tag(host.member.tags), can_take_over(host.member),
+                                predates_draining(host.member)});
     }
     return choice;
 }
@@ -164,6 +167,22 @@ const Responders::Choice& Responders::choice_for(const SelectionWords& words, bo
     return entry->second;
 }
 
+bool Responders::has_successor(std::string_view topic) {
+    const Choice& all = choice_for({}, false);
+    read_announcements();
+    return std::ranges::any_of(all.hosts, [&](const Selected& one) {
+        const auto found = announced_.find(one.host.id);
+        return one.can_take_over && found != announced_.end() &&
+               !announced_for(found->second, topic).empty();
+    });
+}
+
+bool Responders::ignores_draining(const crypto::NodeId& asker) {
+    return std::ranges::any_of(choice_for({}, false).hosts, [&](const Selected& one) {
+        return one.ignores_draining && one.host.id == asker;
+    });
+}
+
 Responders::Candidates Responders::find(const std::string& topic, const SelectionWords& words,
                                         bool is_sealed, const Tried& tried) {
     const Choice& choice = choice_for(words, is_sealed);
@@ -171,7 +190,7 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
     if (found.error) return found;
     read_announcements();
     const Instant now = now_().monotonic;
-    std::tuple best(Knowledge::does_not_answer, false, false);
+    std::tuple best(Knowledge::does_not_answer, false, false, false);
     for (const Selected& one : choice.hosts) {
         if (tried.exhausted.contains(one.host.id)) continue;
         const bool is_again = tried.hosts.contains(one.host.id);
@@ -182,7 +201,8 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
                 std::max({found.doubt, kDoubtOfResponder, one.member_since + kDoubtOfMember - now});
         std::string_view pattern = topic;
         const Knowledge knowledge = knowledge_of(one, topic, pattern);
-        const std::tuple rank(knowledge, is_again, one.host.state == gossip::MemberState::suspect);
+        const std::tuple rank(knowledge, is_again, one.host.state == gossip::MemberState::suspect,
+                              one.is_draining);
         if (knowledge == Knowledge::does_not_answer || rank > best) continue;
         if (rank < best) found.hosts.clear();
         best = rank;

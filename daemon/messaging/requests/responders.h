@@ -41,9 +41,13 @@ public:
     void serve();
     std::optional<Instant> next_deadline() const { return due_; }
 
-    // A host that has been tried comes after those that have not.
+    // A host that has been tried comes after those that have not, and a draining one comes last.
     Candidates find(const std::string& topic, const SelectionWords& words, bool is_sealed,
                     const Tried& tried);
+    // Whether another host that is not draining has announced a pattern that matches this text.
+    bool has_successor(std::string_view topic);
+    // Whether that host chooses responders without regard to draining.
+    bool ignores_draining(const crypto::NodeId& asker);
     // What a host that announces nothing has shown when it was asked.
     void note(const crypto::NodeId& host, const std::string& topic, bool has_responder);
     void handle_event(const gossip::Event& event);
@@ -57,6 +61,9 @@ private:
         bool reads_headers = false;
         bool can_announce = false;
         Instant member_since;
+        bool is_draining = false;
+        bool can_take_over = false;
+        bool ignores_draining = false;
     };
     // The live hosts that some words select. Finding them takes time in the number of all hosts.
     struct Choice {

@@ -1,0 +1,143 @@
+// The programs of all hosts, and how they do their work.
+#include <cstdio>
+#include <map>
+
+#include "api/clients.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/incomplete.h"
+#include "cli/shared/selection.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+struct ClientsOptions {
+    std::optional<std::string> topic;
+    std::vector<std::string> to;
+    std::string timeout = "3s";
+    bool is_local = false;
+    bool only_problems = false;
+    bool is_json = false;
+};
+
+std::string client_topics_text(const api::Client& client) {
+    constexpr std::size_t kShown = 3;
+    std::string text;
+    for (std::size_t i = 0; i < std::min(client.topics.size(), kShown); ++i)
+        text += (i == 0 ? "" : ",") + printable(client.topics[i]);
+    const std::uint64_t all = client.topics.size() + client.more_topics;
+    if (all > kShown) text += ",+" + std::to_string(all - kShown);
+    return text.empty() ? "-" : text;
+}
+
+std::string client_role_text(const api::Client& client) {
+    if (!client.queue.empty()) return "queue:" + printable(client.queue);
+    if (!client.group.empty()) return "group:" + printable(client.group);
+    if (!client.durable.empty()) return "durable:" + printable(client.durable);
+    return name_of(client.kind);
+}
+
+std::string client_state_text(const api::Client& client) {
+    std::string text = client.has_ended ? "ended" : client.problem.empty() ? "ok" : "";
+    if (!client.problem.empty()) text += (text.empty() ? "" : ", ") + printable(client.problem);
+    if (client.unread > 0 && client.lag > Duration{})
+        text += ", " + size_text(client.unread) + " unread";
+    if (!client.cause_age) return text;
+    text += "; " + printable(client.cause) + " " + age_text(*client.cause_age) + " ago";
+    return client.error.empty() ? text : text + ": " + printable(client.error);
+}
+
+Table clients_table(const api::Clients& reply) {
+    Table table({"HOST", "PID", "USER", "NAME", "ROLE", "TOPICS", "DONE", "FAILED", "DROPPED",
+                 "OPEN", "LAG", "LATENCY", "STATE"});
+    for (const std::size_t column : {1U, 6U, 7U, 8U, 9U, 10U, 11U}) table.right_align(column);
+    for (const api::HostClients& host : reply.hosts)
+        for (const api::Client& client : host.clients)
+            table.row(
+                {printable(host.label), client.pid == 0 ? "-" : std::to_string(client.pid),
+                 printable(client.user), client.name.empty() ? "-" : printable(client.name),
+                 client_role_text(client), client_topics_text(client), std::to_string(client.done),
+                 std::to_string(client.failed), std::to_string(client.dropped),
+                 std::to_string(client.open), client.lag == Duration{} ? "-" : age_text(client.lag),
+                 optional_rtt(client.latency), client_state_text(client)},
+                client.problem.empty() ? Color::none : Color::red, 12);
+    return table;
+}
+
+// Returns whether any host's programs are unknown.
+bool tell_of_hosts(const api::Clients& reply) {
+    std::map<std::string, std::vector<std::string>> labels;
+    bool lacks_hosts = false;
+    for (const api::HostClients& host : reply.hosts) {
+        const char* const why = host.status == "too_old"   ? "Too old to list their programs"
+                                : host.status == "offline" ? "Offline"
+                                                           : "Did not answer";
+        if (host.status != "ok") labels[why].push_back(host.label);
+        lacks_hosts |= host.status != "ok";
+        if (host.is_draining) labels["Draining"].push_back(host.label);
+        if (host.omitted > 0)
+            labels["More programs than are listed; give a TOPIC"].push_back(
+                host.label + " (" + std::to_string(host.omitted) + ")");
+    }
+    for (const auto& [why, hosts] : labels) advise(why + ": " + all_of(hosts) + "\n");
+    return lacks_hosts;
+}
+
+api::Clients ask_for_clients(const Globals& globals, const ClientsOptions& options) {
+    const Milliseconds timeout = duration_argument("--timeout", options.timeout);
+    if (timeout < Milliseconds(100) || timeout > std::chrono::minutes(1))
+        throw CLI::ValidationError("--timeout", "is from 0.1s to 1min");
+    Json request = selection_json(options.to);
+    if (options.topic) request["topic"] = typed_text(*options.topic);
+    request["local"] = options.is_local;
+    request["errors"] = true;
+    request["timeout"] = seconds_in(timeout);
+    return Visit(globals, Visit::kTimeoutMs + static_cast<int>(timeout.count()))
+        .ask<api::Clients>(request);
+}
+
+void list_clients(const Globals& globals, const ClientsOptions& options) {
+    api::Clients reply = ask_for_clients(globals, options);
+    if (options.only_problems) {
+        for (api::HostClients& host : reply.hosts) {
+            std::erase_if(host.clients, [](const api::Client& one) { return one.problem.empty(); });
+            if (host.clients.empty()) host.omitted = 0;  // those with a problem come first
+        }
+        reply.json = api::to_json(reply);
+    }
+    if (options.is_json) return print_json(Json::parse(reply.json));
+    const Table table = clients_table(reply);
+    if (!table.empty()) std::fputs(table.text(globals.paint).c_str(), stdout);
+    std::fflush(stdout);
+    const bool lacks_hosts = tell_of_hosts(reply);
+    if (table.empty())
+        advise(std::string("No program ") + (lacks_hosts ? "of the other hosts " : "") +
+               (options.only_problems ? "has a problem" : "subscribes, answers or works") +
+               (options.topic ? " on " + printable(*options.topic) : "") + ".\n");
+    tell_if_incomplete(reply.is_complete);
+}
+
+}  // namespace
+
+void add_clients(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<ClientsOptions>();
+    CLI::App& verb = *app.add_subcommand(
+        "clients", "List the subscribers, responders and workers of all hosts, with their counts");
+    verb.add_option("topic", options->topic, "Only programs on this topic or pattern")
+        ->type_name("TOPIC");
+    add_to_option(verb, options->to);
+    verb.add_flag("--local", options->is_local, "Only this host; ask no other");
+    verb.add_flag("--problems", options->only_problems,
+                  "Only programs that fail, lose work or are far behind");
+    add_duration(verb, "--timeout", options->timeout, "How long to wait for hosts (default 3s)");
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals](const ClientsOptions& chosen) {
+        if (chosen.is_local && !chosen.to.empty())
+            throw CLI::ValidationError("--local", "does not go with a selection of hosts");
+        list_clients(globals, chosen);
+    });
+}
+
+}  // namespace hearsay::client

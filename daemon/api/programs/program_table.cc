@@ -1,0 +1,229 @@
+#include "daemon/api/programs/program_table.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+namespace {
+
+using api::ClientKind;
+
+constexpr std::array kClientKinds{ClientKind::subscriber, ClientKind::responder,
+                                  ClientKind::worker};
+// More than the keys and numbers of one entry take in JSON.
+constexpr std::size_t kClientOverhead = 400;
+
+bool covers_topic(const Caller& caller, std::string_view pattern) {
+    using enum ApiRight;
+    return std::ranges::any_of(std::array{read, publish, ask, answer},
+                               [&](ApiRight right) { return caller.may(right, pattern); });
+}
+
+bool covers_group(const Caller& caller, const GroupName& group) {
+    return !group.name.empty() &&
+           (caller.may(ApiRight::answer, group.key()) || caller.may(ApiRight::manage, group.name));
+}
+
+// An escape doubles a byte at most, since none of these texts has control characters.
+std::size_t size_in_json(const api::Client& client) {
+    std::size_t size = client.user.size() + client.name.size() + client.queue.size() +
+                       client.group.size() + client.durable.size() + client.error.size();
+    for (const std::string& topic : client.topics) size += topic.size() + 2;
+    return kClientOverhead + 2 * size;
+}
+
+// Puts the patterns that overlap `wanted` first. Returns whether there are any.
+bool narrow_topics(api::Client& client, std::string_view wanted) {
+    const auto others = std::ranges::stable_partition(client.topics, [&](const std::string& one) {
+        return wanted.empty() || globs_overlap(one, wanted);
+    });
+    const bool is_wanted = wanted.empty() || others.size() < client.topics.size();
+    const std::size_t count = std::min(client.topics.size(), ProgramTable::kTopicsListed);
+    client.more_topics = client.topics.size() - count;
+    client.topics.resize(count);
+    return is_wanted;
+}
+
+void cut_to_limits(api::HostClients& host) {
+    std::ranges::stable_sort(host.clients, {}, [](const api::Client& one) {
+        return std::tuple(one.problem.empty(), one.cause.empty());
+    });
+    std::size_t count = 0;
+    for (std::size_t bytes = 0;
+         count < std::min(host.clients.size(), ProgramTable::kListedMax) &&
+         (bytes += size_in_json(host.clients[count])) < ProgramTable::kListedBytesMax;)
+        ++count;
+    host.omitted = host.clients.size() - count;
+    host.clients.resize(count);
+}
+
+}  // namespace
+
+void ProgramTable::look_at(SubscriberConnection& client, Instant now) {
+    SocketProgram& program = client.program();
+    SocketProgram::Reading& reading = program.reading();
+    const auto note = [&](std::uint64_t total, std::uint64_t& noted, std::string_view cause) {
+        if (total > noted)
+            program.record(ClientKind::subscriber).note_dropped(total - noted, cause, now);
+        noted = total;
+    };
+    // A connection that only follows events can lag too.
+    if (reading.first_pattern.empty()) return;
+    note(client.output().backlog().missed_total(), reading.lagged, "slow");
+    note(client.reader().missed(), reading.missed, "gap");
+    if (program.queued() > 0 || program.is_lagging() || client.follower().waits_for_reader())
+        reading.behind_since = reading.behind_since.value_or(now);
+    else
+        reading.behind_since.reset();
+}
+
+void ProgramTable::keep_house() {
+    const Instant now = now_().monotonic;
+    for_each_([&](SubscriberConnection& client) { look_at(client, now); });
+    std::erase_if(ended_, [&](const Ended& one) {
+        return one.record.troubled_at() + kTroubleShownFor < now;
+    });
+    ledger_.forget_idle(now);
+}
+
+// Who has given up its patterns is listed by that of its last failure or loss.
+std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
+                                                  ClientKind kind) const {
+    SocketProgram& program = client.program();
+    const WorkRecord* const record = program.find_record(kind);
+    const bool has_trouble = record != nullptr && !record->topic().empty();
+    api::Client listed;
+    if (kind == ClientKind::subscriber) {
+        listed.topics = client.patterns();
+        if (listed.topics.empty() && record != nullptr)
+            listed.topics = {program.reading().first_pattern};
+        listed.durable = program.reading().durable;
+        listed.done = program.reading().messages -
+                      std::min(program.reading().messages, program.reading().lagged);
+    } else if (kind == ClientKind::responder) {
+        listed.topics = messaging_.questions().answering().patterns_of(program);
+        if (listed.topics.empty() && has_trouble) listed.topics = {record->subject()};
+    } else if (const WorkerConnection* const worker = messaging_.workers().worker_of(program)) {
+        const GroupName& group = worker->group();
+        (group.is_queue ? listed.queue : listed.group) = group.name;
+        listed.topics =
+            worker->takes_all ? messaging_.queues().topics_of(group.name) : worker->topics.texts();
+    } else if (has_trouble) {
+        (record->kind() == WorkEnd::Kind::queue ? listed.queue : listed.group) = record->subject();
+        listed.topics = {record->topic()};
+    }
+    if (listed.topics.empty() && listed.queue.empty() && listed.group.empty()) return std::nullopt;
+    const Caller& caller = client.output().caller();
+    listed.kind = kind;
+    listed.pid = static_cast<std::uint64_t>(caller.peer().pid);
+    listed.user = caller.user();
+    listed.name = caller.program_name;
+    return listed;
+}
+
+void ProgramTable::note_end(SubscriberConnection& client) {
+    const Instant now = now_().monotonic;
+    look_at(client, now);
+    for (const ClientKind kind : kClientKinds) {
+        const WorkRecord* const record = client.program().find_record(kind);
+        if (record == nullptr || record->troubled_at() + kEndedCountsFor < now) continue;
+        std::optional<api::Client> listed = identify(client, kind);
+        if (!listed) continue;
+        listed->has_ended = true;
+        Ended ended{std::move(*listed), *record};
+        const auto identity = [](const Ended& one) {
+            return std::tie(one.listed.kind, one.listed.user, one.listed.name, one.listed.queue,
+                            one.listed.group,
+                            one.listed.kind == ClientKind::worker ? one.record.subject()
+                                                                  : one.listed.topics.front());
+        };
+        if (const auto earlier = std::ranges::find(ended_, identity(ended), identity);
+            earlier != ended_.end()) {
+            ended.listed.done += earlier->listed.done;
+            ended.record = std::move(earlier->record);
+            ended.record.append(*record);
+            ended_.erase(earlier);
+        }
+        if (ended_.size() == kEndedMax) ended_.pop_front();
+        ended_.push_back(std::move(ended));
+    }
+}
+
+api::HostClients ProgramTable::list(const Query& query) {
+    const Instant now = now_().monotonic;
+    api::HostClients host;
+    const auto add = [&](api::Client listed, const WorkRecord* record) {
+        if (!narrow_topics(listed, query.topic)) return;
+        if (record != nullptr) record->describe(listed, now);
+        if (!listed.error.empty() &&
+            (query.reader_of_errors == nullptr ||
+             !query.reader_of_errors->may(ApiRight::read, record->topic())))
+            listed.error.clear();
+        host.clients.push_back(std::move(listed));
+    };
+    std::map<const Program*, OpenWork> requests;
+    messaging_.questions().answering().for_each_open(
+        [&](const Program& program, const IncomingQuestion&, Instant came) {
+            requests[&program].add(came);
+        });
+    for_each_([&](SubscriberConnection& client) {
+        look_at(client, now);
+        SocketProgram& program = client.program();
+        for (const ClientKind kind : kClientKinds) {
+            const WorkRecord* const record = program.find_record(kind);
+            OpenWork open{.since = program.reading().behind_since};
+            if (kind == ClientKind::responder)
+                open = requests.contains(&program) ? requests.at(&program) : OpenWork{};
+            const Duration lag = now - open.since.value_or(now);
+            std::string_view problem =
+                record == nullptr ? "" : record->problem(now - kTroubleShownFor);
+            if (problem.empty() && kind == ClientKind::subscriber && lag > kBehindAfter)
+                problem = "behind";
+            if (query.only_problems && problem.empty()) continue;
+            std::optional<api::Client> listed = identify(client, kind);
+            if (!listed) continue;
+            listed->problem = problem;
+            listed->open = open.count;
+            listed->lag = lag;
+            listed->unread = program.queued();
+            add(std::move(*listed), record);
+        }
+    });
+    for (Ended& ended : ended_) {
+        ended.listed.problem = ended.record.problem(now - kEndedCountsFor);
+        if (!query.only_problems || !ended.listed.problem.empty()) add(ended.listed, &ended.record);
+    }
+    cut_to_limits(host);
+    return host;
+}
+
+std::vector<api::Client> ProgramTable::problems(const Caller& caller) {
+    api::HostClients host = list({.only_problems = true});
+    hide_from(caller, host);
+    return std::move(host.clients);
+}
+
+std::vector<api::WorkTotals> ProgramTable::totals(const Caller& caller) const {
+    std::vector<api::WorkTotals> listed = ledger_.list();
+    if (caller.is_restricted())
+        std::erase_if(listed, [&](const api::WorkTotals& one) {
+            return one.kind == "request"
+                       ? one.subject.empty() || !covers_topic(caller, one.subject)
+                       : !covers_group(caller, {one.subject, one.kind == "queue"});
+        });
+    return listed;
+}
+
+void hide_from(const Caller& caller, api::HostClients& host) {
+    if (!caller.is_restricted()) return;
+    for (api::Client& client : host.clients) {
+        std::erase_if(client.topics,
+                      [&](const std::string& one) { return !covers_topic(caller, one); });
+        client.more_topics = 0;
+    }
+    std::erase_if(host.clients, [&](const api::Client& client) {
+        return client.topics.empty() && !covers_group(caller, {client.queue, true}) &&
+               !covers_group(caller, {client.group});
+    });
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <deque>
+
+#include "daemon/api/programs/subscriber_connection.h"
+#include "daemon/messaging/messaging.h"
+
+namespace hearsay::host {
+
+// The programs of this host, and how each does its work (docs/decisions/0100). Commands, findings
+// and metrics all read this.
+//
+// It is put together when somebody asks, from the counts that each SocketProgram keeps. All that it
+// stores itself is the programs that have ended in trouble, at most kEndedMax.
+class ProgramTable {
+public:
+    // With the longest patterns that would not fit one answer, so the bytes are bounded too.
+    static constexpr std::size_t kListedMax = 2000;
+    static constexpr std::size_t kListedBytesMax = std::size_t{900} << 10;
+    static constexpr std::size_t kTopicsListed = 16;
+    static constexpr std::size_t kEndedMax = 32;  // the oldest makes room
+    // As long as the losses of hosts and groups are shown.
+    static constexpr Duration kTroubleShownFor = std::chrono::minutes(10);
+    // A crash loop is back within this. Any other program that has ended is no problem any more.
+    static constexpr Duration kEndedCountsFor = std::chrono::minutes(1);
+    // The usual lifetime of a message.
+    static constexpr Duration kBehindAfter = std::chrono::minutes(1);
+
+    using Visit = std::function<void(SubscriberConnection&)>;
+
+    // `for_each` visits all connections and channels.
+    ProgramTable(Messaging& messaging, const ApiClock& now,
+                 std::function<void(const Visit&)> for_each)
+        : messaging_(messaging), now_(now), for_each_(std::move(for_each)) {}
+
+    WorkLedger& ledger() { return ledger_; }
+    // Precondition: daemon/messaging has let go of it.
+    void note_end(SubscriberConnection& client);
+    // To be called every few seconds. It dates what subscribers lose, which costs them no clock.
+    void keep_house();
+
+    struct Query {
+        std::string_view topic{};  // a pattern; empty: all
+        bool only_problems = false;
+        const Caller* reader_of_errors = nullptr;  // null: they are left out
+    };
+    // Fills in `clients` and `omitted`.
+    api::HostClients list(const Query& query);
+    // What `status` may show to this caller.
+    std::vector<api::Client> problems(const Caller& caller);
+    std::vector<api::WorkTotals> totals(const Caller& caller) const;
+
+private:
+    struct Ended {
+        api::Client listed;  // without the counts of `record`
+        WorkRecord record;
+    };
+
+    static void look_at(SubscriberConnection& client, Instant now);
+    // Without its counts. nullopt: it has no such role.
+    std::optional<api::Client> identify(SubscriberConnection& client, api::ClientKind kind) const;
+
+    Messaging& messaging_;
+    const ApiClock& now_;
+    std::function<void(const Visit&)> for_each_;
+    WorkLedger ledger_;
+    std::deque<Ended> ended_;
+};
+
+// Leaves what the caller's allow lists cover.
+void hide_from(const Caller& caller, api::HostClients& host);
+
+}  // namespace hearsay::host

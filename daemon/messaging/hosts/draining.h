@@ -1,0 +1,26 @@
+#pragma once
+
+#include <algorithm>
+
+#include "api/names.h"
+#include "daemon/gossip/told/snapshot.h"
+
+// A host says by a tag that it is draining (docs/decisions/0100).
+namespace hearsay::host {
+
+inline bool has_draining_tag(const std::vector<config::Tag>& tags) {
+    return std::ranges::count(tags, api::kDrainingTag, &config::Tag::key) > 0;
+}
+
+// Whether this host may leave work to that one.
+inline bool can_take_over(const gossip::MemberSnapshot& host) {
+    return !host.is_self && host.state == gossip::MemberState::alive &&
+           !has_draining_tag(host.tags);
+}
+
+// Releases before 0.5.0 have no table of programs, and take that tag for any other.
+inline bool predates_draining(const gossip::MemberSnapshot& host) {
+    return !host.knows_queues || host.software.starts_with("hearsay 0.4.");
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace hearsay::host {
+
+// How a request, or an attempt at a job, has ended for the program that it was meant for.
+struct WorkEnd {
+    enum class Kind : std::uint8_t { request, queue, group };
+    // With `overload` the program never got it.
+    enum class Outcome : std::uint8_t { done, error, timeout, crash, overload };
+
+    Kind kind{};
+    std::string_view subject;  // the responder's pattern, or the name of the queue or group
+    Outcome outcome{};
+    Instant at;
+    Duration took{};
+    std::string_view topic{};
+    std::string_view error{};  // never that of a sealed job
+};
+
+// The requests or jobs that a program has yet to finish.
+struct OpenWork {
+    std::uint64_t count = 0;
+    std::optional<Instant> since{};  // of the oldest
+
+    void add(Instant began) {
+        ++count;
+        since = std::min(began, since.value_or(began));
+    }
+};
+
+}  // namespace hearsay::host
