@@ -104,6 +104,7 @@ struct GroupRecord {
     std::uint64_t began = 0;  // when the group was created, in milliseconds since 1970
     std::uint64_t workers = 0;
     Texts topics;  // as many of its patterns as fit
+    Entries<Texts> except = {};  // by pattern, what none of the workers that gave it may read
 
     static void fields(auto& field, auto& self) {
         field.required("epoch", self.epoch);
@@ -111,6 +112,7 @@ struct GroupRecord {
         field.required("began", self.began);
         field.required("workers", self.workers);
         field.required("topics", self.topics);
+        field.sparse("except", self.except);
     }
 };
 

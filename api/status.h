@@ -235,12 +235,17 @@ struct LocalUse {
     std::uint64_t subscribers = 0;
     std::uint64_t lagged = 0;  // messages and events not given to slow readers
     std::uint64_t missed = 0;  // messages that had left the store before they were read from it
+    // Bytes that the daemon holds for programs, and its budget. A daemon before 0.5.0 has none.
+    std::uint64_t memory = 0;
+    std::uint64_t memory_limit = 0;
 
     static void fields(auto& field, auto& self) {
         field.required("clients", self.clients);
         field.required("subscribers", self.subscribers);
         field.required("lagged", self.lagged);
         field.required("missed", self.missed);
+        field.defaulted("memory", self.memory);
+        field.defaulted("memory_limit", self.memory_limit);
     }
 };
 

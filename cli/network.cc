@@ -73,6 +73,13 @@ void open(const Globals& globals, const NetworkOptions& options) {
                  options.name.c_str());
 }
 
+// Also done jobs may be readable there, in free pages or in a file that was set aside.
+void advise_on_payloads(const Json& reply) {
+    if (reply.contains("jobs"))
+        advise("The payloads of jobs stay on this disk until you delete " +
+               printable(reply.value("jobs", "")));
+}
+
 void join(const Globals& globals, const NetworkOptions& options) {
     for (const std::string& seed : options.seeds) tell_port_doubt(seed);
     const std::string token = read_token(options.file);
@@ -81,6 +88,7 @@ void join(const Globals& globals, const NetworkOptions& options) {
     const Json reply = visit.ask(options.replaces ? "network.replace" : "network.join",
                                  {{"token", token}, {"seeds", options.seeds}});
     if (reply.contains("next")) advise(about_jobs);
+    advise_on_payloads(reply);
     if (options.is_json) return print_json(reply);
     if (reply.contains("next"))
         return advise("Saved. This host moves to the network \"" +
@@ -183,8 +191,9 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
 void leave(const Globals& globals, const NetworkOptions&) {
     Visit visit(globals);
     const std::string about_jobs = advice_on_jobs(visit);
-    visit.ask("network.leave");
+    const Json reply = visit.ask("network.leave");
     advise(about_jobs);
+    advise_on_payloads(reply);
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;
     while (visit.ask<api::NetworkState>().is_leaving && std::chrono::steady_clock::now() < end)
         std::this_thread::sleep_for(kLeavingPause);

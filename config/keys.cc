@@ -210,6 +210,10 @@ constexpr Key kKeys[] = {
     {"api", "subscriber_queue", Kind::size, {64 * kKiB, kGiB}, kFixed,
      [](Config& c) -> Field { return &c.api.subscriber_queue; },
      "Queue size for each slow subscriber. Excess messages are dropped and counted."},
+    {"api", "memory", Kind::size, {0, 1024 * kGiB}, kReloadable,
+     [](Config& c) -> Field { return &c.api.memory; },
+     "Memory for all that waits for local programs, at least 8 MiB. With 0 it is half of what "
+     "limits.store leaves of the memory limit, or of the machine's memory."},
 
     {"log", "level", Kind::level, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.log.level; },

@@ -25,7 +25,10 @@ std::string replace_unsafe(std::string_view text, std::string (*replacement)(std
         const std::string_view character = text.substr(0, std::max<std::size_t>(size, 1));
         // A terminal may obey the C1 controls too, U+0080 to U+009F.
         const bool is_control = character < " " || (character >= "\x7f" && character < "\xc2\xa0");
-        if (size == 0 || is_control)
+        // U+2028 to U+202E break a line or reorder it, and U+2066 to U+2069 reorder it.
+        const bool reorders = (character >= "\xe2\x80\xa8" && character < "\xe2\x80\xaf") ||
+                              (character > "\xe2\x81\xa5" && character < "\xe2\x81\xaa");
+        if (size == 0 || is_control || reorders)
             result += replacement(character);
         else
             result += character;

@@ -6,7 +6,8 @@
 // Other people's text, made safe for a terminal, a log or a shell.
 namespace hearsay::config {
 
-// One line: control characters and bytes that are not UTF-8 become \n, \r, \t or \xNN.
+// One line: control characters, those that reorder text, and bytes that are not UTF-8 become \n,
+// \r, \t or \xNN.
 std::string printable(std::string_view text);
 // The same characters become '?', so the text never grows.
 std::string harmless(std::string_view text);

@@ -7,7 +7,7 @@ ApiChannel::ApiChannel(ApiHub& hub, Caller& caller, const ApiReader& reader, std
     : hub_(hub),
       caller_(caller),
       reader_(reader),
-      output_(caller, window, carrier),
+      output_(caller, hub.memory().account_of(caller.peer().uid), window, carrier),
       place_(hub.add(subscriber_, [this] { check_rights(); })) {}
 
 Publisher& ApiChannel::publisher() {

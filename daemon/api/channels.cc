@@ -27,6 +27,8 @@ void ApiChannels::open(const OpenChannelRequest& request) {
         return carrier_.reply_error(
             request,
             {"too_many_channels", "a connection has at most 16,384 channels, and a user 65,536"});
+    if (!carrier_.memory().has_room(kChannelBytes, MemoryNeed::prompt))
+        return carrier_.reply_error(request, {"too_many_channels", kNoMemoryForUser});
     ApiChannel& channel = open_.try_emplace(number, *this, window).first->second.channel;
     channel.output().on_ready = [this, number] {
         if (woken_.insert(number).second) carrier_.wake();
@@ -62,7 +64,10 @@ ApiError ApiChannels::not_open(std::uint64_t number) {
 }
 
 std::optional<ApiError> ApiChannels::refuse_patterns(std::size_t count) const {
-    if (count == 0 || patterns_of_user() + count <= kPatternsMax) return std::nullopt;
+    if (count == 0) return std::nullopt;
+    if (!carrier_.memory().has_room(count * kPatternBytes, MemoryNeed::prompt))
+        return ApiError{"too_many_topics", kNoMemoryForUser};
+    if (patterns_of_user() + count <= kPatternsMax) return std::nullopt;
     return ApiError{"too_many_topics",
                     "the channels of a user have at most 65,536 patterns together"};
 }
@@ -71,6 +76,7 @@ void ApiChannels::recount_patterns(std::uint64_t number) {
     Open& open = open_.at(number);
     patterns_of_user() -= std::exchange(open.patterns, open.channel.count_patterns());
     patterns_of_user() += open.patterns;
+    open.charge.set(kChannelBytes + open.patterns * kPatternBytes);
 }
 
 // Values come and go without a request that could be refused, so the watch that passes the limit is
@@ -133,11 +139,14 @@ void ApiChannels::catch_up() {
 }
 
 void ApiChannels::send(std::uint64_t number, Output& output) {
-    const std::string bytes = output.take_gathered();
-    if (bytes.empty()) return;
+    ApiBacklog& gathered = output.backlog();
+    output.flush_batch();
+    output.trim();
+    gathered.add_notices();
+    if (gathered.empty()) return gathered.reserve(0);
     carrier_.backlog().add_reply(R"({"event":"data","channel":)" + std::to_string(number) +
-                                 R"(,"size":)" + std::to_string(bytes.size()) + "}\n");
-    carrier_.backlog().add_reply(bytes);
+                                 R"(,"size":)" + std::to_string(gathered.size()) + "}\n");
+    gathered.pass_on();
 }
 
 void ApiChannels::erase(std::uint64_t number) {

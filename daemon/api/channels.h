@@ -25,10 +25,11 @@ struct CreditRequest : TypedRequest {
 // A channel has no queue: what it has sent counts against its window until the client credits it
 // (see ApiBacklog). So a slow reader takes no memory here, and cannot hold up the others. A turn
 // looks only at the channels for which something has happened.
-//
-// Memory: about 2.5 kB for a channel, and up to 1 kB for a pattern.
 class ApiChannels {
 public:
+    // What a channel takes, and a pattern at most.
+    static constexpr std::size_t kChannelBytes = 2560;
+    static constexpr std::size_t kPatternBytes = 1024;
     static constexpr std::size_t kCountMax = 16'384;
     static constexpr std::size_t kCountOfUserMax = 4 * kCountMax;  // on all its connections
     static constexpr std::size_t kPatternsMax = 4 * kCountMax;     // of all channels of a user
@@ -69,8 +70,10 @@ public:
 private:
     struct Open {
         Open(ApiChannels& all, std::uint64_t window)
-            : channel(all.hub_, all.caller_, all.reader_, window, &all.carrier_) {}
+            : channel(all.hub_, all.caller_, all.reader_, window, &all.carrier_),
+              charge(all.carrier_.memory(), kChannelBytes) {}
         ApiChannel channel;
+        MemoryCharge charge;
         std::size_t patterns = 0;
         std::size_t values = 0;  // that it watched at the last flush()
     };

@@ -1,6 +1,7 @@
 #include "daemon/api/control.h"
 
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,6 +21,7 @@
 #include "daemon/api/runs/runs_file.h"
 #include "daemon/api/state_transfer.h"
 #include "daemon/loop/loop.h"
+#include "daemon/loop/memory_limit.h"
 #include "daemon/loop/startup_error.h"
 
 namespace hearsay::host {
@@ -36,6 +38,20 @@ constexpr Duration kHandoverInterval = std::chrono::milliseconds(5);
 
 // Of a socket that does not block: nothing is wrong, there is only nothing to do.
 bool would_block(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
+
+ssize_t send_some(int fd, const ApiBacklog& backlog) {
+    // So many short messages fill a third of a socket's buffer. One thread uses these.
+    static std::array<std::string_view, 256> parts;
+    static std::array<iovec, parts.size()> vectors;
+    msghdr message{};
+    message.msg_iov = vectors.data();
+    message.msg_iovlen = backlog.pending(parts);
+    for (std::size_t i = 0; i < message.msg_iovlen; ++i)
+        vectors[i] = {const_cast<char*>(parts[i].data()), parts[i].size()};
+    if (message.msg_iovlen == 1)
+        return send(fd, parts[0].data(), parts[0].size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    return sendmsg(fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
 
 // One program at the local API: its socket, and the bytes between that and its conversation.
 struct Connection {
@@ -111,15 +127,14 @@ void Connection::write_some() {
     conversation.flush();
     ApiBacklog& backlog = conversation.output().backlog();
     while (!is_broken && !backlog.empty()) {
-        const std::string_view bytes = backlog.pending();
-        const ssize_t size =
-            send(fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        const ssize_t size = send_some(fd.get(), backlog);
         if (size < 0) {
             is_broken = !would_block(errno);
             break;
         }
         backlog.consume(static_cast<std::size_t>(size));
     }
+    conversation.trim();
     if (!is_broken) return;
     notice_end();
     conversation.discard_output();
@@ -210,7 +225,8 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                  [this](auto work) { return sealer.run(std::move(work)); },
                  SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_thread,
                  AnswerSpool::Disk{config.node.state_dir,
-                                   [this](auto work) { return spooler.run(std::move(work)); }}}),
+                                   [this](auto work) { return spooler.run(std::move(work)); }},
+                 usable_memory()}),
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, hub.feed(), config.node.state_dir, MessagingFile::kReaders, warn),
@@ -218,7 +234,11 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       leases_file(loop, hub.workers().leases(), config.node.state_dir, MessagingFile::kLeases,
                   warn),
       queues_file(loop, hub.queues(), config.node.state_dir, MessagingFile::kQueues, warn),
-      file_timer(loop, [this] { keep_file(); }),
+      file_timer(loop,
+                 [this] {
+                     keep_file();
+                     hub.watch_memory();
+                 }),
       rates_timer(loop,
                   [this] {
                       hub.sample_rates();

@@ -80,7 +80,25 @@ Conversation::Conversation(ApiHub& hub, Peer peer)
 
 void Conversation::receive(ByteView bytes) {
     reader_.feed(bytes);
+    input_charge_.set(std::max({input_charge_.size(), input_wanted(), reader_.capacity()}));
     advance();
+}
+
+// A buffer doubles as it grows.
+std::size_t Conversation::input_wanted() const { return 2 * reader_.awaited(); }
+
+// The memory for a payload is charged as a whole when it begins, so that connections cannot hold
+// each other up with halves. A small one is within what any connection may have read.
+bool Conversation::has_input_room() const {
+    return input_wanted() <= std::max(input_charge_.size(), ApiBacklog::kOwnBytesMax) ||
+           output_.memory().has_room(input_wanted(), MemoryNeed::prompt);
+}
+
+void Conversation::trim() {
+    output_.trim();
+    if (reader_.awaited() > 0) return;
+    reader_.trim(output_.memory().has_room(0, MemoryNeed::spare));
+    input_charge_.set(reader_.capacity());
 }
 
 void Conversation::receive_end() {
@@ -102,6 +120,7 @@ void Conversation::flush() {
     own_.program().spool().serve();
     follower().follow();
     output_.flush_batch();
+    output_.backlog().add_notices();  // without memory, even an empty backlog can lag
     if (current_ != nullptr && current_ != &own_ && current_->is_barred()) current_ = nullptr;
     channels_.flush();
 }
@@ -110,7 +129,7 @@ void Conversation::flush() {
 // held values of a program that has gone are given up first.
 void Conversation::discard_output() {
     ApiBacklog& backlog = output_.backlog();
-    while (!backlog.empty()) backlog.consume(backlog.pending().size());
+    while (!backlog.empty()) backlog.consume(backlog.size());
     if (!is_waiting_for_room() || std::exchange(has_let_go_, true)) return;
     const auto let_go = [this](ApiChannel& channel) {
         channel.stop_listening();

@@ -30,13 +30,17 @@ public:
     void resume();
     // Reads from the store, and puts all that has gathered into the backlog. Before each write.
     void flush();
+    // After the write: gives back the buffers that it can do without.
+    void trim();
     // In place of a write, once the other end reads no more.
     void discard_output();
     // The daemon stops: see Follower::end_named().
     void end_named();
 
     // Whether to read on from the socket.
-    bool wants_input() const { return !is_ended_ && !is_closing() && !is_blocked() && !is_busy(); }
+    bool wants_input() const {
+        return !is_ended_ && !is_closing() && !is_blocked() && !is_busy() && has_input_room();
+    }
     // For resume() to be called in the next turn.
     bool wants_turn() const {
         return is_out_of_turn_ || (has_stopped_ && !is_blocked()) || has_more_to_send();
@@ -68,6 +72,8 @@ private:
         return is_closing_ || own_.is_barred() || spool().has_lost_answers();
     }
     bool is_full() const;
+    std::size_t input_wanted() const;
+    bool has_input_room() const;
     bool is_blocked() const;
     // A payload is in hand.
     bool is_busy() const;
@@ -92,6 +98,7 @@ private:
     ApiReader reader_{api_operations()};
     ApiChannel own_{hub_, caller_, reader_};
     Output& output_ = own_.output();
+    MemoryCharge input_charge_{output_.memory()};
     ApiChannels channels_{hub_, caller_, reader_, output_};
     // Of the last request. Null: it was refused or its channel is gone, so its payloads are
     // skipped.

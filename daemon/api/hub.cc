@@ -18,6 +18,8 @@ bool changes_values(gossip::EventKind kind) {
 
 // Of patterns in the finding about a leaf's filter.
 constexpr std::size_t kUncoveredMax = 64;
+// With less, the largest message could not be published.
+constexpr std::uint64_t kProgramMemoryMin = std::uint64_t{8} << 20;
 
 }  // namespace
 
@@ -81,8 +83,10 @@ std::size_t ApiHub::channels_of(uid_t user) const {
 
 void ApiHub::handle_reload() {
     access_.renew();
+    memory_.set_limit(memory_for_programs());
     for (const Client& client : clients_) client.check_rights();
     workers().handle_reload();
+    groups().handle_reload();
     queues().handle_reload();
 }
 
@@ -92,8 +96,39 @@ void ApiHub::sample_rates() {
     programs_.keep_house();
 }
 
+// The other half is for tables, for messages on their way, and for what the heap wastes.
+std::uint64_t ApiHub::memory_for_programs() const {
+    if (config().memory != 0) return std::max(config().memory, kProgramMemoryMin);
+    const std::uint64_t usable = environment_.usable_memory;
+    return std::max((usable - std::min(usable, target_.config().limits.store)) / 2,
+                    kProgramMemoryMin);
+}
+
+void ApiHub::watch_memory() {
+    const auto largest = memory_.take_pressure();
+    if (!largest) return;
+    largest_user_ = *largest;
+    pressure_shown_until_ = now().monotonic + gossip::DeliverySnapshot::kLossShownFor;
+    for (const Client& client : clients_) client.subscriber->output().wake();
+}
+
+std::optional<Finding> ApiHub::memory_finding() {
+    watch_memory();
+    if (now().monotonic >= pressure_shown_until_) return std::nullopt;
+    const auto mib = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; };
+    const std::string user = access_.audit().name_of(largest_user_.user);
+    return Finding{"api_memory",
+                   Severity::notice,
+                   "programs were slowed or lost messages for lack of memory: those of the user " +
+                       user + " held " + mib(largest_user_.bytes) + " of the " +
+                       mib(memory_.limit()) + " that all share (api.memory)",
+                   {"hearsay clients   # which of them does not read"},
+                   true};
+}
+
 ApiContext ApiHub::context() {
-    ApiUse use{{0, 0, lagged_before_, missed_before_}};
+    ApiUse use{{0, 0, lagged_before_, missed_before_, memory_.used(), memory_.limit()}};
+    use.memory = memory_finding();
     if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
     use.groups = [this](bool only_own) { return groups().list(only_own); };
     use.queues = [this] { return queues().list(); };
@@ -155,7 +190,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
     have_rules_changed_ |=
         event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
     const bool is_sync = event.kind == gossip::EventKind::sync_changed;
-    if (is_sync || changes_values(event.kind)) values_.note_change();
+    if (is_sync || have_rules_changed_ || changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed ||
         event.kind == gossip::EventKind::member_recalled ||
         event.kind == gossip::EventKind::requests_missed)

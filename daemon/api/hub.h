@@ -37,6 +37,7 @@ public:
         std::function<std::string()> disk_problem = nullptr;
         QueueDisk* queue_disk = nullptr;
         AnswerSpool::Disk spool_disk = {};
+        std::uint64_t usable_memory = std::uint64_t{4} << 30;  // of the whole daemon
     };
 
     struct Client {
@@ -58,6 +59,8 @@ public:
     void handle_reload();
     // To be called every 10 seconds.
     void sample_rates();
+    // To be called every second. It wakes those that have waited for memory.
+    void watch_memory();
 
     // `check_rights` is called when the configuration or the ACLs of the network have changed.
     Place add(SubscriberConnection& subscriber, std::function<void()> check_rights);
@@ -71,6 +74,7 @@ public:
     NodeCommands& target() { return target_; }
     const config::Api& config() const { return target_.config().api; }
     LocalAccess& access() { return access_; }
+    MemoryBudget& memory() { return memory_; }
     Messaging& messaging() { return messaging_; }
     MessageLines& lines() { return lines_; }
     const AnswerSpool::Disk& spool_disk() const { return environment_.spool_disk; }
@@ -102,10 +106,15 @@ public:
 private:
     Now now() const { return environment_.now(); }
     void follow_drain();
+    std::uint64_t memory_for_programs() const;
+    std::optional<Finding> memory_finding();
 
     NodeCommands& target_;
     Environment environment_;
     LocalAccess access_;
+    MemoryBudget memory_{memory_for_programs()};
+    MemoryBudget::Share largest_user_;  // when memory was last refused
+    Instant pressure_shown_until_{};
     Components components_;
     Messaging messaging_{target_, environment_.now, environment_.queue_disk};
     MemberPings pings_{target_};

@@ -1,5 +1,7 @@
 #include "daemon/loop/memory_limit.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <fstream>
 
@@ -41,6 +43,18 @@ std::optional<std::uint64_t> memory_limit(const std::string& own_group, const st
         path->resize(path->rfind('/'));
     }
     return lowest;
+}
+
+// Under version 1 of control groups, a container sees its own limit in that file.
+std::uint64_t usable_memory() {
+    std::uint64_t usable = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
+                           static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+    if (std::uint64_t limit = 0;
+        std::ifstream("/sys/fs/cgroup/memory/memory.limit_in_bytes") >> limit)
+        usable = std::min(usable, limit);
+    // A process of 32 bits has 3 GiB of addresses.
+    if (sizeof(void*) == 4) usable = std::min(usable, std::uint64_t{2} << 30);
+    return std::min(usable, memory_limit().value_or(usable));
 }
 
 bool fit_into_memory(config::Config& config, std::uint64_t limit) {

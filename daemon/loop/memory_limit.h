@@ -13,6 +13,9 @@ namespace hearsay::host {
 std::optional<std::uint64_t> memory_limit(const std::string& own_group = "/proc/self/cgroup",
                                           const std::string& groups = "/sys/fs/cgroup");
 
+// That limit, or the machine's memory if it is less.
+std::uint64_t usable_memory();
+
 // Lowers the bounds that would not fit: a daemon that the kernel ends for its memory forgets all
 // that it keeps for others. Whether any was too high.
 bool fit_into_memory(config::Config& config, std::uint64_t limit);

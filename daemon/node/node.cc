@@ -211,6 +211,10 @@ bool Node::allows(const crypto::NodeId& host, std::string_view topic) const {
     return parts_->engine && parts_->engine->allows(host, topic);
 }
 
+bool Node::allows_former(const crypto::NodeId& host, std::string_view topic) const {
+    return parts_->engine && parts_->engine->allows_former(host, topic, Loop::both().wall);
+}
+
 void Node::set_readers(std::set<std::string> patterns) {
     Parts& p = *parts_;
     if (p.readers == patterns) return;

@@ -88,6 +88,7 @@ public:
     std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
                                                           bool verifies) const override;
     bool allows(const crypto::NodeId& host, std::string_view topic) const override;
+    bool allows_former(const crypto::NodeId& host, std::string_view topic) const override;
     void set_readers(std::set<std::string> patterns) override;
     bool look_back(std::span<const std::string> patterns,
                    const gossip::ReplayStart& start) override;

@@ -92,7 +92,7 @@ class Requests(Case):
         for answered, read in ((asked[:400], asked[:100]), (asked[400:], asked[100:])):
             for question in answered:
                 responder.call("reply", payload_of(question), question=question)
-                # Answers end as `error` once the disk is about 256 MiB behind (API.md), so wait for a slow one.
+                # Answers end as `error` once the disk is too far behind (API.md), so wait for a slow one.
                 eventually(lambda: spooled_mib(a) >= asked.index(question) - 200, "the disk to keep up")
             for question in read:
                 (answer, payload), (end, _) = asker.read(), asker.read()

@@ -8,6 +8,7 @@
 #include "base/insist.h"
 #include "daemon/api/conversation.h"
 #include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/api/pending.h"
 #include "wire/limits.h"
 
 using namespace hearsay;
@@ -99,7 +100,7 @@ void serve_channels(std::string_view input) {
             hub.messaging().end_turn();
             conversation.flush();
             INSIST(backlog.load() == backlog.size());
-            check_lines(backlog.pending());
+            check_lines(pending_text(backlog));
             backlog.consume(backlog.size());
             conversation.resume();
         }

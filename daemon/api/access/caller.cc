@@ -65,8 +65,7 @@ std::vector<std::string> Caller::warn_of_missed(ApiRight right,
                                                 const std::vector<std::string>& patterns) const {
     std::set<std::string> hidden;
     for (const std::string& pattern : patterns)
-        for (std::string& match : access_.rights().hidden_within(peer_, right, pattern))
-            hidden.insert(std::move(match));
+        for (std::string& match : hidden_within(right, pattern)) hidden.insert(std::move(match));
     std::vector<std::string> warnings;
     warnings.reserve(hidden.size());
     for (const std::string& match : hidden)
@@ -95,10 +94,15 @@ void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::str
     if (!to.empty()) record(entry.add("to", to));
 }
 
+bool Caller::reads_all_of(std::string_view pattern) const {
+    return (!is_restricted() || may(ApiRight::read, pattern)) &&
+           hidden_within(ApiRight::read, pattern).empty();
+}
+
 void Caller::hide_errors(std::vector<api::Queue>& queues) const {
-    const auto may_read = [&](const std::string& topic) { return may(ApiRight::read, topic); };
+    const auto may_read = [&](const std::string& pattern) { return reads_all_of(pattern); };
     for (api::Queue& queue : queues)
-        if (queue.counts && is_restricted() && !std::ranges::all_of(queue.topics, may_read))
+        if (queue.counts && !std::ranges::all_of(queue.topics, may_read))
             queue.counts->causes.clear();
 }
 

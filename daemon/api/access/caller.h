@@ -11,6 +11,7 @@
 #include "crypto/ids.h"
 #include "daemon/api/access/audit.h"
 #include "daemon/api/access/rights.h"
+#include "daemon/messaging/port/gate.h"
 
 namespace hearsay::host {
 
@@ -61,6 +62,16 @@ public:
         return !access_.rights().denial(peer_, right, topic);
     }
     bool is_restricted() const { return !may(ApiRight::crowd); }
+    LocalAccessVerdict access_to(ApiRight right, std::string_view topic, bool is_sealed) const {
+        return local_access([this](ApiRight one, std::string_view on) { return may(one, on); },
+                            right, topic, is_sealed);
+    }
+    // Patterns of the topics within this one that tables reserve for other users.
+    std::vector<std::string> hidden_within(ApiRight right, std::string_view pattern) const {
+        return access_.rights().hidden_within(peer_, right, pattern);
+    }
+    // Whether no allow list or table keeps any topic of the pattern from it.
+    bool reads_all_of(std::string_view pattern) const;
     // Workers' errors may quote their jobs, so they are removed where it may not read those.
     void hide_errors(std::vector<api::Queue>& queues) const;
     LocalAccess& access() const { return access_; }

@@ -43,6 +43,7 @@ std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
     for (Finding& finding : find_program_problems(context.use.troubled_programs(to.caller)))
         add(std::move(finding));
     if (has_draining_tag(context.target.tags())) add(draining_finding());
+    if (context.use.memory) findings.push_back(*context.use.memory);
     return findings;
 }
 

@@ -172,8 +172,8 @@ std::optional<Bytes> payload_for(const ApiCall& to, const gossip::ListedKept& ke
     const gossip::KeptMessage& message = *kept.message;
     const bool is_sealed = message.letter.is_sealed;
     if (kept.is_held_back || !(kept.is_for_here || message.publisher == self) ||
-        !to.caller.may(ApiRight::read, message.topic) ||
-        (is_sealed && !to.caller.may(ApiRight::read_sealed, message.topic)))
+        to.caller.access_to(ApiRight::read, message.topic, is_sealed) !=
+            LocalAccessVerdict::allowed)
         return std::nullopt;
     if (is_sealed) return to.context.target.open_kept(message);
     return Bytes(message.payload.begin(), message.payload.end());

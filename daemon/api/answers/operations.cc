@@ -1,6 +1,7 @@
 #include "daemon/api/answers/operations.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "api/topics.h"
 #include "config/commit.h"
@@ -16,6 +17,14 @@
 
 namespace hearsay::host {
 namespace {
+
+// The folder with the queue databases of this host's network; empty: there is none.
+std::string folder_of_jobs(const NodeCommands& node) {
+    const NodeStatus status = node.status();
+    const std::string folder = node.config().node.state_dir + "/jobs/" + status.network_id;
+    std::error_code error;
+    return status.network && !std::filesystem::is_empty(folder, error) && !error ? folder : "";
+}
 
 NodeFacts facts_of(const ApiContext& context) {
     NodeFacts facts = context.target.facts();
@@ -210,10 +219,13 @@ void answer_open(const ApiCall& to, const NewNetworkRequest& request) {
 void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 
 void answer_leave(const ApiCall& to) {
+    const std::string jobs = folder_of_jobs(to.context.target);
     const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
-    const auto refusal = to.context.target.leave_network();
-    to.done(refusal);
-    if (!refusal && !warning.empty()) add_warning(to.out, warning);
+    if (const auto refusal = to.context.target.leave_network()) return to.done(refusal);
+    to.ok([&](JsonWriter& json) {
+        if (!jobs.empty()) json.key("jobs").text(jobs);
+        if (!warning.empty()) write_warnings(json, {warning});
+    });
 }
 
 void answer_join(const ApiCall& to, const JoinRequest& request) {
@@ -228,12 +240,14 @@ void answer_replace(const ApiCall& to, const JoinRequest& request) {
     const auto seeds = seeds_of(to, request);
     if (!seeds) return;
     const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
+    const std::string jobs = folder_of_jobs(to.context.target);
     const auto next = to.context.target.replace_network(request.token, *seeds);
     if (!next) return to.refuse(error_of(next.error()));
     if (!next->empty()) to.audit.add("network", *next);
     to.ok([&](JsonWriter& json) {
         write_network(json, to.context.target.status());
         if (!next->empty()) json.key("next").text(*next);
+        if (!next->empty() && !jobs.empty()) json.key("jobs").text(jobs);
         if (!next->empty() && !warning.empty()) write_warnings(json, {warning});
     });
 }

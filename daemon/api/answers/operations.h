@@ -19,6 +19,7 @@ namespace hearsay::host {
 struct ApiUse {
     api::LocalUse counts;
     std::optional<Finding> crowd{};        // who takes all connections, if somebody does
+    std::optional<Finding> memory{};       // likewise, of the memory for programs
     std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
     std::string disk_problem{};
     // All queue groups, or those of this host. That takes time in the number of their jobs.

@@ -7,18 +7,22 @@
 namespace hearsay::host {
 namespace {
 
-// Memory of a queue that was long is given back when it is empty; that for the largest message
-// stays.
-constexpr std::size_t kCapacityKept = std::size_t{2} << 20;
-// Written bytes are cut off in one go, when they are many.
-constexpr std::size_t kCutAt = std::size_t{256} << 10;
+// A reader with no more than this waiting counts as one that keeps up.
+constexpr std::size_t kPromptBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kSharedEntrySize = 48;
 
 }  // namespace
 
 bool ApiBacklog::has_room(std::size_t planned, std::size_t added) const {
     if (is_lagging()) return false;
-    if (carrier_ != nullptr) return is_window_open(planned) && carrier_->fits(0, added);
-    return fits(planned, added);
+    if (carrier_ == nullptr) return fits(planned, added) && has_memory(planned, added);
+    return is_window_open(planned) && carrier_->fits(0, added) && has_memory(0, added);
+}
+
+bool ApiBacklog::has_memory(std::size_t planned, std::size_t added) const {
+    const bool keeps_up =
+        (carrier_ == nullptr ? load() : carrier_->load()) + planned <= kPromptBytesMax;
+    return memory().has_room(added, keeps_up ? MemoryNeed::prompt : MemoryNeed::backlog);
 }
 
 // An empty queue takes anything: a large message must not be larger than every queue.
@@ -33,10 +37,22 @@ bool ApiBacklog::is_half_free() const {
 
 bool ApiBacklog::add_message(std::string_view line, ByteView payload) {
     if (!admit_message(0, line.size() + payload.size())) return false;
-    bytes_ += line;
-    bytes_ += text_of(payload);
+    add_reply(line, payload);
     return true;
 }
+
+void ApiBacklog::add_reply(std::string_view line, ByteView payload) {
+    const std::size_t added = line.size() + payload.size();
+    if (added == 0) return;
+    if (shared_.empty() && own_.size() + added <= kOwnBytesMax)
+        own_.append(line).append(text_of(payload));
+    else
+        shared_.push_back(share_text(line, text_of(payload), memory()));
+    size_ += added;
+    recount();
+}
+
+void ApiBacklog::recount() { charge_.set(own_.capacity() + kSharedEntrySize * shared_.size()); }
 
 bool ApiBacklog::admit_message(std::size_t planned, std::size_t added) {
     if (has_room(planned, added)) return true;
@@ -47,7 +63,7 @@ bool ApiBacklog::admit_message(std::size_t planned, std::size_t added) {
 
 bool ApiBacklog::add_event(std::string_view line) {
     if (has_room(0, line.size())) {
-        bytes_ += line;
+        add_reply(line);
         return true;
     }
     ++missed_events_;
@@ -63,22 +79,33 @@ void ApiBacklog::add_loss(std::uint64_t messages) {
 }
 
 void ApiBacklog::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
-    JsonWriter json(bytes_);
+    std::string line;
+    JsonWriter json(line);
     json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(reason));
     json.key("messages").number(messages).end_object();
-    bytes_ += '\n';
+    add_reply(line += '\n');
+}
+
+std::size_t ApiBacklog::pending(std::span<std::string_view> parts) const {
+    std::size_t count = 0;
+    if (!own_.empty()) parts[count++] = own_;
+    for (auto text = shared_.begin(); text != shared_.end() && count < parts.size(); ++text)
+        parts[count++] = *(*text)->bytes;
+    if (count > 0) parts[0].remove_prefix(written_);
+    return count;
 }
 
 void ApiBacklog::consume(std::size_t count) {
+    size_ -= count;
     written_ += count;
-    if (empty()) {
-        bytes_.clear();
-        written_ = 0;
-        if (bytes_.capacity() > kCapacityKept) bytes_.shrink_to_fit();
-    } else if (written_ > kCutAt && written_ > bytes_.size() / 2) {
-        bytes_.erase(0, written_);
-        written_ = 0;
+    if (written_ >= own_.size()) {
+        written_ -= own_.size();
+        own_.clear();
+        if (!memory().has_room(0, MemoryNeed::spare)) own_.shrink_to_fit();
+        for (; !shared_.empty() && written_ >= shared_.front()->bytes->size(); shared_.pop_front())
+            written_ -= shared_.front()->bytes->size();
     }
+    recount();
     add_notices();
 }
 
@@ -87,24 +114,30 @@ void ApiBacklog::reserve(std::size_t gathered) {
     carrier_->reserved_ += gathered;
 }
 
-std::string ApiBacklog::take() {
-    add_notices();
+void ApiBacklog::pass_on() {
     reserve(0);
-    uncredited_ += bytes_.size();
-    return std::exchange(bytes_, {});  // thousands of idle channels must keep no buffers
+    uncredited_ += size_;
+    carrier_->add_reply(own_);
+    carrier_->size_ += std::exchange(size_, 0) - own_.size();
+    carrier_->shared_.splice(carrier_->shared_.end(), shared_);
+    carrier_->recount();
+    std::string().swap(own_);  // thousands of idle channels must keep no buffers
+    recount();
 }
 
 void ApiBacklog::add_notices() {
-    if (is_lagging() && is_half_free()) end_lag();
+    // Without memory the next message would be missed too, and each would leave a notice.
+    if (is_lagging() && is_half_free() && (is_idle() || has_memory(0, kOwnBytesMax))) end_lag();
     if (unreported_loss_) add_loss(0);
 }
 
 void ApiBacklog::end_lag() {
-    JsonWriter json(bytes_);
+    std::string line;
+    JsonWriter json(line);
     json.begin_object().key("event").text("lagged");
     json.key("messages").number(missed_messages_).key("events").number(missed_events_);
     json.end_object();
-    bytes_ += '\n';
+    add_reply(line += '\n');
     missed_messages_ = 0;
     missed_events_ = 0;
 }

@@ -172,17 +172,16 @@ void ApiBatch::add(const gossip::Delivery& delivery, const ApiMessage& message) 
     add_to_run(delivery);
 }
 
-void ApiBatch::write_alone(const ApiMessage& message, std::string& out) {
+void ApiBatch::write_alone(const ApiMessage& message, const Write& write) {
     begin_entry(message);
     sizes_.push_back(message.payload.size());
     run_size_ = 1;
-    flush(out);
-    out += text_of(message.payload);
+    flush([&](std::string_view line, ByteView) { write(line, message.payload); });
 }
 
 void ApiBatch::begin_entry(const ApiMessage& message) {
     end_entry();
-    entries_ += entries_.empty() ? "{" : ",{";
+    entries_ += entries_.empty() ? R"({"event":"messages","messages":[{)" : ",{";
     entries_ += message.entry();
 }
 
@@ -193,20 +192,17 @@ void ApiBatch::end_entry() {
     run_size_ = 0;
 }
 
-void ApiBatch::flush(std::string& out) {
+void ApiBatch::flush(const Write& write) {
     end_entry();
-    out += R"({"event":"messages","messages":[)";
-    out += entries_;
-    out += R"(],"sizes":[)";
+    entries_ += R"(],"sizes":[)";
     std::array<char, kCountMax * kSizeBytes> list;
     char* end = list.data();
     for (const std::size_t size : sizes_) {
         if (end != list.data()) *end++ = ',';
         end = std::to_chars(end, end + kSizeBytes - 1, size).ptr;
     }
-    out.append(list.data(), end);
-    out += "]}\n";
-    out += payloads_;
+    entries_.append(list.data(), end).append("]}\n");
+    write(entries_, bytes_of(payloads_));
     entries_.clear();
     sizes_.clear();
     payloads_.clear();

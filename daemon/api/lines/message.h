@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -76,12 +77,16 @@ public:
     std::size_t bytes() const {
         return entries_.size() + payloads_.size() + kSizeBytes * sizes_.size();
     }
-    // Appends the line and the payloads, and starts anew.
-    void flush(std::string& out);
-    // A batch of its own, appended at once: a payload of this size is not copied twice.
+    std::size_t capacity() const {
+        return entries_.capacity() + payloads_.capacity() + sizeof(std::size_t) * sizes_.capacity();
+    }
+    using Write = std::function<void(std::string_view line, ByteView payloads)>;
+    // Writes the line and the payloads, and starts anew.
+    void flush(const Write& write);
+    // A batch of its own, written at once: a payload of this size is not copied twice.
     // Precondition: empty().
     static constexpr std::size_t kAloneMin = std::size_t{64} << 10;
-    void write_alone(const ApiMessage& message, std::string& out);
+    void write_alone(const ApiMessage& message, const Write& write);
 
 private:
     static constexpr std::size_t kBytesMax = std::size_t{256} << 10;
@@ -96,7 +101,7 @@ private:
     void begin_entry(const ApiMessage& message);
     void end_entry();
 
-    std::string entries_;  // separated by commas; the last one without its end
+    std::string entries_;       // the line so far; its last entry lacks its end
     std::size_t run_size_ = 0;  // messages of the last one
     Last last_;
     std::vector<std::size_t> sizes_;

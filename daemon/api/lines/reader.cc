@@ -44,15 +44,23 @@ std::optional<int> depth_change(std::string_view line) {
 
 void ApiReader::feed(ByteView bytes) {
     if (state_ == State::dead) return;
-    if (begin_ > 0 && begin_ + held_ == buffer_.size() && held_ == 0) {
-        buffer_.clear();
-        begin_ = 0;
-        if (buffer_.capacity() > kBufferKept) buffer_ = Bytes();
-    } else if (begin_ > buffer_.size() / 2) {
+    if (begin_ > buffer_.size() / 2) {
         buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(begin_));
         begin_ = 0;
     }
     buffer_.insert(buffer_.end(), bytes.begin(), bytes.end());
+}
+
+void ApiReader::trim(bool keeps_usual) {
+    if (buffered() > 0 || (keeps_usual && buffer_.capacity() <= kBufferKept)) return;
+    buffer_ = Bytes();
+    begin_ = 0;
+}
+
+std::size_t ApiReader::awaited() const {
+    if (state_ != State::payloads || next_index_ == request_.sizes.size()) return 0;
+    const std::uint64_t size = request_.sizes[next_index_];
+    return size > wire::kPayloadSizeMax ? 0 : static_cast<std::size_t>(size);
 }
 
 ByteView ApiReader::payload() const { return ByteView(buffer_).subspan(begin_, held_); }

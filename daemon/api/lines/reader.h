@@ -44,6 +44,11 @@ public:
 
     // Bytes fed and not used up, the current step's payload included.
     std::size_t buffered() const { return buffer_.size() - begin_; }
+    std::size_t capacity() const { return buffer_.capacity(); }
+    // The size of the payload that next() waits for; zero: it waits for none.
+    std::size_t awaited() const;
+    // Gives back a buffer that is empty. One of the usual size stays if `keeps_usual`.
+    void trim(bool keeps_usual);
 
 private:
     enum class State { line, rest_of_line, payloads, dead };

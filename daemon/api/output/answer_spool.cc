@@ -16,7 +16,7 @@ namespace {
 
 // A block takes no further answer once it has this size.
 constexpr std::size_t kSpoolBlockSize = std::size_t{1} << 20;
-// A program that is less behind never depends on the disk.
+// A program that is less behind depends on the disk only if memory is short.
 constexpr std::size_t kSpoolWritesFrom = std::size_t{64} << 20;
 // For durable queues and state files, well above what they insist on.
 constexpr std::uint64_t kSpoolLeavesFree = std::uint64_t{256} << 20;
@@ -65,36 +65,49 @@ private:
     std::uint64_t end_ = 0;
 };
 
-bool AnswerSpool::add(std::string_view line, ByteView payload, std::size_t memory_max) {
-    const std::size_t size = line.size() + payload.size();
-    if (waiting_bytes_ + size > memory_max) return false;
-    if (waiting_.empty() || waiting_.back()->size() >= kSpoolBlockSize)
+bool AnswerSpool::add(std::string_view line, ByteView payload, bool is_notice) {
+    if (!is_notice && !output_.memory().has_room(line.size() + payload.size(), MemoryNeed::backlog))
+        return false;
+    if (waiting_.empty() || waiting_.back()->size() >= kSpoolBlockSize) {
         waiting_.push_back(std::make_shared<std::string>());
-    waiting_.back()->append(line).append(text_of(payload));
-    waiting_bytes_ += size;
+        charge_.set(charge_.size() + waiting_.back()->capacity());
+    }
+    std::string& block = *waiting_.back();
+    const std::size_t others = charge_.size() - block.capacity();
+    block.append(line).append(text_of(payload));
+    if (block.size() >= kSpoolBlockSize) block.shrink_to_fit();
+    charge_.set(others + block.capacity());
     output_.wake();
     return true;
 }
 
+void AnswerSpool::take_first() {
+    charge_.set(charge_.size() - waiting_.front()->capacity());
+    waiting_.pop_front();
+}
+
 // Messages fill a backlog only up to its limit, so they cannot keep answers out.
 bool AnswerSpool::can_deliver() const {
-    if (has_lost_answers_ || output_.backlog().load() > output_.backlog().limit()) return false;
+    const std::size_t load = output_.backlog().load();
+    if (has_lost_answers_ || load > output_.backlog().limit() ||
+        (load > 0 && !output_.memory().has_room(kSpoolBlockSize, MemoryNeed::spare)))
+        return false;
     return stored_.empty() ? !waiting_.empty() && !is_writing_ : !is_reading_;
 }
 
 void AnswerSpool::serve() {
     while (can_deliver() && stored_.empty()) {
         output_.backlog().add_reply(*waiting_.front());
-        waiting_bytes_ -= waiting_.front()->size();
-        waiting_.pop_front();
+        take_first();
     }
     if (can_deliver()) read_block();
-    if (waiting_bytes_ > kSpoolWritesFrom && disk_.run_aside && !is_writing_ && !has_write_failed_)
-        write_block();
+    const bool is_due = charge_.size() > kSpoolWritesFrom ||
+                        (waiting_.size() > 1 && !output_.memory().has_room(0, MemoryNeed::spare));
+    if (is_due && disk_.run_aside && !is_writing_ && !has_write_failed_) write_block();
     if (empty()) close_file();
 }
 
-// The block is full, as many follow it, so add() leaves it alone meanwhile.
+// The block is full, as another follows it, so add() leaves it alone meanwhile.
 void AnswerSpool::write_block() {
     if (!file_) file_ = std::make_shared<File>(disk_.folder);
     const auto finish = [this, alive = output_.lifetime()](bool is_written) {
@@ -103,8 +116,7 @@ void AnswerSpool::write_block() {
         has_write_failed_ = !is_written;
         if (is_written) {
             stored_.push_back(waiting_.front()->size());
-            waiting_bytes_ -= stored_.back();
-            waiting_.pop_front();
+            take_first();
         }
         output_.wake();
     };

@@ -25,13 +25,14 @@ public:
     };
 
     // Both outlive it.
-    AnswerSpool(Output& output, const Disk& disk) : output_(output), disk_(disk) {}
+    AnswerSpool(Output& output, const Disk& disk)
+        : output_(output), disk_(disk), charge_(output.memory()) {}
     ~AnswerSpool() { close_file(); }
     AnswerSpool(const AnswerSpool&) = delete;
     AnswerSpool& operator=(const AnswerSpool&) = delete;
 
-    // False: more than `memory_max` bytes would wait in memory.
-    bool add(std::string_view line, ByteView payload, std::size_t memory_max);
+    // False: its user has no memory for it. A notice enters all the same.
+    bool add(std::string_view line, ByteView payload, bool is_notice);
     // Moves answers to the backlog as far as that has room, and others to the file.
     void serve();
     // Whether serve() has anything for the backlog.
@@ -43,6 +44,7 @@ public:
 private:
     class File;
 
+    void take_first();
     void write_block();
     void read_block();
     void close_file();
@@ -53,7 +55,7 @@ private:
     // A block holds whole answers, so other lines may enter the backlog between any two.
     std::list<std::size_t> stored_;                    // the sizes of those in the file
     std::list<std::shared_ptr<std::string>> waiting_;  // the later ones
-    std::size_t waiting_bytes_ = 0;
+    MemoryCharge charge_;                              // for their capacity
     bool is_writing_ = false;  // the first of waiting_
     bool is_reading_ = false;  // the first of stored_
     bool has_write_failed_ = false;

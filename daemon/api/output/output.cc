@@ -26,10 +26,19 @@ void Output::wake() {
 
 // One message may be for thousands of channels, so together they get more than `queued_max`.
 bool Output::has_room(std::size_t queued_max) const {
+    if (!backlog_.has_memory(batch_.bytes(), 0)) return false;
     if (carrier_ == nullptr)
         return queued() < std::min<std::uint64_t>(queued_max, backlog_.limit() / 2);
     const ApiBacklog& shared = carrier_->backlog_;
     return backlog_.is_window_open(batch_.bytes()) && shared.load() < shared.limit() / 2;
+}
+
+// Without memory, a program has to read its replies before more of its requests are served.
+bool Output::is_full(std::size_t more_room) const {
+    const std::size_t load = backlog_.load();
+    const MemoryNeed need = more_room == 0 ? MemoryNeed::backlog : MemoryNeed::prompt;
+    return pending_ >= kPendingMax || load >= kUnreadMax + more_room ||
+           (load >= ApiBacklog::kOwnBytesMax && !memory().has_room(0, need));
 }
 
 void Output::reply(const std::string& line) {
@@ -87,12 +96,16 @@ bool Output::hand(std::string_view line, ByteView payload, std::size_t more_room
     const ApiBacklog& shared = carrier_ == nullptr ? backlog_ : carrier_->backlog_;
     if (shared.load() + size >
             std::max<std::uint64_t>(shared.limit(), 2 * kUnreadMax) + more_room ||
-        (carrier_ != nullptr && more_room == 0 && !backlog_.is_window_open(batch_.bytes())))
+        (carrier_ != nullptr && more_room == 0 && !backlog_.is_window_open(batch_.bytes())) ||
+        !backlog_.has_memory(0, size))
         return false;
-    backlog_.add_reply(line);
-    backlog_.add_reply(text_of(payload));
-    wake();
+    notify(line, payload);
     return true;
+}
+
+void Output::notify(std::string_view line, ByteView payload) {
+    backlog_.add_reply(line, payload);
+    wake();
 }
 
 void Output::add_event(std::string_view line) {
@@ -119,13 +132,15 @@ void Output::add_message(const gossip::Delivery& delivery, const ApiMessage* mes
     if (message == nullptr) {
         batch_.add_to_run(delivery);
     } else if (!wants_batches_) {
-        backlog_.admitted().append(message->line).append(text_of(message->payload));
+        backlog_.add_reply(message->line, message->payload);
     } else if (message->payload.size() < ApiBatch::kAloneMin) {
         batch_.add(delivery, *message);
     } else {
         flush_batch();
-        batch_.write_alone(*message, backlog_.admitted());
+        batch_.write_alone(*message,
+                           [this](auto line, auto bytes) { backlog_.add_reply(line, bytes); });
     }
+    batch_charge_.set(batch_.capacity());
     if (batch_.is_full()) flush_batch();
 }
 
@@ -138,6 +153,7 @@ std::size_t Output::room_in_run(gossip::DeliveryRun rest) const {
 
 void Output::add_to_run(gossip::DeliveryRun rest) {
     batch_.add_to_run(rest);
+    batch_charge_.set(batch_.capacity());
     if (batch_.is_full()) flush_batch();
 }
 
@@ -159,12 +175,17 @@ void Output::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
 }
 
 void Output::flush_batch() {
-    if (!batch_.empty()) batch_.flush(backlog_.admitted());
+    if (!batch_.empty())
+        batch_.flush([this](auto line, auto bytes) { backlog_.add_reply(line, bytes); });
 }
 
-std::string Output::take_gathered() {
-    if (!batch_.empty()) std::exchange(batch_, {}).flush(backlog_.admitted());
-    return backlog_.take();
+// Thousands of idle channels must keep no buffers, nor readers that are far behind.
+void Output::trim() {
+    const bool is_worth_keeping =
+        !is_channel() && backlog_.size() < kUnreadMax && memory().has_room(0, MemoryNeed::spare);
+    if (is_worth_keeping || !batch_.empty()) return;
+    std::exchange(batch_, {});  // assigning an empty string would keep its buffer
+    batch_charge_.set(0);
 }
 
 }  // namespace hearsay::host

@@ -25,10 +25,12 @@ public:
     using Later = std::function<void(const std::string& line)>;
 
     // With a `carrier`, the output of its connection, it is a channel's and `limit` is its window.
-    Output(const Caller& caller, std::uint64_t limit, Output* carrier = nullptr)
+    Output(const Caller& caller, MemoryAccount memory, std::uint64_t limit,
+           Output* carrier = nullptr)
         : caller_(caller),
           carrier_(carrier),
-          backlog_(limit, carrier == nullptr ? nullptr : &carrier->backlog_) {}
+          backlog_(limit, memory, carrier == nullptr ? nullptr : &carrier->backlog_),
+          batch_charge_(memory) {}
     ~Output();
     Output(const Output&) = delete;
     Output& operator=(const Output&) = delete;
@@ -39,6 +41,7 @@ public:
 
     const Caller& caller() const { return caller_; }
     bool is_channel() const { return carrier_ != nullptr; }
+    const MemoryAccount& memory() const { return backlog_.memory(); }
     ApiBacklog& backlog() { return backlog_; }
     const ApiBacklog& backlog() const { return backlog_; }
     // With the open batch.
@@ -46,9 +49,7 @@ public:
     // For more from the store, of which a connection holds at most `queued_max` bytes.
     bool has_room(std::size_t queued_max) const;
     // Of a connection, with its channels, if it may hold `more_room` bytes beyond kUnreadMax.
-    bool is_full(std::size_t more_room) const {
-        return pending_ >= kPendingMax || backlog_.load() >= kUnreadMax + more_room;
-    }
+    bool is_full(std::size_t more_room) const;
     // Work that may finish after the connection has gone checks this.
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 
@@ -68,6 +69,8 @@ public:
     // A question, an answer or a value. False: whoever reads there is too slow, and has no room.
     // What cannot be tried again has `more_room`, and does not wait for the window of a channel.
     bool hand(std::string_view line, ByteView payload, std::size_t more_room = 0);
+    // A short line that ends something which is open. It always enters, as those are bounded.
+    void notify(std::string_view line, ByteView payload = {});
     void add_event(std::string_view line);
 
     // `runs`: messages of one signed batch share one entry.
@@ -88,14 +91,15 @@ public:
     void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
     // Puts what a batch has collected into the backlog.
     void flush_batch();
-    // Of a channel: all that it has to send.
-    std::string take_gathered();
+    // Frees the buffers of the batch, unless they will soon be needed and there is memory to spare.
+    void trim();
 
 private:
     const Caller& caller_;
     Output* carrier_;
     ApiBacklog backlog_;
     ApiBatch batch_;
+    MemoryCharge batch_charge_;
     std::optional<std::string> diverted_;
     std::string warning_;
     std::size_t pending_ = 0;

@@ -5,9 +5,6 @@
 namespace hearsay::host {
 namespace {
 
-// A worker that is slow to read must still get each `job_cancelled`: 8,192 lines of 512 bytes.
-constexpr std::size_t kCancellationsRoom = std::size_t{4} << 20;
-
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
 bool is_job_time(std::optional<Duration> time) {
@@ -81,7 +78,7 @@ WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const
         begin_job_event(json, "job_cancelled", group, job, now_().wall);
         json.key("id").text(message_id_text(job)).key("text").text("").end_object();
         client.output().flush_batch();  // the job itself comes first
-        client.output().hand(line += '\n', {}, kCancellationsRoom);
+        client.output().notify(line += '\n');
     };
     return wanted;
 }

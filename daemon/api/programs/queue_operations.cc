@@ -138,6 +138,7 @@ void QueueOperations::create(const CreateQueueRequest& request, Output& output) 
         return output.reply_error(request, {"bad_request", "a queue has at most 5 holders"});
     QueueOrder order = order_from(request.settings);
     order.since = request.since;
+    order.is_privileged = output.caller().is_service("");
     if (request.holders) {
         const KnownHosts known(node_);
         std::vector<std::string> warnings;
@@ -287,8 +288,9 @@ void QueueOperations::add_payload(api::QueueJob& listed, const JobId& id, Bytes 
     const auto opened = node_.open_batch(std::move(batch), true);
     if (opened == nullptr || !opened->is_readable || id.index >= opened->messages.size()) return;
     const gossip::Delivery& message = opened->messages[id.index];
-    if (message.id != id || !caller.may(ApiRight::read, message.topic) ||
-        (opened->letter.is_sealed && !caller.may(ApiRight::read_sealed, message.topic)))
+    if (message.id != id ||
+        caller.access_to(ApiRight::read, message.topic, opened->letter.is_sealed) !=
+            LocalAccessVerdict::allowed)
         return;
     listed.payload_base64.emplace(crypto::base64(message.payload));
     listed.headers = gossip::decode_headers(message.headers());

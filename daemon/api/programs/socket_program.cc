@@ -8,12 +8,9 @@ namespace hearsay::host {
 namespace {
 
 // A program has asked for its answers, so they have room beyond the limit of its backlog. What does
-// not fit there goes to the spool, unless the account has an allow list. Without a disk that still
-// holds one answer for each of the 256 connections that a program of 0.3.0 could use. Short lines
-// get more, as they are what tells it that an answer found no room.
+// not fit there goes to the spool, unless the account has an allow list. Short ones always have
+// room, as they are what tells it that an answer found none.
 constexpr std::size_t kAnswerRoom = std::size_t{32} << 20;
-constexpr std::size_t kSpoolRoom = std::size_t{224} << 20;
-constexpr std::size_t kNoticeRoom = kSpoolRoom + (std::size_t{16} << 20);
 constexpr std::size_t kNoticeSizeMax = 128;
 // Enough for a usual event of a request, which would otherwise grow in five steps.
 constexpr std::size_t kLineSize = 384;
@@ -114,11 +111,15 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
 
 bool SocketProgram::hand_outcome(std::string_view line, ByteView payload) {
     const bool is_notice = payload.size() <= kNoticeSizeMax;
-    if (spool_.empty()) {
-        if (output_.hand(line, payload, kAnswerRoom)) return true;
-        if (!may(ApiRight::crowd, "")) return is_notice && output_.hand(line, payload, kNoticeRoom);
-    }
-    return spool_.add(line, payload, is_notice ? kNoticeRoom : kSpoolRoom);
+    const std::size_t size = line.size() + payload.size();
+    // When memory is short, answers go to the disk before they fill the backlog.
+    const bool may_spool = !spool_.empty() || may(ApiRight::crowd, "");
+    const bool prefers_spool = may_spool && output_.backlog().load() > Output::kUnreadMax &&
+                               !memory().has_room(size, MemoryNeed::spare);
+    if (spool_.empty() && !prefers_spool && output_.hand(line, payload, kAnswerRoom)) return true;
+    if (may_spool) return spool_.add(line, payload, is_notice);
+    if (is_notice) output_.notify(line, payload);
+    return is_notice;
 }
 
 void SocketProgram::cancel_question(const gossip::MessageId& id) {
@@ -126,7 +127,7 @@ void SocketProgram::cancel_question(const gossip::MessageId& id) {
     JsonWriter json(line);
     json.begin_object().key("event").text("cancelled");
     json.key("question").text(message_id_text(id)).end_object();
-    output_.hand(line += '\n', {}, kNoticeRoom);
+    output_.notify(line += '\n');
 }
 
 void SocketProgram::note_work(const WorkEnd& end) {

@@ -17,6 +17,9 @@ constexpr Duration kHeldAfter = 50ms;
 // Enough for the reply to one message, which would otherwise grow in three steps.
 constexpr std::size_t kReplySize = 128;
 
+// A connection with fewer open questions gets memory for another as one that keeps up.
+constexpr std::size_t kFewOpenQuestions = 64;
+
 constexpr Duration kTimeoutDefault = 10s;
 constexpr Duration kTimeoutMin = 100ms;
 constexpr Duration kTimeoutMax = 1h;
@@ -447,6 +450,9 @@ std::optional<ApiError> Publisher::begin_question(const AskRequest& request) {
         return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
     if (questions_.count_of(client_) >= Questions::kOpenMax)
         return ApiError{"busy", "this connection already has 16384 open requests"};
+    const bool has_few = questions_.count_of(client_) < kFewOpenQuestions;
+    if (!client_.memory().has_room(0, has_few ? MemoryNeed::prompt : MemoryNeed::backlog))
+        return ApiError{"busy", kNoMemoryForUser};
     if (!publish_->recipients.empty() || names_each_host(letter))
         for (const MeantHost& host : publish_->meant) publish_->named.push_back(host.id);
     letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);

@@ -4,6 +4,7 @@
 
 #include "api/json/writer.h"
 #include "api/names.h"
+#include "config/text/acl.h"
 #include "daemon/api/lines/sync.h"
 
 namespace hearsay::host {
@@ -15,8 +16,13 @@ std::vector<const gossip::Value*> find_values(const NodePort& target, const Topi
         const bool is_internal =
             value->key == api::kRespondersKey || api::is_dispatch_topic(value->key);
         if (is_internal && !wanted.names(value->key)) return true;
+        // The counts of a queue have its workers' errors.
+        const bool has_errors =
+            value->key.starts_with(api::kQueuePrefix) && value->key.ends_with(api::kStateSuffix);
         return (!wanted.empty() && !wanted.match(value->key)) ||
-               !caller.may(ApiRight::get, value->key);
+               !caller.may(ApiRight::get, value->key) ||
+               (has_errors && !caller.reads_all_of("*")) ||
+               !target.allows(value->host, config::acl_topic_of_key(value->key));
     });
     std::ranges::stable_sort(values, [](const gossip::Value* a, const gossip::Value* b) {
         return std::tie(a->key, b->since_ms) < std::tie(b->key, a->since_ms);

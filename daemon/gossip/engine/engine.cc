@@ -377,6 +377,10 @@ bool Engine::allows(const crypto::NodeId& host, std::string_view topic) const {
     return !parts_->keeping.refusal(host, topic);
 }
 
+bool Engine::allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) const {
+    return parts_->keeping.allows_former(host, topic, now);
+}
+
 bool Engine::has_left() const { return parts_->departure.has_left(); }
 std::map<std::string, std::size_t> Engine::unsent() const { return parts_->departure.unsent(); }
 bool Engine::is_clock_skewed() const {

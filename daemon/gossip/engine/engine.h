@@ -189,6 +189,7 @@ public:
                                                   const crypto::Verifier* verifier) const;
     // Whether bans and ACLs let that host publish on that topic now.
     bool allows(const crypto::NodeId& host, std::string_view topic) const;
+    bool allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) const;
 
     std::optional<Instant> next_deadline() const;
     Snapshot snapshot(Now now) const;

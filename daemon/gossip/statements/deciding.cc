@@ -61,6 +61,9 @@ void Deciding::end_invitations(std::vector<Decision>& decisions) const {
         if (known.says.is_out) return;
         Decision end = about(About::invitation, known.says.subject);
         end.is_out = true;
+        // The flag says that `roles` are those of its hosts that nobody has listed.
+        end.is_passing = true;
+        if (known.says.is_passing) end.roles = known.says.roles;
         end.decided_ms = std::max(now_ms_, known.says.decided_ms);
         decisions.push_back(std::move(end));
     });

@@ -130,6 +130,25 @@ std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::st
     return std::nullopt;
 }
 
+// Its admission has gone with its invitation, so nothing says which invitation that was.
+bool Keeping::allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) {
+    // A release before 0.5.0 does not say in an end which roles the invitation gave. That is not
+    // held against a job for its longest delay, and as long again for a backlog.
+    constexpr std::uint64_t kRolesUnknownForMs = std::uint64_t{60} * 24 * 3'600'000;
+    if (decisions_.standing_of(host) != Standing::waiting) return false;
+    if (decisions_.about_roles(subject_of(host)).list() != nullptr)
+        return rules_.allows(decisions_.roles_of(host), topic);
+    bool is_allowed = false;
+    decisions_.for_each(About::invitation, [&](const SignedDecision& invitation) {
+        const Decision& says = invitation.says;
+        is_allowed |= says.is_passing
+                          ? rules_.allows(says.roles, topic)
+                          : says.is_out && (now.ms < says.decided_ms + kRolesUnknownForMs ||
+                                            rules_.allows({}, topic));
+    });
+    return is_allowed;
+}
+
 std::optional<Refusal> Keeping::refuse_own(std::string_view topic) {
     if (decisions_.limits_nobody()) return std::nullopt;
     if (own_standing() != Standing::in) return refusals::kNotIn;
@@ -428,7 +447,7 @@ void Keeping::tell_event(const Decision& says) const {
         if (says.is_out) event.text += " everyone";
     } else if (says.about == About::invitation) {
         event.text = says.is_out ? "invitation ended" : "invitation opened";
-        if (!says.roles.empty()) event.text += ", roles: " + roles_text(says.roles);
+        if (!says.is_out && !says.roles.empty()) event.text += ", roles: " + roles_text(says.roles);
         event.other = key_of(says);
     } else if (says.about == About::keeper) {
         event.member = key_of(says);

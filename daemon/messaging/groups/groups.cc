@@ -46,7 +46,7 @@ bool QueueGroups::has_room_for(const Program& client) const {
     return groups_.size() < kCountMax + (own < kShare ? reserved : 0);
 }
 
-std::optional<ApiError> QueueGroups::join(const WorkRequest& request) {
+std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Program& client) {
     const std::string& name = request.group.name;
     const Rosters rosters = read_rosters(node_);
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
@@ -59,7 +59,7 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request) {
     if (!rosters.by_group.contains(name))
         group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
     group.reader().note_catching_up(catching_up_until(), now());
-    group.add_patterns(request.topics, now());
+    group.add_patterns(request.topics, client, now());
     group.follow(rosters, Others::awaited, now());
     are_rosters_stale_ = true;
     // Without a network the group waits for one, as a subscriber does.
@@ -73,12 +73,12 @@ std::optional<ApiError> QueueGroups::subscribe(const WorkRequest& request, Progr
     const std::string& name = request.group.name;
     const bool is_new = !groups_.contains(name);
     auto error = refuse_request(request, client);
-    if (!error && is_new) error = join(request);
+    if (!error && is_new) error = join(request, client);
     if (error) return error;
     users_.try_emplace(name, client.user());
 
     LocalGroup& group = groups_.at(name);
-    const bool is_unsaved = group.add_patterns(request.topics, now()) || is_new;
+    const bool is_unsaved = group.add_patterns(request.topics, client, now()) || is_new;
     workers_.add(request, client, group.member(), group.reader(), is_unsaved);
     if (is_unsaved) feed_.note_patterns_changed();
     return std::nullopt;
@@ -175,6 +175,17 @@ void QueueGroups::handle_event(const gossip::Event& event) {
         local.member().handle_event(event, now());
     }
     are_rosters_stale_ = is_changed_ = true;
+}
+
+void QueueGroups::handle_reload() {
+    for (auto& [name, group] : groups_) {
+        const auto workers = workers_.in(group.member());
+        for (const WorkerConnection* const worker : workers)
+            group.forget_hidden(worker->topics.texts());
+        for (const WorkerConnection* const worker : workers)
+            group.add_patterns(worker->topics.texts(), worker->program(), now());
+    }
+    is_changed_ = true;
 }
 
 void QueueGroups::forget_unused() {

@@ -66,6 +66,7 @@ public:
     // Returns true if the message is one between the hosts of a group, which no program gets.
     bool take(const gossip::Delivery& delivery);
     void handle_event(const gossip::Event& event);
+    void handle_reload();
     // To be called every few seconds.
     void forget_unused();
     void add_patterns_to(std::set<std::string>& patterns) const;
@@ -87,7 +88,7 @@ private:
     Now now() const { return feed_.now(); }
     std::optional<ApiError> refuse_request(const WorkRequest& request, const Program& client) const;
     bool has_room_for(const Program& client) const;
-    std::optional<ApiError> join(const WorkRequest& request);
+    std::optional<ApiError> join(const WorkRequest& request, const Program& client);
     // Rises when the content of the file changes.
     std::uint64_t revision() const;
     void erase(const std::string& name);

@@ -19,11 +19,14 @@ constexpr std::size_t kAheadMax = 16'384;
 // It starts before the queue is empty, because jobs that its workers have let time out stay in it.
 constexpr std::size_t kAheadMin = kAheadMax / 2;
 
-gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns) {
-    const auto any_pattern = [&patterns](auto fits) {
-        return [&patterns, fits](std::string_view topic) {
+gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns,
+                                    const HiddenTopics& hidden) {
+    const auto any_pattern = [&](auto fits) {
+        return [&patterns, &hidden, fits](std::string_view topic) {
             return !topic.starts_with(api::kGroupPrefix) &&
-                   std::ranges::any_of(patterns, [&](const auto& one) { return fits(one, topic); });
+                   std::ranges::any_of(patterns, [&](const auto& one) {
+                       return fits(one, topic) && !hidden.hides(one, topic);
+                   });
         };
     };
     return {any_pattern(glob_matches), any_pattern(globs_overlap)};
@@ -75,7 +78,7 @@ void JobReader::choose_queues_ahead() {
 }
 
 gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
-    gossip::ReplayFilter filter = filter_of_jobs(patterns);
+    gossip::ReplayFilter filter = filter_of_jobs(patterns, hidden_);
     filter.has_finished_message = [&](const JobId& id) { return jobs_.is_finished(id); };
     const Accepts is_awaited = [&](const JobMessage& message) {
         return std::ranges::any_of(
@@ -125,7 +128,7 @@ void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts,
 
 std::uint64_t JobReader::count_left_behind(const std::vector<std::string>& patterns) const {
     gossip::Cursor cursor = node_.begin_replay({.since = kWholeStore, .ends_now = true});
-    const gossip::ReplayFilter filter = filter_of_jobs(patterns);
+    const gossip::ReplayFilter filter = filter_of_jobs(patterns, hidden_);
     std::uint64_t count = 0;
     // It is for a warning, which is not worth more than a few turns.
     for (std::size_t looks = 32 * kReadPerTurn; looks > 0 && is_readable(cursor);)

@@ -1,9 +1,10 @@
 #pragma once
 
 #include <span>
+#include <utility>
 
 #include "daemon/messaging/groups/group.h"
-#include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/groups/hidden_topics.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
@@ -16,6 +17,10 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
+    // Returns whether that is a change, after which the caller rewinds.
+    bool leave_out(const HiddenTopics& hidden) {
+        return std::exchange(hidden_, hidden).entries() != hidden.entries();
+    }
     // What arrives until then may be old, since this host has just started or found its network.
     void note_catching_up(Instant until, Now now);
     bool has_more() const { return is_full() ? has_more_ahead() : is_readable(cursor_); }
@@ -57,6 +62,7 @@ private:
 
     NodePort& node_;
     JobTable& jobs_;
+    HiddenTopics hidden_;
     gossip::Cursor cursor_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
     // that are running empty. The first reads the same messages later, and reports the gaps.

@@ -10,6 +10,7 @@
 #include "daemon/gossip/told/portable_batch.h"
 #include "daemon/gossip/told/replay.h"
 #include "daemon/messaging/groups/finished_jobs.h"
+#include "daemon/messaging/port/memory_budget.h"
 
 namespace hearsay::host {
 
@@ -68,6 +69,7 @@ struct JobFilter {
     std::string key;
     std::function<bool(const JobMessage&)> accepts;
     std::vector<std::string> patterns{};  // it accepts none on other topics
+    MemoryAccount memory{};               // of their user
 };
 
 // The readable jobs of all groups and queues of a host.

@@ -30,10 +30,13 @@ LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, Wall
       state_value_(node, {state_key(member_.name()), "", 0, true, true}, kStatePause),
       made_at_(now) {}
 
-bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now) {
+bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, const Program& worker,
+                              Now now) {
     const std::size_t count = patterns_.size();
-    for (const std::string& pattern : patterns)
+    for (const std::string& pattern : patterns) {
         if (used_at_.insert_or_assign(pattern, now.wall).second) patterns_.push_back(pattern);
+        hidden_.add(pattern, worker.hidden_within(pattern));
+    }
     track_patterns(now);
     return patterns_.size() != count;
 }
@@ -43,7 +46,9 @@ void LocalGroup::track_patterns(Now now) {
     all.insert(patterns_.begin(), patterns_.end());
     const bool has_more = !std::ranges::includes(tracked_, all);
     tracked_.assign(all.begin(), all.end());
-    if (has_more) reader_.rewind(tracked_, began_, now);
+    HiddenTopics hidden = announced_hidden_;
+    for (const std::string& pattern : patterns_) hidden.add(pattern, hidden_.of(pattern));
+    if (reader_.leave_out(hidden) || has_more) reader_.rewind(tracked_, began_, now);
 }
 
 bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now) {
@@ -54,6 +59,7 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
         return false;
     return std::erase_if(patterns_, [&](const std::string& pattern) {
                const std::chrono::milliseconds unused(now.ms - std::min(used_at_[pattern], now).ms);
+               if (unused > keep) hidden_.forget(pattern);
                return unused > keep && used_at_.erase(pattern) > 0;
            }) > 0;
 }
@@ -61,11 +67,11 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 // ---- the value and the members ------------------------------------------------------------------
 
 std::optional<Refusal> LocalGroup::announce(Now now) {
-    api::GroupRecord record{member_.epoch(), member_.left(), announced_began_.ms,
-                            group_.workers().count(), patterns_};
+    api::GroupRecord record{member_.epoch(),          member_.left(), announced_began_.ms,
+                            group_.workers().count(), patterns_,      hidden_.entries()};
     std::string text = api::to_json(record);
     for (; value_.key().size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
-        record.topics.pop_back();
+        record.except.empty() ? record.topics.pop_back() : record.except.pop_back();
     return value_.set(std::move(text), now.monotonic);
 }
 
@@ -115,6 +121,10 @@ void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     const Roster& roster = rosters.of(member_.name());
     follow_beginning(rosters, now);
     announced_patterns_ = roster.topics;
+    announced_hidden_ = roster.hidden;
+    // After a restart only this host's own value remembers what its patterns leave out.
+    for (const auto& [pattern, hidden] : roster.hidden.entries())
+        if (used_at_.contains(pattern) && !hidden_.knows(pattern)) hidden_.add(pattern, hidden);
     track_patterns(now);
     if (member_.follow(rosters, others, now)) return;
     value_.forget();

@@ -29,7 +29,11 @@ public:
                std::uint64_t left, Now now);
 
     // Returns whether any is new here.
-    bool add_patterns(const std::vector<std::string>& patterns, Now now);
+    bool add_patterns(const std::vector<std::string>& patterns, const Program& worker, Now now);
+    // Rights have changed, so the next add_patterns() decides anew what these leave out.
+    void forget_hidden(const std::vector<std::string>& patterns) {
+        for (const std::string& pattern : patterns) hidden_.forget(pattern);
+    }
     // Forgets patterns that have not been among these for too long. Returns whether it has.
     bool keep_patterns(const std::set<std::string>& in_use, WallTime now);
     // Those of this host's own workers.
@@ -96,8 +100,10 @@ private:
 
     std::vector<std::string> patterns_;
     std::map<std::string, WallTime> used_at_;  // of each of them
+    HiddenTopics hidden_;                      // likewise
     Now made_at_;
     std::set<std::string> announced_patterns_;  // by any host of the group
+    HiddenTopics announced_hidden_;
     // Both together. So the jobs of a host that has gone are still reported.
     std::vector<std::string> tracked_;
     gossip::Gap untold_loss_;  // `never_came`, which no other reason may replace

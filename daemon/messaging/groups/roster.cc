@@ -58,6 +58,10 @@ void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& val
         roster.members.push_back(member_of(value, host, record));
         roster.began = std::min(roster.began, WallTime{record.began});
         roster.topics.insert(record.topics.begin(), record.topics.end());
+        HiddenTopics hidden;
+        for (const auto& [pattern, except] : record.except) hidden.add(pattern, except);
+        for (const std::string& pattern : record.topics)
+            roster.hidden.add(pattern, hidden.of(pattern));
     }
     if (api::QueueValue says; name.is_queue && api::read_fields(value.text, says).empty()) {
         Roster& roster = rosters.by_queue[name.name];

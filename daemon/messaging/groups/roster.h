@@ -1,6 +1,7 @@
 #pragma once
 
 #include "api/queue_record.h"
+#include "daemon/messaging/groups/hidden_topics.h"
 #include "daemon/messaging/groups/view.h"
 #include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/node_port.h"
@@ -21,6 +22,7 @@ struct Roster {
     // Of a group.
     WallTime began{UINT64_MAX};  // the earliest that any of them names
     std::set<std::string> topics;
+    HiddenTopics hidden;
     // Of a queue.
     std::vector<Record> records;
     std::set<crypto::NodeId>

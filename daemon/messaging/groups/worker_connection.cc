@@ -23,12 +23,12 @@ void WorkerConnection::enter(Workers& workers,
     // These are copies, because the queue may outlast this connection.
     const auto accepts = [topics = topics, may = account.may,
                           on_withheld](const JobMessage& message) {
-        if (!topics.match(message.topic) || !may(ApiRight::read, message.topic)) return false;
-        if (!message.is_sealed || may(ApiRight::read_sealed, message.topic)) return true;
-        on_withheld(message.topic);
-        return false;
+        if (!topics.match(message.topic)) return false;
+        const auto verdict = local_access(may, ApiRight::read, message.topic, message.is_sealed);
+        if (verdict == LocalAccessVerdict::sealed_hidden) on_withheld(message.topic);
+        return verdict == LocalAccessVerdict::allowed;
     };
-    workers.set(*this, {queue, accepts, topics.texts()}, options);
+    workers.set(*this, {queue, accepts, topics.texts(), program_.memory()}, options);
     if (is_unsaved) workers.drain(*this);
 }
 

@@ -291,7 +291,11 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
 
 void Workers::fail(Worker& worker, Job& job, Return why, const JobRelease& how, Now now) {
     job.failed_by = worker.number;
-    note_failure(job, how.error);
+    // An error may quote its job, and goes to hosts that cannot open that.
+    const bool may_be_sealed = job.message.is_sealed || job.message.topic.empty();
+    note_failure(job, why == Return::failed && may_be_sealed && !how.error.empty()
+                          ? "its worker has failed; the error of a sealed job is not kept"
+                          : how.error);
     if (how.is_final) return jobs_.give_up(job, false, now);
     const bool is_last = job.state.attempts >= attempts_of(worker);
     if (is_last && (jobs_.is_cut_off || !job.began_cut_off))

@@ -91,6 +91,8 @@ public:
     virtual std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
                                                                   bool verifies) const = 0;
     virtual bool allows(const crypto::NodeId& host, std::string_view topic) const = 0;
+    // For a host that has gone, and has no admission any more: see Keeping.
+    virtual bool allows_former(const crypto::NodeId& host, std::string_view topic) const = 0;
 
     // What this host says about a key, until it is unset, and what all say: see Engine.
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;

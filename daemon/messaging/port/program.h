@@ -3,8 +3,9 @@
 #include <sys/types.h>
 
 #include "api/names.h"
+#include "daemon/messaging/port/gate.h"
+#include "daemon/messaging/port/memory_budget.h"
 #include "daemon/messaging/port/node_port.h"
-#include "daemon/messaging/port/rights.h"
 #include "daemon/messaging/port/work_end.h"
 
 namespace hearsay::host {
@@ -85,6 +86,9 @@ struct ProgramAccount {
 // Whoever waits for the answers to a request: a program, or the daemon itself.
 class Asker {
 public:
+    virtual bool may_ask(std::string_view /*topic*/) const { return true; }
+    // What is held for it counts against this.
+    virtual MemoryAccount memory() const { return {}; }
     // False: there is no room.
     virtual bool hand_answer(const HostAnswer& answer) = 0;
     virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
@@ -103,9 +107,14 @@ public:
 
     virtual uid_t user() const = 0;
     virtual bool may(ApiRight right, std::string_view topic) const = 0;
+    bool may_ask(std::string_view topic) const final { return may(ApiRight::ask, topic); }
     // Whether it is hearsay's own service for this topic.
     virtual bool is_service(std::string_view topic) const = 0;
     virtual ProgramAccount account() const = 0;
+    // Patterns of the topics within this one that tables reserve for other users.
+    virtual std::vector<std::string> hidden_within(std::string_view /*pattern*/) const {
+        return {};
+    }
 
     // Bytes that it has yet to read.
     virtual std::size_t queued() const = 0;
@@ -136,13 +145,15 @@ public:
     // For the table of programs.
     virtual void note_work(const WorkEnd& /*end*/) {}
 
+    LocalAccessVerdict access_to(ApiRight right, std::string_view topic, bool is_sealed) const {
+        return local_access(std::bind_front(&Program::may, this), right, topic, is_sealed);
+    }
     // Whether the payload may be shown. A sealed one that may not leaves a gap.
     bool admits(const gossip::Delivery& delivery) {
-        if (!may(ApiRight::read, delivery.topic)) return false;
-        if (delivery.letter == nullptr || !delivery.letter->is_sealed) return true;
-        if (may(ApiRight::read_sealed, delivery.topic)) return true;
-        add_sealed_gap();
-        return false;
+        const bool is_sealed = delivery.letter != nullptr && delivery.letter->is_sealed;
+        const LocalAccessVerdict verdict = access_to(ApiRight::read, delivery.topic, is_sealed);
+        if (verdict == LocalAccessVerdict::sealed_hidden) add_sealed_gap();
+        return verdict == LocalAccessVerdict::allowed;
     }
 
 protected:

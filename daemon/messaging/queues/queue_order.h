@@ -16,6 +16,7 @@ struct QueueOrder {
     std::optional<std::uint64_t> attempts{};               // 0: each worker has its own limit
     std::optional<Duration> expires{};                     // 0: never
     bool replaces_topics = false;                          // otherwise they are added
+    bool is_privileged = false;  // it comes from root or the daemon's user
 };
 
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);

@@ -141,7 +141,7 @@ void DurableQueues::learn_records(const Rosters& rosters) {
     for (const auto& [name, roster] : rosters.by_queue) {
         // Hosts that were apart may each have made kCountMax.
         if (roster.records.empty() || !NamedReaders::is_valid_name(name) ||
-            (!find(name) && living_.size() >= 2 * kCountMax))
+            (!find(name) && living_.size() >= 2 * (kCountMax + kReservedForRoot)))
             continue;
         Entry& entry = entry_of(name);
         api::QueueRecord record = entry.record;
@@ -419,8 +419,11 @@ std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
     if (auto error = refuse_change(order.name, rosters)) return error;
     const auto known = entries_.find(order.name);
     api::QueueRecord record = known == entries_.end() ? api::QueueRecord{} : known->second.record;
-    if (!record.exists() && living_.size() >= kCountMax)
-        return ApiError{"too_many_queues", "a network has at most 64 queues: delete one first"};
+    if (!record.exists() &&
+        living_.size() >= kCountMax + (order.is_privileged ? kReservedForRoot : 0))
+        return ApiError{
+            "too_many_queues",
+            "a network has at most 64 queues, and root may make 8 more: delete one first"};
     const api::Texts before = topics_of(order.name);
     if (auto error = apply_order(order, record, rosters, now().wall)) return error;
     for (const std::string& pattern : before)
@@ -503,7 +506,11 @@ std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Pro
         return unknown_queue(request.group.name);
     const bool is_change = would_change(request);
     auto error = services_.dispatch.workers.refuse(request, client);
-    if (!error && is_change) error = create({request.group.name, request.topics, request.since});
+    if (!error && is_change)
+        error = create({.name = request.group.name,
+                        .topics = request.topics,
+                        .since = request.since,
+                        .is_privileged = client.is_service("")});
     if (error) return error;
     LocalQueue& queue = *entries_.at(request.group.name).queue;
     is_stale_ |= queue.seat() == nullptr;

@@ -11,6 +11,8 @@ namespace hearsay::host {
 class DurableQueues final : public Persistent {
 public:
     static constexpr std::size_t kCountMax = 64;
+    // Root may make so many more, so that one careless program cannot shut it out.
+    static constexpr std::size_t kReservedForRoot = 8;
     // Of deleted queues, so that a host which returns does not bring one back.
     static constexpr std::size_t kDeletedMax = 1024;
     // The counts of holders change all the time, so they are read no more often than this.

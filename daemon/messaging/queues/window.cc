@@ -8,6 +8,9 @@
 namespace hearsay::host {
 namespace {
 
+// Nothing tells a window when another user has freed memory, so it looks again after this.
+constexpr Duration kMemoryPause = std::chrono::seconds(1);
+
 JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
                       std::uint32_t index) {
     const gossip::Delivery& one = batch->messages[index];
@@ -38,15 +41,35 @@ void JobWindow::follow_imports(const JobImports& imports) {
     if (std::exchange(awaits_import_until_, std::nullopt)) read_again();
 }
 
+// A job's batch stays in memory until the job has ended, so the budget bounds a large `limit` too.
+// An idle worker is served for longest, as it ends jobs and so frees memory.
+bool JobWindow::has_memory(const JobTable::Queue& queue, Instant now) const {
+    const bool is_idle = group_.workers().demand(queue.key, now).is_idle;
+    return queue.memory.has_room(0, is_idle ? MemoryNeed::prompt : MemoryNeed::backlog);
+}
+
 bool JobWindow::wants_more(const JobTable::Queue& queue, Instant now) const {
+    if (group_.jobs().is_full()) return false;
     const Workers::Demand demand = group_.workers().demand(queue.key, now);
     const std::size_t needed = demand.jobs + demand.overdue;
-    return !group_.jobs().is_full() &&
-           queue.ready.size() < needed + (*bytes_ < kBytesMax ? kReadyMin : 0);
+    if (queue.memory.has_room(0, MemoryNeed::spare))
+        return queue.ready.size() < needed + (*bytes_ < kBytesMax ? kReadyMin : 0);
+    const bool awaits_worker = std::ranges::any_of(group_.jobs().granted, [&](const JobId& id) {
+        const Job* const job = group_.jobs().find(id);
+        return job != nullptr && queue.accepts(job->message);
+    });
+    return demand.jobs > 0 && queue.ready.size() <= demand.overdue && !awaits_worker &&
+           has_memory(queue, now);
+}
+
+// The workers that a fetched job is charged to; null: none that take it have memory.
+const JobTable::Queue* JobWindow::find_payer(const Job& job, Instant now) const {
+    for (const auto& [key, queue] : group_.jobs().queues())
+        if (queue.accepts(job.message) && has_memory(queue, now)) return &queue;
+    return nullptr;
 }
 
 void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alarm& alarm) {
-    decided_.reset();
     const auto& queues = group_.jobs().queues();
     if (std::ranges::any_of(readers_, [&](const auto& one) { return !queues.contains(one.first); }))
         read_again();
@@ -69,7 +92,10 @@ void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alar
             reader.asked_at = now.monotonic;
             send_(*source, JobRead{reader.number, reader.after, queue.patterns, takes_outlines});
         }
-        if (reader.asked_at) alarm.set(*reader.asked_at + kPatience);
+        if (reader.asked_at)
+            alarm.set(*reader.asked_at + kPatience);
+        else if (!queue.memory.has_room(0, MemoryNeed::spare))
+            alarm.set(now.monotonic + kMemoryPause);
     }
 }
 
@@ -77,13 +103,17 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
     if (!fetch_) {
         std::set<crypto::Uid> batches;
         std::vector<JobId> jobs;
-        for (const JobId& id : group_.jobs().granted)
-            if (const Job* const job = group_.jobs().find(id);
-                job != nullptr && job->message.is_outline && jobs.size() < JobServer::kFetchedMax &&
-                batches.insert(id.uid).second)
+        const JobTable::Queue* payer = nullptr;
+        for (const JobId& id : group_.jobs().granted) {
+            const Job* const job = group_.jobs().find(id);
+            if (job == nullptr || !job->message.is_outline) continue;
+            if (payer == nullptr) payer = find_payer(*job, now.monotonic);
+            if (payer != nullptr && jobs.size() < JobServer::kFetchedMax &&
+                payer->accepts(job->message) && batches.insert(id.uid).second)
                 jobs.push_back(id);
+        }
         if (jobs.empty()) return;
-        fetch_ = Fetch{next_number(now.wall), std::move(jobs)};
+        fetch_ = Fetch{next_number(now.wall), std::move(jobs), payer->memory};
     }
     if (now.monotonic >= fetch_->ask_at) {
         send_(source, JobRead{.reader = fetch_->number, .fetch = fetch_->jobs});
@@ -95,10 +125,12 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
 
 // The page has the first few batches in the order asked, without bytes if the holder lacks one. Its
 // jobs then go back, which costs them no attempt.
-void JobWindow::handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now) {
+void JobWindow::handle_fetched(const Fetch& fetch, JobPage page, Now now) {
+    const std::vector<JobId>& asked = fetch.jobs;
     JobTable& jobs = group_.jobs();
     for (std::size_t i = 0; i < std::min(asked.size(), page.batches.size()); ++i) {
-        const auto fetched = open(std::move(page.batches[i].bytes), false, now.monotonic);
+        const auto fetched =
+            open(std::move(page.batches[i].bytes), false, fetch.memory, now.monotonic);
         for (auto entry = jobs.open().lower_bound({asked[i].uid, 0});
              entry != jobs.open().end() && entry->first.uid == asked[i].uid; ++entry) {
             const JobId& id = entry->first;
@@ -116,7 +148,7 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
     if (fetch_ && sender == source_ && page.reader == fetch_->number) {
         // A holder of 0.4.0 takes a fetch for a read, and finds nothing.
         if (page.batches.empty()) page.batches.resize(fetch_->jobs.size());
-        handle_fetched(fetch_->jobs, std::move(page), now);
+        handle_fetched(*fetch_, std::move(page), now);
         return fetch_.reset();
     }
     const auto found = std::ranges::find_if(
@@ -145,7 +177,9 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
 }
 
 // Null if it is not proven, or not for this host.
-std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own, Instant now) {
+std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own,
+                                                           const MemoryAccount& memory,
+                                                           Instant now) {
     if (const auto former = imported_from(bytes); former && !imports_.contains(*former)) {
         awaits_import_until_ = awaits_import_until_.value_or(now + kImportPatience);
         if (now < *awaits_import_until_) return nullptr;
@@ -162,8 +196,10 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
                              opened->messages.size() * sizeof(gossip::Delivery);
     *bytes_ += size;
     std::shared_ptr<const gossip::OpenedBatch> shared(
-        opened.release(), [total = bytes_, size](const gossip::OpenedBatch* last) {
-            *total -= size;
+        opened.release(), [total = bytes_, charge = std::make_shared<MemoryCharge>(memory, size)](
+                              const gossip::OpenedBatch* last) {
+            *total -= charge->size();
+            charge->set(0);  // a weak pointer may keep this deleter for long
             delete last;
         });
     known = shared;
@@ -172,7 +208,7 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
 
 // Returns whether the workers of that queue take any of them.
 bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now) {
-    const auto shared = open(std::move(batch.bytes), is_own, now.monotonic);
+    const auto shared = open(std::move(batch.bytes), is_own, queue.memory, now.monotonic);
     if (shared == nullptr) return false;
     bool has_added = false;
     for (const StoredJob& job : batch.jobs)
@@ -217,16 +253,6 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::find_opened(const JobId& j
     return batch != nullptr && job.index < batch->messages.size() ? batch : nullptr;
 }
 
-// A passing host that has gone loses its admission in time, which says nothing against its jobs.
-bool JobWindow::is_unknown(const crypto::NodeId& publisher) {
-    if (!decided_) {
-        decided_.emplace();
-        for (const auto& host : node_.keeping().hosts)
-            if (host.standing != gossip::Standing::waiting) decided_->insert(host.id);
-    }
-    return !decided_->contains(publisher);
-}
-
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
     const auto former = imported_from(job.message.batch->bytes);
@@ -236,7 +262,7 @@ std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
         return nullptr;
     // A host that was left behind in a former network may be the reason for the move.
     return node_.allows(message.publisher, message.topic) ||
-                   (!former && is_unknown(message.publisher)) ||
+                   (!former && node_.allows_former(message.publisher, message.topic)) ||
                    (is_released && is_released(message))
                ? &message
                : nullptr;

@@ -18,7 +18,7 @@ using JobImports = std::multimap<crypto::NetworkId, crypto::NodeId>;
 class JobWindow final : public JobSource {
 public:
     // A reader reads on while fewer jobs than this are ready, and all windows have less than
-    // kBytesMax. It always reads as many as its workers have room for.
+    // kBytesMax. It reads as many as its workers have room for, as far as their user has memory.
     static constexpr std::size_t kReadyMin = 1024;
     static constexpr std::size_t kBytesMax = std::size_t{16} << 20;
     // Longer than a holder waits for jobs: JobServer::kWaitMax.
@@ -61,16 +61,19 @@ private:
     struct Fetch {
         std::uint64_t number = 0;
         std::vector<JobId> jobs;  // one of each batch
+        MemoryAccount memory;
         Instant ask_at{};
         Duration patience = kFetchPatienceMin;
     };
 
     std::uint64_t next_number(WallTime now);
     void fetch_granted(const crypto::NodeId& source, Now now, Alarm& alarm);
-    void handle_fetched(const std::vector<JobId>& asked, JobPage page, Now now);
+    void handle_fetched(const Fetch& fetch, JobPage page, Now now);
     bool wants_more(const JobTable::Queue& queue, Instant now) const;
-    std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own, Instant now);
-    bool is_unknown(const crypto::NodeId& publisher);
+    bool has_memory(const JobTable::Queue& queue, Instant now) const;
+    const JobTable::Queue* find_payer(const Job& job, Instant now) const;
+    std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own,
+                                                    const MemoryAccount& memory, Instant now);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
     bool add_outline(const JobTable::Queue& queue, JobOutline job, Now now);
     bool add_job(const JobTable::Queue& queue, const JobId& id, const JobState& state,
@@ -88,8 +91,6 @@ private:
     // Jobs that come back from a delay one by one share their batch.
     std::map<crypto::Uid, std::weak_ptr<const gossip::OpenedBatch>> opened_;
     std::size_t sweep_opened_at_ = 0;  // that many entries
-    // The hosts that have an admission or a ban, as of this turn; nullopt: not looked up yet.
-    std::optional<std::set<crypto::NodeId>> decided_;
     JobImports imports_;
     std::optional<Instant> awaits_import_until_;
 };

@@ -69,7 +69,7 @@ void Answering::remove(const Program& program, Instant now) {
         else if (held->question.is_for_one || listeners_for(held->question).empty())
             turn_down(*held, OutgoingAnswer::kEnded);
         else
-            dispatch(*held, now);
+            dispatch_again(*held, now);
     }
     dispatch_waiting(now);
 }
@@ -90,7 +90,6 @@ void Answering::ask(Question question, Instant now) {
     const std::size_t bytes = question.payload.size() + question.headers.size() + kQuestionOverhead;
     Held& held = held_.emplace(id, Held{std::move(question), ++last_number_, now, digest, bytes})
                      .first->second;
-    bytes_ += bytes;
     digests_.emplace(digest, id);
     dispatch(held, now);
 }
@@ -134,7 +133,8 @@ void Answering::dispatch(Held& held, Instant now) {
     if (is_leaving_ && question.is_for_one) return turn_down(held, "its daemon is stopping");
     std::erase_if(takers, [&](Number number) {
         return question.is_sealed &&
-               !responders_.at(number).program->may(ApiRight::read_sealed, question.topic);
+               responders_.at(number).program->access_to(ApiRight::answer, question.topic, true) !=
+                   LocalAccessVerdict::allowed;
     });
     if (takers.empty())
         return turn_down(held,
@@ -144,14 +144,14 @@ void Answering::dispatch(Held& held, Instant now) {
     if (takers.empty()) return turn_down(held, "");
     if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
     // Only a question for one reply lets go of its payload when it is handed over.
-    const bool has_room = charge(held, takers);
-    if ((has_room || question.is_for_one) && !queues_.contains(takers) &&
+    if (!queues_.contains(takers) &&
+        (question.is_for_one || charge(held, takers, MemoryNeed::prompt)) &&
         hand_to_idlest(held, takers, now))
         return;
     const auto ahead = queues_.find(takers);
     const bool is_full =
         ahead != queues_.end() && ahead->second.bytes + held.bytes > kQueueBytesMax;
-    if (!has_room || is_full) {
+    if (is_full || !charge(held, takers, MemoryNeed::backlog)) {
         count_end(held, takers, WorkEnd::Outcome::overload, now);
         return turn_down(held, OutgoingAnswer::kBusy);
     }
@@ -160,6 +160,11 @@ void Answering::dispatch(Held& held, Instant now) {
     queue.bytes += held.bytes;
     held.takers = std::move(takers);
     set_due(held, end_of_wait(held));
+}
+
+void Answering::dispatch_again(Held& held, Instant now) {
+    if (is_still_allowed(held.question)) return dispatch(held, now);
+    turn_down(held, "the asker is banned, or may no longer ask on this topic");
 }
 
 bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
@@ -235,11 +240,11 @@ void Answering::fill(Number responder, Instant now) {
             (is_stale(held) && !is_stale(held_.at(oldest->questions.rbegin()->second)))) {
             count_end(held, held.takers, WorkEnd::Outcome::overload, now);
             question.until <= now ? erase(held) : turn_down(held, OutgoingAnswer::kBusy);
-        } else if (!taker.program->may(ApiRight::answer, question.topic) ||
-                   (question.is_sealed &&
-                    !taker.program->may(ApiRight::read_sealed, question.topic))) {
+        } else if (!is_still_allowed(question) ||
+                   taker.program->access_to(ApiRight::answer, question.topic, question.is_sealed) !=
+                       LocalAccessVerdict::allowed) {
             release(held);  // the rights have changed while it waited
-            dispatch(held, now);
+            dispatch_again(held, now);
         } else if (!hand(held, responder, now)) {
             return;
         }
@@ -252,7 +257,7 @@ void Answering::dispatch_waiting(Instant now) {
     for (const auto& [takers, queue] : queues_)
         waiting.insert(queue.questions.begin(), queue.questions.end());
     for (const auto& [number, id] : waiting) release(held_.at(id));
-    for (const auto& [number, id] : waiting) dispatch(held_.at(id), now);
+    for (const auto& [number, id] : waiting) dispatch_again(held_.at(id), now);
 }
 
 // ---- the end of a question ----------------------------------------------------------------------
@@ -343,21 +348,34 @@ void Answering::turn_down(Held& held, std::string_view why) {
     erase(held);
 }
 
-bool Answering::charge(Held& held, const Takers& takers) {
-    const auto is_restricted = [&](Number number) {
-        return !responders_.at(number).program->may(ApiRight::crowd, "");
-    };
-    if (!held.user && std::ranges::all_of(takers, is_restricted)) {
-        held.user = responders_.at(takers.front()).program->user();
-        bytes_of_user_[*held.user] += held.bytes;
+bool Answering::charge(Held& held, const Takers& takers, MemoryNeed need) {
+    discharge(held);
+    for (const Number number : takers) {
+        const Program& taker = *responders_.at(number).program;
+        if (!taker.memory().has_room(held.bytes, need)) continue;
+        if (!taker.may(ApiRight::crowd, "")) {
+            std::size_t& bytes = bytes_of_restricted_[taker.user()];
+            if (bytes + held.bytes > kRestrictedBytesMax) continue;
+            bytes += held.bytes;
+            held.restricted_user = taker.user();
+        }
+        held.charge = MemoryCharge(taker.memory(), held.bytes);
+        return true;
     }
-    return bytes_ <= kBytesMax && (!held.user || bytes_of_user_[*held.user] <= kRestrictedBytesMax);
+    return false;
 }
 
+void Answering::discharge(Held& held) {
+    if (const auto user = std::exchange(held.restricted_user, std::nullopt))
+        bytes_of_restricted_.at(*user) -= held.bytes;
+    held.charge.set(0);
+}
+
+// Precondition: it has been handed over.
 void Answering::drop_payload(Held& held) {
-    if (held.user) bytes_of_user_[*held.user] -= held.bytes;
+    discharge(held);
     held.question.payload = Bytes();
-    bytes_ -= std::exchange(held.bytes, 0);
+    held.charge = MemoryCharge(responders_.at(held.responder).program->memory(), kQuestionOverhead);
 }
 
 void Answering::set_due(Held& held, Instant due) {
@@ -384,7 +402,7 @@ void Answering::erase(Held& held) {
     const gossip::MessageId id = held.question.id;
     deadlines_.erase({held.due, id});
     digests_.erase({held.digest, id});
-    drop_payload(held);
+    discharge(held);
     held_.erase(id);
 }
 

@@ -24,12 +24,11 @@ public:
     // Of a program's open questions.
     static constexpr std::size_t kLimitDefault = 64;
     static constexpr std::size_t kLimitMax = 16'384;
-    // Of one queue, so that a service that hangs leaves room for the others, and of all that is
-    // held. A question counts with kQuestionOverhead.
+    // Of one queue, so that a service that hangs leaves room for the others of its user. A question
+    // counts with kQuestionOverhead.
     static constexpr std::size_t kQueueBytesMax = std::size_t{32} << 20;
-    static constexpr std::size_t kBytesMax = std::size_t{96} << 20;
-    static constexpr std::size_t kRestrictedBytesMax =
-        kBytesMax / 4;  // for a user with an allow list
+    // Of all that is held for a user with an allow list, however much memory there is.
+    static constexpr std::size_t kRestrictedBytesMax = std::size_t{24} << 20;
     static constexpr std::size_t kQuestionOverhead = 1024;
     // A cancellation may overtake its question. So many of unknown questions are remembered.
     static constexpr std::size_t kCancelledMax = 4096;
@@ -38,6 +37,8 @@ public:
 
     // The payload for a topic that no program answers.
     std::function<std::string_view(std::string_view topic)> why_nobody;
+    // Whether bans, roles and ACLs still let that host ask on that topic.
+    std::function<bool(const crypto::NodeId& asker, std::string_view topic)> may_ask;
 
     // Without patterns it gets no more questions, and may still answer those that it has. A program
     // that states a limit is told of cancellations, and frees a place only by its reply.
@@ -100,7 +101,8 @@ private:
         Instant came;
         std::size_t digest = 0;  // of its content
         std::size_t bytes = 0;
-        std::optional<uid_t> user = {};  // with an allow list, if only that one's programs take it
+        MemoryCharge charge{};                      // to the user of one of its takers
+        std::optional<uid_t> restricted_user = {};  // that one, if it has an allow list
         Instant due{};
         Takers takers = {};    // while it waits: the key of its queue
         Number responder = 0;  // once it has been handed over
@@ -115,6 +117,10 @@ private:
     Takers listeners_for(const Question& question) const;
     void leave_out_holders_of_copies(Takers& takers, const Held& held) const;
     void dispatch(Held& held, Instant now);
+    void dispatch_again(Held& held, Instant now);
+    bool is_still_allowed(const Question& question) const {
+        return !may_ask || may_ask(question.asker, question.topic);
+    }
     bool hand_to_idlest(Held& held, const Takers& takers, Instant now);
     bool hand(Held& held, Number responder, Instant now);
     Instant end_of_wait(const Held& held) const;
@@ -125,7 +131,8 @@ private:
     void count_end(const Held& held, const Takers& takers, WorkEnd::Outcome outcome, Instant now);
     void turn_down(Held& held, std::string_view why);
     // Returns whether there is room for it.
-    bool charge(Held& held, const Takers& takers);
+    bool charge(Held& held, const Takers& takers, MemoryNeed need);
+    void discharge(Held& held);
     void drop_payload(Held& held);
     void set_due(Held& held, Instant due);
     // Takes it out of its queue, or out of its program's place.
@@ -143,8 +150,7 @@ private:
     std::deque<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_order_;
     bool is_leaving_ = false;
     Instant last_for_one_ = Instant::min();
-    std::size_t bytes_ = 0;
-    std::map<uid_t, std::size_t> bytes_of_user_;
+    std::map<uid_t, std::size_t> bytes_of_restricted_;
     Number last_number_ = 0;
     Balancer<Number> balancer_;
     std::vector<OutgoingAnswer> answers_;

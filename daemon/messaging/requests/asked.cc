@@ -33,6 +33,8 @@ std::size_t AskedQuestions::count_of(const Asker& asker) const {
 void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Asker& asker,
                            std::vector<MeantHost> hosts, Instant now, Terms terms) {
     Question question{&asker, now, std::move(terms), now + kRemindAfter};
+    question.charge = MemoryCharge(asker.memory(), kQuestionBytes + kHostBytes * hosts.size());
+    if (question.terms.on_outcome || asker.may_ask(topic)) question.guarded_topic = topic;
     for (MeantHost& host : hosts) {
         if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
             question.summary.left.push_back(std::move(host.label));
@@ -94,8 +96,14 @@ void AskedQuestions::settle(Questions::iterator question, const crypto::NodeId& 
     auto& [id, asked] = *question;
     const auto meant = asked.awaited.extract(host);
     if (meant.empty()) return;
-    if (asked.terms.on_outcome) return extract(question).terms.on_outcome(outcome);
-    tell(id, *asked.asker, meant.mapped(), outcome, now - asked.asked, asked.summary);
+    constexpr std::string_view kForbidden =
+        "the answer came, and you may no longer ask on its topic";
+    const bool is_withheld = (outcome.status == "ok" || outcome.status == "error") &&
+                             !asked.guarded_topic.empty() &&
+                             !asked.asker->may_ask(asked.guarded_topic);
+    const Outcome told = is_withheld ? Outcome{"error", bytes_of(kForbidden)} : outcome;
+    if (asked.terms.on_outcome) return extract(question).terms.on_outcome(told);
+    tell(id, *asked.asker, meant.mapped(), told, now - asked.asked, asked.summary);
     if (asked.awaited.empty()) finish(question, now);
 }
 

@@ -21,6 +21,10 @@ public:
     // Reminders are flooded too. With one in this time at most, slow responders add no load.
     static constexpr Duration kRemindPause = std::chrono::milliseconds(50);
 
+    // The memory of an open question, and of each host that it is for, with the line that ends it.
+    static constexpr std::size_t kQuestionBytes = 1024;
+    static constexpr std::size_t kHostBytes = 512;
+
     struct Outcome {
         std::string_view status;
         ByteView payload = {};
@@ -83,6 +87,9 @@ private:
         std::map<crypto::NodeId, MeantHost> awaited = {};
         std::vector<MeantHost> away = {};
         QuestionSummary summary = {};
+        // Empty if the asker has needed no right on it, as for what every daemon answers.
+        std::string guarded_topic = {};
+        MemoryCharge charge{};
     };
     using Questions = std::map<gossip::MessageId, Question>;
     using Times = std::set<std::pair<Instant, gossip::MessageId>>;

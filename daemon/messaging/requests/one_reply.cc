@@ -20,22 +20,21 @@ void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<K
 }  // namespace
 
 void OneReplyQuestions::ask(Request request) {
-    if (bytes_ + request.size > kBytesMax + (request.size <= kShortMax ? kShortBytesMore : 0))
-        return request.on_refused({"busy", "64 MiB of questions wait for an answer already"});
-    if (bytes_ + request.size > kBytesMax / 4 && !request.asker->may(ApiRight::crowd, "")) {
-        std::size_t own = request.size;
-        for (const auto& [number, open] : questions_)
-            if (open.request.asker->user() == request.asker->user()) own += open.request.size;
-        if (own > kBytesMax / 4)
-            return request.on_refused(
-                {"busy", "a user with an allow list has at most 16 MiB of open questions"});
-    }
-    bytes_ += request.size;
+    const MemoryAccount memory = request.asker->memory();
+    const bool is_prompt = request.size <= kShortMax || count_of(*request.asker) == 0;
+    if (!memory.has_room(request.size, is_prompt ? MemoryNeed::prompt : MemoryNeed::backlog))
+        return request.on_refused({"busy", kNoMemoryForUser});
+    std::size_t& bytes = bytes_of_user_[request.asker->user()];
+    if (bytes + request.size > kRestrictedBytesMax && !request.asker->may(ApiRight::crowd, ""))
+        return request.on_refused(
+            {"busy", "a user with an allow list has at most 16 MiB of open questions"});
+    bytes += request.size;
+    MemoryCharge charge(memory, request.size + AskedQuestions::kQuestionBytes);
     ++counts_[request.asker];
     const Instant now = now_().monotonic;
     const Instant until = now + request.timeout;
     const Number number = ++last_number_;
-    try_next(questions_[number] = {number, std::move(request), now, until});
+    try_next(questions_[number] = {number, std::move(request), now, until, std::move(charge)});
 }
 
 std::size_t OneReplyQuestions::count_of(const Program& asker) const {
@@ -228,7 +227,7 @@ void OneReplyQuestions::end(Question& question, bool tells_hosts) {
     try_again_at(question, std::nullopt);
     if (question.id) by_id_.erase(*question.id);
     count_down(counts_, question.request.asker);
-    bytes_ -= question.request.size;
+    bytes_of_user_.at(question.request.asker->user()) -= question.request.size;
     questions_.erase(Number(question.number));
 }
 

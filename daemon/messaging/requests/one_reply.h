@@ -15,11 +15,11 @@ public:
     static constexpr std::size_t kAttemptsMax = 32;
     // Once so many hosts were busy, the rest will be too, and asking them would add to the load.
     static constexpr std::size_t kBusyHostsMax = 3;
-    // Of the payloads of all open questions, which are kept for further attempts.
-    static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
-    // Short ones get so much more, so that large ones which hang hold up no other.
+    // Payloads are kept for further attempts. Those up to this size get memory for longer, so that
+    // large ones which hang hold up no other.
     static constexpr std::size_t kShortMax = std::size_t{4} << 10;
-    static constexpr std::size_t kShortBytesMore = std::size_t{16} << 20;
+    // Of the payloads of a user with an allow list, however much memory there is.
+    static constexpr std::size_t kRestrictedBytesMax = std::size_t{16} << 20;
 
     using OnSent = std::function<void(const gossip::Event& accepted)>;
     struct Request {
@@ -73,6 +73,7 @@ private:
         Request request;
         Instant asked;
         Instant until;
+        MemoryCharge charge{};
         std::optional<Instant> try_at = {};
         std::optional<Instant> doubt_until = {};
         std::optional<gossip::MessageId> id = {};  // of the first attempt: the asker knows no other
@@ -107,7 +108,7 @@ private:
     std::set<Number> cancelled_unsent_;  // attempts whose host is told once they have an id
     std::map<const Program*, std::size_t> counts_;
     std::map<crypto::NodeId, std::size_t> open_at_;
-    std::size_t bytes_ = 0;
+    std::map<uid_t, std::size_t> bytes_of_user_;
     Balancer<crypto::NodeId> balancer_;
     Number last_number_ = 0;
     std::uint64_t turn_ = 0;

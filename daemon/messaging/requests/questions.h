@@ -13,7 +13,9 @@ public:
     static constexpr std::size_t kOpenMax = 16'384;  // of one program
 
     Questions(NodePort& node, MemberNames& names, const ApiClock& now)
-        : node_(node), names_(names), now_(now), responders_(node, now) {}
+        : node_(node), names_(names), now_(now), responders_(node, now) {
+        answering_.may_ask = std::bind_front(&NodePort::allows, &node);
+    }
 
     // The answer on api::kClientsTopic, for a pattern.
     std::function<std::string(std::string_view topic)> list_clients;

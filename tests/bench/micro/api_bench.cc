@@ -33,9 +33,8 @@ struct Bench {
     void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
     void drain() {
         conversation.output().flush_batch();
-        const std::string_view bytes = conversation.output().backlog().pending();
-        benchmark::DoNotOptimize(bytes.data());
-        conversation.output().backlog().consume(bytes.size());
+        ApiBacklog& backlog = conversation.output().backlog();
+        backlog.consume(backlog.size());
     }
 
     Willing target;

@@ -92,6 +92,9 @@ public:
     bool allows(const crypto::NodeId& host, std::string_view topic) const override {
         return engine_.allows(host, topic);
     }
+    bool allows_former(const crypto::NodeId& host, std::string_view topic) const override {
+        return engine_.allows_former(host, topic, now().wall);
+    }
     std::optional<gossip::Refusal> set_value(const gossip::ValueOrder& order) override {
         return engine_.set_value(order, now());
     }

@@ -23,7 +23,7 @@ struct AccountsFixture {
         std::vector<Json> take() {
             conversation.follower().follow();
             conversation.output().flush_batch();
-            const std::string bytes(conversation.output().backlog().pending());
+            const std::string bytes(pending_text(conversation.output().backlog()));
             conversation.output().backlog().consume(bytes.size());
             std::vector<Json> lines;
             for (std::string_view rest = bytes; !rest.empty();) {

@@ -13,7 +13,8 @@ namespace {
 
 // A spool whose disk works only when it is told to.
 struct SpoolFixture : Fixture {
-    static constexpr std::size_t kMemoryMax = std::size_t{70} << 20;
+    // Half of it is for the spool and the backlog.
+    SpoolFixture() { hub.memory().set_limit(std::uint64_t{160} << 20); }
 
     TemporaryFolder folder;
     std::deque<std::function<AnswerSpool::Finish()>> work;
@@ -30,7 +31,7 @@ struct SpoolFixture : Fixture {
         return std::to_string(number) + std::string(number % 4 == 0 ? 1 << 20 : 1000, 'x');
     }
     bool add() {
-        if (!spool.add(answer(added), {}, kMemoryMax)) return false;
+        if (!spool.add(answer(added), {}, false)) return false;
         ++added;
         spool.serve();
         return true;

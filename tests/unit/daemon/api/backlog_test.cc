@@ -4,6 +4,7 @@
 #include <random>
 
 #include "tests/catch.h"
+#include "tests/unit/daemon/api/pending.h"
 
 namespace hearsay::host {
 
@@ -17,10 +18,10 @@ TEST_CASE("a message that does not fit is counted, and told where it is missing"
     backlog.consume(5);
     CHECK(backlog.size() == 55);  // more than half is still there: no notice
     backlog.consume(10);
-    CHECK(backlog.pending() ==
+    CHECK(pending_text(backlog) ==
           std::string(45, 'a') + "{\"event\":\"lagged\",\"messages\":2,\"events\":1}\n");
     CHECK(backlog.add_message("e", {}));
-    CHECK(backlog.pending().back() == 'e');
+    CHECK(pending_text(backlog).back() == 'e');
 }
 
 TEST_CASE("replies enter a full queue") {
@@ -44,9 +45,9 @@ TEST_CASE("planned bytes count when a message asks to be admitted") {
     CHECK(backlog.admit_message(60, 40));
     CHECK_FALSE(backlog.admit_message(100, 1));
     CHECK(backlog.missed_total() == 1);
-    backlog.admitted() += std::string(100, 'x');
+    backlog.add_reply(std::string(100, 'x'));
     backlog.consume(100);
-    CHECK(backlog.pending() == "{\"event\":\"lagged\",\"messages\":1,\"events\":0}\n");
+    CHECK(pending_text(backlog) == "{\"event\":\"lagged\",\"messages\":1,\"events\":0}\n");
 }
 
 // Goal: what comes out is what went in, in order, and every message is either there or counted.
@@ -59,7 +60,7 @@ TEST_CASE("nothing is lost uncounted, whatever the order of adding and writing")
     std::uint64_t added = 0;
     std::uint64_t refused = 0;
     const auto write = [&](std::size_t size) {
-        written += backlog.pending().substr(0, size);
+        written += pending_text(backlog).substr(0, size);
         backlog.consume(size);
     };
     for (int round = 0; round < 20'000; ++round) {

@@ -243,7 +243,8 @@ TEST_CASE("a live channel without credit lags alone, and is told how much", "[ch
     CHECK(
         f.lines(1) ==
         std::vector<Json>{{{"event", "lagged"}, {"messages", 9}, {"events", 0}, {"payload", ""}}});
-    const Json use = f.ask(R"({"op":"status"})")["api"];
+    Json use = f.ask(R"({"op":"status"})")["api"];
+    CHECK(use.erase("memory") + use.erase("memory_limit") == 2);
     CHECK(use == Json{{"clients", 1}, {"subscribers", 2}, {"lagged", 9}, {"missed", 0}});
 }
 
@@ -349,7 +350,7 @@ TEST_CASE("patterns are counted for all channels of a user", "[channels]") {
             {"op":"subscribe","channel":1,"topics":["b"]}
         )"));
         other.flush();
-        CHECK_THAT(std::string(other.output().backlog().pending()),
+        CHECK_THAT(std::string(pending_text(other.output().backlog())),
                    Catch::Contains("too_many_topics"));
     }
     f.call("channel.close", 1);

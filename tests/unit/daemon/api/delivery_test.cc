@@ -52,7 +52,7 @@ TEST_CASE("gaps that find a full queue are added up and sent when it drains") {
     backlog.add_loss(2);
     CHECK(backlog.size() == 200);
     backlog.consume(200);
-    CHECK(backlog.pending() == kGapOfThree);
+    CHECK(pending_text(backlog) == kGapOfThree);
     backlog.consume(backlog.size());
     CHECK(backlog.empty());
 }

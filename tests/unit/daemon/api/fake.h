@@ -176,6 +176,7 @@ public:
         return nullptr;
     }
     bool allows(const crypto::NodeId&, std::string_view) const override { return true; }
+    bool allows_former(const crypto::NodeId&, std::string_view) const override { return false; }
     void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
     std::set<std::string> readers;
     bool look_back(std::span<const std::string>, const gossip::ReplayStart&) override {

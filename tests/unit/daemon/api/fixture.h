@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/api/pending.h"
 
 namespace hearsay::host {
 
@@ -28,7 +29,7 @@ struct Fixture {
     // All that is in the backlog, taken.
     std::string take(Conversation& from) {
         from.output().flush_batch();
-        std::string bytes(from.output().backlog().pending());
+        std::string bytes(pending_text(from.output().backlog()));
         from.output().backlog().consume(bytes.size());
         return bytes;
     }

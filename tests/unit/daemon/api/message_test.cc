@@ -84,6 +84,12 @@ TEST_CASE("only a message that is out of order says so, and it ends a run") {
     }
 }
 
+ApiBatch::Write appending_to(std::string& out) {
+    return [&out](std::string_view line, ByteView payloads) {
+        out.append(line).append(text_of(payloads));
+    };
+}
+
 TEST_CASE("a batch line carries the entries, the sizes and the payloads back to back") {
     ApiBatch batch;
     ApiMessage message;
@@ -94,7 +100,7 @@ TEST_CASE("a batch line carries the entries, the sizes and the payloads back to 
     write_message(second, "y", "y", message);
     batch.add(second, message);
     std::string bytes;
-    batch.flush(bytes);
+    batch.flush(appending_to(bytes));
     const std::size_t end = bytes.find('\n');
     const Json line = Json::parse(bytes.substr(0, end));
     CHECK(line["event"] == "messages");
@@ -116,10 +122,10 @@ TEST_CASE("a large payload makes a line of its own, as a batch of one") {
     ApiBatch collected;
     collected.add(large, message);
     std::string expected;
-    collected.flush(expected);
+    collected.flush(appending_to(expected));
     ApiBatch alone;
     std::string bytes;
-    alone.write_alone(message, bytes);
+    alone.write_alone(message, appending_to(bytes));
     CHECK(bytes == expected);
     CHECK(alone.empty());
     CHECK_FALSE(alone.continues(large));
@@ -159,7 +165,7 @@ TEST_CASE("messages of one signed batch, one after the other, share an entry") {
     one.may_repeat = true;
     add();
     std::string bytes;
-    batch.flush(bytes);
+    batch.flush(appending_to(bytes));
     const std::size_t end = bytes.find('\n');
     const Json entries = Json::parse(bytes.substr(0, end))["messages"];
     REQUIRE(entries.size() == 5);

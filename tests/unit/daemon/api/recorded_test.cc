@@ -187,6 +187,9 @@ TEST_CASE("replies are byte for byte those that were recorded") {
     replies += R"({"op":"topics"})"
                "\n" +
                ask(R"({"op":"topics"})");
+    // The capacity of a buffer depends on the standard library.
+    const std::size_t memory = replies.find(R"("memory":)");
+    replies.replace(memory, replies.find(',', memory) - memory, R"("memory":4096)");
 
     const std::string path = vector_path("api/replies.txt");
     if (std::getenv("HEARSAY_RECORD") != nullptr) std::ofstream(path) << replies;

@@ -45,7 +45,7 @@ struct Fixture {
         return target.node_snapshot.members[member].id;
     }
     std::string take() {
-        std::string bytes(conversation->output().backlog().pending());
+        std::string bytes(pending_text(conversation->output().backlog()));
         conversation->output().backlog().consume(bytes.size());
         return bytes;
     }
