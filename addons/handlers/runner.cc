@@ -628,7 +628,7 @@ void Runner::advance(bool may_start) {
     has_news_ |= std::exchange(shown_distrust_, distrust()) != distrust();
     denials_.advance(Clock::now());
     decide_undecided();
-    advance_workers(may_start);
+    advance_workers(may_start && takes_jobs_);
     orders_.advance();
     has_news_ |= orders_.take_news();
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
@@ -705,8 +705,6 @@ void Runner::finish_jobs(Clock::time_point until, const std::function<void()>& m
         if (rule.handler.is_worker()) weed(rule);  // hands back the job that it has not begun
     }
     advance_workers(false);
-    if (!running_jobs_.empty() && !is_hurried_)
-        os::log_info("finishing the running jobs; a second signal stops them");
     while (!workers_.empty() && !is_hurried_ && Clock::now() < until) {
         meanwhile();
         wait_for_pool();

@@ -67,7 +67,12 @@ public:
     // starts only the questions that it has. Throws os::JobPool::Terminated when this program is
     // told to end.
     void advance(bool may_start);
-    // After that: drains, ends all commands but those of jobs, and reports the runs among them as
+    // Its workers leave. The jobs that run go on, and so do all other handlers.
+    void take_no_more_jobs() { takes_jobs_ = false; }
+    bool has_running_jobs() const { return !running_jobs_.empty(); }
+    // Makes the next two calls stop all commands at once.
+    void hurry() { is_hurried_ = true; }
+    // At the end: drains, ends all commands but those of jobs, and reports the runs among them as
     // far as the daemon is there.
     void shut_down();
     // The last call. Running jobs may finish until then, or until another signal comes.
@@ -162,6 +167,7 @@ private:
     Orders orders_;
     Clock::time_point told_drops_{};
     bool has_news_ = true;
+    bool takes_jobs_ = true;
     bool is_ending_ = false;
     bool is_hurried_ = false;  // by a second signal, or the stop timeout
 };

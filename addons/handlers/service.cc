@@ -87,22 +87,27 @@ Service::Service(const Places& places, platform::HealthReport& health)
       runner_(client_, journal_, system_, places.state, places.run, places.socket) {}
 
 void Service::run(Duration stop_timeout) {
-    bool is_told_to_end = false;
-    try {
-        serve();
-    } catch (const os::JobPool::Terminated&) {
-        is_told_to_end = true;
-    }
+    for (const std::string& run : journal_.take_lost(unix_ms()))
+        os::log_warning("this run was cut off, and its message has expired: " + run);
+    const bool is_restarting =
+        serve_until([this] { return is_replaced_ && !runner_.is_running(); });
     const auto until = Clock::now() + stop_timeout;
-    if (is_told_to_end) runner_.shut_down();
+    if (is_restarting) os::log_info("this program has been replaced, and is restarting");
+    runner_.take_no_more_jobs();
+    if (runner_.has_running_jobs()) {
+        os::log_info("finishing the running jobs; a second signal stops them");
+        // The other handlers go on, as their messages could expire before the next process starts.
+        const auto is_over = [&] { return !runner_.has_running_jobs() || Clock::now() >= until; };
+        if (!system_.is_stopping_now() && (!serve_until(is_over) || runner_.has_running_jobs()))
+            runner_.hurry();
+    }
+    if (!is_restarting) runner_.shut_down();
     hearsay_close(client_.get());  // so that `hearsay run` does not wait for this host
     runner_.finish_jobs(until, [this] { health_.advance(); });
 }
 
-void Service::serve() {
-    for (const std::string& run : journal_.take_lost(unix_ms()))
-        os::log_warning("this run was cut off, and its message has expired: " + run);
-    connect();
+bool Service::serve_until(const std::function<bool()>& is_over) try {
+    if (!std::exchange(has_begun_, true)) connect();
     while (true) {
         look_around();
         runner_.advance(!is_replaced_);
@@ -110,7 +115,7 @@ void Service::serve() {
         const auto is_new = [](const Listed& listed) { return listed.since_ms != 0; };
         if (std::ranges::any_of(folder_.handlers(), is_new) && !runner_.owes_missed())
             folder_.settle();
-        if (is_replaced_ && !runner_.is_running()) break;
+        if (is_over()) return true;
         write_news();
         health_.advance();
         const auto item = topics_.empty() ? std::nullopt : client_.next(0);
@@ -121,7 +126,8 @@ void Service::serve() {
         else if (item->kind == HEARSAY_GAP)
             os::log_warning(platform::missing_text(*item));
     }
-    os::log_info("this program has been replaced, and is restarting");
+} catch (const os::JobPool::Terminated&) {
+    return false;
 }
 
 // However long it takes, as after a boot.
@@ -136,7 +142,10 @@ void Service::connect() {
 void Service::look_around() {
     if (!folder_.take_hint() && Clock::now() < next_look_) return;
     next_look_ = Clock::now() + kLookInterval;
-    is_replaced_ = is_program_replaced();
+    if (is_program_replaced()) {
+        runner_.take_no_more_jobs();
+        is_replaced_ |= !runner_.has_running_jobs();
+    }
     if (folder_.look()) {
         os::log_info(std::to_string(folder_.handlers().size()) + " handlers from " +
                      places_.handlers);

@@ -23,7 +23,8 @@ struct Places {
 // or the daemon is restarted.
 //
 // An upgrade does not end it, as a handler may be what upgrades: when its program file has been
-// replaced it leaves messages to the next one, and ends once none runs, to be started anew.
+// replaced it takes no more jobs. Once those are done it leaves messages to the next one, and ends
+// when none runs, to be started anew.
 class Service {
 public:
     Service(const Places& places, platform::HealthReport& health);
@@ -33,7 +34,8 @@ public:
     void run(Duration stop_timeout);
 
 private:
-    void serve();
+    // False: a signal has come.
+    bool serve_until(const std::function<bool()>& is_over);
     void connect();
     void look_around();
     void listen_to_topics();
@@ -57,6 +59,7 @@ private:
     Clock::time_point next_look_{};
     Clock::time_point next_file_look_{};
     Clock::time_point next_news_{};
+    bool has_begun_ = false;
     bool is_replaced_ = false;
     std::error_code status_error_;
     std::string told_;  // the last trouble

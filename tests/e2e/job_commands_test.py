@@ -147,7 +147,20 @@ class Handlers(Commands, JobsCase, HandlersCase):
             eventually(lambda c=count: self.service.lines().count("start 1") == c, "the next job")
         self.assertEqual(plain.read_text(), "start 1\n")
         self.terminate()
-        self.assertEqual((plain.read_text(), self.service.lines()[-1]), ("start 1\nstopped\n", "start 1"))
+        self.assertEqual((plain.read_text(), self.service.lines()[-1]), ("start 1\n", "start 1"))
+        self.let_end()
+        self.assertEqual((self.process.wait(PATIENCE), plain.read_text()), (0, "start 1\nstopped\n"))
+
+    def test_other_handlers_go_on_while_a_job_finishes(self):
+        self.begin("a")
+        self.service.write("plain", "cat >> $OUT.plain", topic="news")
+        eventually(lambda: self.service.has_count("plain", "runs", 0), "the handler")
+        self.terminate()
+        publish(self.host, [0])
+        self.host.command("publish", "news", "served", check=True)
+        eventually(lambda: self.service.has_count("plain", "runs", 1), "its command")
+        self.let_end()
+        self.assertEqual((self.process.wait(PATIENCE), self.service.lines()), (0, ["start 1", "end"]))
 
     def test_the_unit_outlasts_the_stop_timeout_and_signals_only_the_service(self):
         unit = (ROOT / "packaging/debian/hearsay.hearsay-handlers.service").read_text()
