@@ -27,6 +27,7 @@ constexpr std::size_t kNamed = 10;
 
 struct KeepingOptions {
     std::string host;
+    std::optional<std::string> name;
     std::vector<std::string> hosts;
     std::string role;
     std::string topic;
@@ -90,7 +91,9 @@ void ban(const Globals& globals, const KeepingOptions& options) {
 }
 
 void accept(const Globals& globals, const KeepingOptions& options) {
-    Visit(globals).ask("network.accept", {{"member", options.host}});
+    Json request{{"member", options.host}};
+    if (options.name) request["name"] = *options.name;
+    Visit(globals).ask("network.accept", request);
 }
 
 // Offline hosts judge them when they return, so a new role lets them run. One of release fa1f5ea
@@ -287,6 +290,10 @@ void add_keeping(CLI::App& network, Globals& globals) {
     const KeepingVerb in =
         add_verb(network, globals, "accept", "Admit a waiting host, or confirm a name", accept);
     in.app.add_option("HOST", in.options.host, host)->required();
+    in.app
+        .add_option("--name", in.options.name,
+                    "Admit a host that is not listed, by its whole key, under this name")
+        ->type_name("NAME");
 
     const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);
     role.app.add_option("ROLE", role.options.role, "1 to 32 characters of a-z 0-9 -")->required();
