@@ -88,6 +88,8 @@ void SqliteRows::bind(int index, ByteView bytes) {
 }
 
 Sqlite::Sqlite(const std::string& path) {
+    // The statistics would take a lock for each allocation, and every statement makes several.
+    [[maybe_unused]] static const int kConfigured = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     if (sqlite3_open_v2(path.c_str(), &database_, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
                         nullptr) == SQLITE_OK)
         return;
