@@ -4,7 +4,6 @@
 #include <climits>
 #include <cstdio>
 #include <optional>
-#include <thread>
 
 #include "addons/duties/duty.h"
 #include "api/json/reader.h"
@@ -322,22 +321,6 @@ hearsay_queue_options worker_options(const SubscribeOptions& options) {
             config::is_forever(wait) ? HEARSAY_FOREVER : lease_argument("--cut-off-wait", wait)};
 }
 
-// A host that has just started is `busy` until it can tell whether the queue exists.
-void join_when_known(Client& client, const std::vector<std::string>& topics,
-                     const SubscribeOptions& options) {
-    const hearsay_queue_options chosen = worker_options(options);
-    const auto end = end_of_timeout(options);
-    for (bool is_first = true;; is_first = false) {
-        try {
-            return client.join_queue_with(*options.queue, topics, chosen);
-        } catch (const Error& error) {
-            if (!topics.empty() || error.name() != "busy" || wait_ms(end) == 0) throw;
-            if (is_first) std::fprintf(stderr, "hearsay: waiting: %s\n", error.what());
-            std::this_thread::sleep_for(Milliseconds(Reconnect::kPauseMs));
-        }
-    }
-}
-
 void add_group_options(CLI::App& verb, SubscribeOptions& options) {
     const auto add_kind = [&](const char* name, auto& value, const char* help) {
         return verb.add_option(name, value, help)
@@ -427,7 +410,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
         visit.use([&](Client& client) {
             if (chosen.queue)
-                join_when_known(client, topics, chosen);
+                client.join_queue_with(*chosen.queue, topics, worker_options(chosen));
             else if (chosen.group)
                 client.join_group(*chosen.group, topics, group_options(chosen));
             else if (chosen.follows())

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "client/requests.h"
 
 using hearsay::json_member;
@@ -400,6 +401,13 @@ hearsay_code hearsay_client::join(hearsay::client::Work wanted) {
     if (code == HEARSAY_REFUSED && wanted.gives_up_leases(reply)) {
         code = ask_newer(wanted.join_request());
         if (code == HEARSAY_OK && !wanted.lease_members.empty()) note_warnings(kNoLeases);
+    }
+    // The host cannot tell yet whether the queue exists. Each later call asks again, as after a
+    // restart, so that no event loop waits here.
+    if (code == HEARSAY_REFUSED && error_code == "busy" && wanted.is_queue) {
+        note_warnings(R"({"warnings":[)" + hearsay::json_of("waiting: " + error_text) + "]}");
+        connection.close();
+        code = HEARSAY_OK;
     }
     if (code == HEARSAY_OK) work = std::move(wanted);
     return code;

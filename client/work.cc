@@ -27,7 +27,7 @@ std::string Work::join_request() {
         ids.push_back(id);
     }
     return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U)) +
-           (has_leases ? lease_members + R"(,"resume":)" + json_list_of(ids) : "");
+           (has_leases ? lease_members + R"(,"blocking":true,"resume":)" + json_list_of(ids) : "");
 }
 
 bool Work::gives_up_leases(std::string_view reply) {

@@ -768,15 +768,20 @@ class Leases(WithQueue):
         self.assertEqual([worker("join qq"), worker("join q")], ["refused no_such_queue", "ok"])
         self.assertEqual([(one["name"], one["topics"]) for one in self.call("queues")["queues"]], [("q", ["t/*"])])
 
-    @unittest.skipIf(LANGUAGE == "c", "it leaves the waiting to programs, which may have an event loop")
     def test_name_alone_waits_until_the_host_has_caught_up(self):
         self.create_queue()
         daemon = self.old_daemon(BootingDaemon)
         worker = Program(self, daemon)
         worker.tell("join later")
+        if LANGUAGE == "c":  # it waits in the next call, as a program may have an event loop
+            self.assertEqual(worker.answer(), "ok")
+            worker.tell("job")
         eventually(lambda: daemon.refusals > 1, "a second try")
         self.call("queue.create", queue="later", topics=["u/*"])
-        self.assertEqual(worker.answer(), "ok")
+        if LANGUAGE != "c":
+            self.assertEqual(worker.answer(), "ok")
+        eventually(lambda: any(one["name"] == "later" and one["workers"] for one in self.call("queues")["queues"]),
+                   "the worker")
 
     def test_grace_and_cut_off_wait_are_sent(self):
         self.create_queue()
@@ -784,6 +789,7 @@ class Leases(WithQueue):
         self.obeying(daemon, "join q 1500")
         (request,) = (json.loads(line) for line in daemon.requests.splitlines() if b'"subscribe"' in line)
         self.assertEqual((request["grace"], request["cut_off_wait"]), (1.5, "forever"))
+        self.assertEqual(request.get("blocking", False), LANGUAGE == "c")
 
     def test_job_goes_into_its_queue_or_is_refused(self):
         self.create_queue()

@@ -67,6 +67,7 @@ WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const
     WorkRequest wanted{group,         request.topics,  request.since,
                        request.limit, request.timeout, request.attempts};
     wanted.resumes = request.resume.has_value();
+    wanted.is_blocking = request.blocking;
     wanted.grace = request.grace;
     wanted.cut_off_wait = request.cut_off_word ? Duration::max() : request.cut_off_wait;
     const Caller& caller = client.output().caller();

@@ -21,6 +21,7 @@ struct SubscribeRequest : TypedRequest {
     Time timeout = time("timeout");
     Number attempts = number("attempts");
     List resume = list("resume");
+    bool blocking = flag("blocking");
     Time grace = time("grace");
     Time cut_off_wait = time("cut_off_wait");
     Text cut_off_word = text("cut_off_wait");

@@ -31,6 +31,7 @@ void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMe
     options.timeout = request.timeout.value_or(options.timeout);
     options.attempts = request.attempts.value_or(options.attempts);
     options.resumes |= request.resumes;
+    options.is_blocking |= request.is_blocking;
     options.grace = request.grace.value_or(options.grace);
     options.cut_off_wait = request.cut_off_wait.value_or(options.cut_off_wait);
     options.user = client.user();

@@ -18,6 +18,7 @@ struct WorkRequest {
 
     // These are for durable queues: see WorkerOptions and WorkerPort.
     bool resumes = false;
+    bool is_blocking = false;
     std::optional<Duration> grace{};
     std::optional<Duration> cut_off_wait{};
     std::string worker_name{};

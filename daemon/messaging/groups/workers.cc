@@ -285,7 +285,9 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
     const WorkerOptions& options = worker.options;
     if (why == Return::unstarted || !options.resumes)
         return jobs_.hand_back(*job, why, now, how.delay.value_or(Duration{}));
-    jobs_.park(*job, why, std::max(options.grace, std::min(options.timeout, kParkedMax)), now);
+    const Duration parked =
+        options.is_blocking ? options.timeout : std::min(options.timeout, kParkedMax);
+    jobs_.park(*job, why, std::max(options.grace, parked), now);
     if (job->lease) parked_.add(saved_lease(*job, options.user, worker.number, now.wall));
 }
 

@@ -12,6 +12,7 @@ struct WorkerOptions {
 
     // These are for durable queues.
     bool resumes = false;     // it keeps its jobs while the daemon restarts
+    bool is_blocking = false;  // it may notice that only when its timeout is over
     Duration grace{};         // for which its jobs are parked if this host fails
     Duration cut_off_wait{};  // for which it leaves the backlog alone if this host is cut off
     std::uint32_t user = 0;
@@ -51,7 +52,8 @@ public:
     static constexpr Duration kLeaseToldAfter = std::chrono::milliseconds(100);
     // In each such period. With a large limit, short jobs get that old by waiting in their worker.
     static constexpr std::size_t kLeasesToldMax = 64;
-    // A stop parks a job for its worker's timeout, but no longer than this or its grace.
+    // A stop parks a job for its worker's timeout, but no longer than this or its grace, as the
+    // host may not return. A blocking worker needs all of its timeout.
     static constexpr Duration kParkedMax = std::chrono::minutes(1);
     // A job that may crash workers has one to itself for so long. A guess at when most crashes
     // come.

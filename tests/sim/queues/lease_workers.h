@@ -15,6 +15,7 @@ public:
         Duration grace{};
         Duration cut_off_wait{};
         Duration reconnects_after = std::chrono::milliseconds(200);
+        std::optional<Duration> blocks_for{};  // its timeout, if it has no thread
         bool is_broken = false;
         bool is_draining = false;
         bool is_dead = false;

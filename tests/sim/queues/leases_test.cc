@@ -80,6 +80,15 @@ TEST_CASE("a parked job moves after its timeout, whatever its host's clock says"
     CHECK(scene.hosts.stored(0).done == 1);
 }
 
+TEST_CASE("a blocking worker has all of its timeout to notice a restart", "[sim][leases]") {
+    LeaseScene scene(2);
+    scene.start_job(5min, {.host = 1, .blocks_for = 10min}).reconnects_after = 290s;
+    scene.hosts.stop_and_wait(1);
+    scene.network.restart(1);
+    CHECK(scene.starts_after(6min) == 1);
+    CHECK(scene.hosts.stored(0).done == 1);
+}
+
 TEST_CASE("a worker resumes after a crash or a long stop, though another connects first",
           "[sim][leases]") {
     LeaseScene scene(1);
