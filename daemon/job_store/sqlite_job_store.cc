@@ -94,6 +94,7 @@ void SqliteJobStore::open() {
     if (checks_all) tables_.check_indexes();
     if (checks_all || !is_counted) recount();
     tables_.add_copies(options_.free_bytes());
+    ends_.open();
     if (!database_.number("SELECT 1 FROM pragma_table_info('totals') WHERE name = 'checksum'"))
         database_.run_script(kFurtherTotals);
     database_.run(
@@ -407,7 +408,14 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
         database_.run("DELETE FROM bodies WHERE batch = ?", batch.number);
         totals_.bytes -= batch.size;
     }
-    if (is_finished) totals_.done += count;
+    if (is_finished) {
+        totals_.done += count;
+        using enum JobEnd::How;
+        const JobEnd::How how = why == Erasure::confirmed   ? done
+                                : why == Erasure::cancelled ? cancelled
+                                                            : ended;
+        ends_.add(batch.uid, first, std::min(last, batch.head.count - 1), {how, now_ms_});
+    }
     for (const crypto::Uid& key : keys) use_key(key, batch.created_ms);
     return count;
 }
@@ -415,6 +423,13 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
 void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32_t last,
                             Erasure why) {
     if (erase(batch, first, last, why) > 0) note_done(batch.head, first, last);
+}
+
+void SqliteJobStore::finish(const JobRange& jobs, Erasure why) {
+    const auto batch = find(jobs.first.uid);
+    if (!batch || jobs.first.index >= batch->head.count) return;
+    finish(*batch, jobs.first.index, std::min(jobs.first.index + jobs.count, batch->head.count) - 1,
+           why);
 }
 
 bool SqliteJobStore::drop(std::uint64_t until) {
@@ -434,13 +449,12 @@ bool SqliteJobStore::drop(std::uint64_t until) {
 }
 
 void SqliteJobStore::apply(const JobRange& jobs) {
+    if (jobs.state.is_finished())
+        return finish(jobs, jobs.state.status == JobStatus::confirmed ? Erasure::confirmed
+                                                                      : Erasure::finished);
     const auto batch = find(jobs.first.uid);
     if (!batch || jobs.first.index >= batch->head.count) return;
     const std::uint32_t last = std::min(jobs.first.index + jobs.count, batch->head.count) - 1;
-    if (jobs.state.is_finished())
-        return finish(
-            *batch, jobs.first.index, last,
-            jobs.state.status == JobStatus::confirmed ? Erasure::confirmed : Erasure::finished);
     for (std::uint32_t index = jobs.first.index; index <= last; ++index)
         set_state(*batch, index, jobs.state, nullptr);
 }
@@ -793,6 +807,15 @@ api::Entries<std::uint64_t> SqliteJobStore::causes() {
          row.next();)
         found.emplace_back(error_line(row.text(0)), row.number(1));
     return found;
+}
+
+JobStore::Retries SqliteJobStore::retries() {
+    SqliteRows row = database_.query(
+        "SELECT count(*), sum(attempts) FROM (SELECT error, place, due, attempts FROM jobs INDEXED "
+        "BY jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?) "
+        "WHERE place IS NULL AND error IS NOT NULL AND due < ? AND attempts > 0",
+        kRowsPerStep, kNever);
+    return row.next() ? Retries{row.number(0), row.number(1)} : Retries{};
 }
 
 StoreStatus SqliteJobStore::status() {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "daemon/job_store/job_ends.h"
 #include "daemon/job_store/job_tables.h"
 
 namespace hearsay::host {
@@ -61,6 +62,7 @@ public:
     std::uint64_t count_jobs(std::uint64_t after, std::uint64_t until) override;
     bool drop(std::uint64_t until) override;
     void apply(const JobRange& jobs) override;
+    void cancel(const JobRange& jobs) override { finish(jobs, Erasure::cancelled); }
     void note_failure(const JobId& id, const JobFailure& failure) override;
     JobChanges changes(std::uint64_t after) override;
     void merge(const JobChanges& changes) override;
@@ -70,6 +72,8 @@ public:
     std::vector<ListedJob> list(const JobQuery& query) override;
     Bytes bytes_of(const JobId& id) override;
     api::Entries<std::uint64_t> causes() override;
+    Retries retries() override;
+    JobEnd end_of(const JobId& id) override { return ends_.find(id); }
     void do_chores() override;
     StoreStatus status() override;
 
@@ -96,7 +100,7 @@ private:
     using Batch = BatchRow;
     // Only a job that a worker has confirmed uses up its key. One that another database calls
     // finished may have been cancelled, and that database brings the key if it was not.
-    enum class Erasure : std::uint8_t { confirmed, finished, dropped };
+    enum class Erasure : std::uint8_t { confirmed, cancelled, finished, dropped };
 
     void open();
     // Returns whether this release has written them last.
@@ -123,6 +127,7 @@ private:
     // Returns how many there were. The batch goes with its last job.
     std::uint64_t erase(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
     void finish(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
+    void finish(const JobRange& jobs, Erasure why);
     void set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                    const JobFailure* failure);
 
@@ -143,6 +148,7 @@ private:
 
     Sqlite database_;
     JobTables tables_{database_};
+    JobEnds ends_{database_};
     Options options_;
     std::set<std::string, std::less<>> checked_topics_;
     std::optional<std::vector<std::uint64_t>> key_hashes_;  // sorted; about 1 MiB at most

@@ -17,6 +17,8 @@ constexpr Duration kHolderAwayMax = std::chrono::minutes(6);
 constexpr Duration kBacklogMax = std::chrono::hours(1);
 // A guess: fewer jobs between their attempts are the ordinary bad luck that retries are for.
 constexpr std::uint64_t kRetriedMax = 10;
+// A guess: bad luck seldom strikes the same jobs so often.
+constexpr std::uint64_t kRepeatedFailuresMin = 5;
 constexpr std::size_t kCausesNamed = 3;
 
 std::string number_of_jobs(std::uint64_t count) {
@@ -197,6 +199,12 @@ private:
         else if (with_error >= kRetriedMax)
             note("queue_retrying", "many jobs fail and are being retried" + causes_text(counts),
                  {"hearsay queue show " + name + " --state delayed"});
+        if (counts.failed_attempts >= counts.retrying + kRepeatedFailuresMin)
+            advise(
+                "queue_failing",
+                number_of_jobs(counts.retrying) + " failed " +
+                    std::to_string(counts.failed_attempts) + " attempts" + causes_text(counts),
+                {"hearsay queue show " + name + " --state delayed", "hearsay clients --problems"});
     }
 
     const gossip::Snapshot& snapshot_;

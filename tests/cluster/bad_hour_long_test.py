@@ -16,7 +16,7 @@ import time
 
 from support.host import ROOT, Host
 from support.lab import Lab, Skip, main_of, run, start_hosts
-from support.shop.application import APPS, GATEWAYS, NAMES, Shop, Version
+from support.shop.application import APPS, GATEWAYS, NAMES, Shop, Version, programs_of
 from support.shop.ledger import Allowance
 from support.shop.monitor import Monitor
 from support.shop.review import RECOVERY, Review
@@ -97,6 +97,25 @@ class BadHour:
             assert self.hosts[name].stop() == 0, f"{name} did not stop cleanly"
             start_hosts([self.hosts[name]])
             self.shop.start_programs(name, self.version)
+            self.review.await_orders()
+            self.endure(number / len(NAMES))
+        self.review.conclude(Allowance())
+
+    def drained_restarts(self):
+        """Each host is drained, and its programs are then killed, so they cannot finish anything by themselves."""
+        for number, name in enumerate(self.choices.sample(NAMES, len(NAMES)), 1):
+            began = time.monotonic()
+            self.shop.hearsay(name, "drain", "--timeout", f"{RECOVERY}s")
+            self.review.say(f"  {name} was drained in {time.monotonic() - began:.1f} s")
+            # The others are no responders or workers, so a drain does not concern them.
+            for program in reversed(programs_of(name)):
+                if program not in ("pricer", "shipper"):
+                    self.shop.stop_program(name, program)
+            self.shop.kill_programs(name)
+            assert self.hosts[name].stop() == 0, f"{name} did not stop cleanly"
+            start_hosts([self.hosts[name]])
+            self.shop.start_programs(name, self.version)
+            self.shop.hearsay(name, "drain", "--undo")
             self.review.await_orders()
             self.endure(number / len(NAMES))
         self.review.conclude(Allowance())
@@ -230,8 +249,8 @@ class BadHour:
 
 
 FAULTS = {fault.__name__: fault for fault in (
-    BadHour.rolling_deployment, BadHour.broken_worker, BadHour.downstream_outage, BadHour.partition,
-    BadHour.full_disk, BadHour.ban, BadHour.host_replaced, BadHour.restart_of_all)}
+    BadHour.rolling_deployment, BadHour.drained_restarts, BadHour.broken_worker, BadHour.downstream_outage,
+    BadHour.partition, BadHour.full_disk, BadHour.ban, BadHour.host_replaced, BadHour.restart_of_all)}
 
 
 def roles_on(host, key):

@@ -1,11 +1,12 @@
 """`hearsay drain`: a host leaves its work to others, and says when it may be switched off."""
 import json
+import threading
 
 from support import machine
 from support.api import Refused
 from support.background import Background
-from support.jobs import JobsCase, publish
-from support.waiting import eventually
+from support.jobs import JobsCase, publish, queue_on
+from support.waiting import PATIENCE, eventually
 
 
 def waits(host):
@@ -90,6 +91,44 @@ class Drain(JobsCase):
         b.call("drain")
         eventually(lambda: waits(b) == ["successor"], "two draining hosts not to rely on each other")
         self.assertTrue(there.is_silent(0))
+
+    def check_jobs(self, a, b, **options):
+        may_end = threading.Event()
+        self.addCleanup(may_end.set)
+        here = self.worker(a, lambda _: may_end.wait(10 * PATIENCE), limit=1, timeout=600, **options)
+        publish(b, [0])
+        eventually(lambda: here.starts, "the job to start")
+        there = self.worker(b, **options)
+        drain = self.begin(a)
+        eventually(lambda: "drain" in a.call("status") and waits(a) == ["jobs"], "only the job to be left")
+        drain.wait_for("1 running job of the ")
+        may_end.set()
+        self.assertEqual(drain.wait(), 0)
+        publish(a, range(1, 100))
+        self.assert_done([here, there], range(100))
+        self.assertEqual(here.done, [0])
+        return here, there
+
+    def test_it_finishes_its_jobs_and_leaves_the_others_in_the_queue(self):
+        a, b = self.queue_network("a", "b")
+        here, there = self.check_jobs(a, b)
+        self.await_count([b], waiting=0)
+        there.stop()
+        self.restart(a)
+        eventually(lambda: queue_on(a)["workers"] == 1 and not waits(a), "the worker to be back")
+        publish(b, [100])
+        self.await_count([a, b], waiting=1)
+        self.assertEqual(len(here.starts), 1)
+        self.drain(a, "--undo")
+        self.assert_done([here], [0, 100])
+
+    def test_the_only_worker_of_a_group_goes_on_since_its_jobs_would_expire(self):
+        a, b = self.network_of("a", "b")
+        here, there = self.check_jobs(a, b, group="mail")
+        there.stop()
+        publish(b, [100])
+        eventually(lambda: 100 in here.done, "the job to be done")
+        self.assertIn("another host that can work in the group mail", self.drain(a, "--timeout", "1s", code=1))
 
     def test_it_waits_while_it_has_the_only_copy(self):
         a, b = self.queue_network("a", "b")

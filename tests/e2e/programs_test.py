@@ -2,12 +2,13 @@
 import json
 import os
 import signal
+import time
 import unittest
 
 from support import machine
 from support.api import Refused
 from support.harness import key_of
-from support.jobs import JobsCase, publish
+from support.jobs import JobsCase, fail, publish, queue_on
 from support.uids import api_as, call_as
 from support.waiting import PATIENCE, eventually
 
@@ -217,6 +218,94 @@ class Programs(ProgramsCase):
             self.assertNotIn("price", json.dumps(api.call("status")))
             self.assertRaisesRegex(Refused, "forbidden", api.call, "ask", b"", topic="hearsay/clients")
             self.assertRaisesRegex(Refused, "forbidden", api.call, "drain")
+
+
+class Jobs(ProgramsCase):
+    def test_a_queue_whose_few_jobs_keep_failing_is_named_on_every_host(self):
+        a, b = self.queue_network("a", "b")
+        self.worker(b, fail)
+        publish(a, range(8))
+        eventually(lambda: "queue_failing" in findings(a), "the finding")
+        self.assert_advice(a, "queue_failing", "the database is down")
+        self.assert_has(programs(a, topic="jobs/a")[0], host="b", kind="worker", queue="work", done=0,
+                        problem="failing", cause="error", error=None)
+        self.assertEqual(programs(b, errors=True)[0]["error"], "the database is down")
+        self.assertIn("program_failing", findings(b))
+
+    def test_each_attempt_counts_by_how_it_ends(self):
+        (a,) = self.queue_network("a")
+        for noun in ("queue", "group"):
+            worker = self.connect(a)
+            worker.call("subscribe", topics=[noun], limit=1, timeout=2, attempts=1, **{noun: "mail"})
+            publish(a, range(4), topic=noun)
+            worker.call("release", message=worker.next_event("message")[0]["id"])  # no attempt
+            job = worker.next_event("message")[0]["id"]
+            time.sleep(0.1)
+            (row,) = programs(a, topic=noun)
+            self.assertEqual((row[noun], row["open"], row["lag"] >= 0.1), ("mail", 1, True))
+            worker.call("confirm", message=job)
+            worker.call("release", message=worker.next_event("message")[0]["id"], failed=True)
+            worker.next_event("message")
+            worker.next_event("message")
+            self.assert_has(row := programs(a, topic=noun)[0], done=1, failed=2, cause="timeout")
+            self.assertGreater(row["latency"], 0.1)
+            worker.close()
+            eventually(lambda: programs(a, topic=noun)[0].get("ended"), "it to be listed as ended")
+            self.assert_has(programs(a, topic=noun)[0], cause="crash", failed=3, **{noun: "mail"})
+            self.assert_has(totals(a)[noun, "mail"], done=1, failed=3)
+
+    def test_what_became_of_a_job_is_told_on_every_host_also_after_a_restart(self):
+        hosts = self.queue_network("a", "b", "c", "d")
+        cancelled = publish(hosts[0], [1], delay=3600)["messages"][0]
+        worker = self.worker(hosts[1])
+        done = publish(hosts[0], [2])["messages"][0]
+        self.await_count(hosts, done=1)
+        worker.stop()
+        hosts[2].call("queue.cancel", queue="work", messages=[cancelled])
+        self.await_count(hosts, done=2)
+        for _ in range(2):
+            for host in hosts:
+                for job, outcome, text in ((done, "done", "was done at"), (cancelled, "cancelled", "was cancelled at"),
+                                           (done[:-1] + "7", "unknown", "does not know"),
+                                           ("0" * 32 + "/0", "unknown", "does not know")):
+                    shown = host.command("queue", "show", "work", job)
+                    self.assertEqual((shown.returncode, text in shown.stderr), (1, True), shown)
+                    with host.api() as api:
+                        api.sock.sendall(b'{"op":"queue.jobs","queue":"work","message":"%s"}\n' % job.encode())
+                        reply = api.read()[0]
+                    self.assertEqual((reply["error"]["code"], reply["outcome"]), ("no_such_message", outcome))
+            self.restart(*hosts)
+            self.await_holders(hosts, 3)
+
+    def test_the_count_of_done_jobs_only_rises_or_restarts_at_zero(self):
+        a, b = self.queue_network("a", "b")
+        seen = {}
+
+        def look(*hosts):
+            for host in hosts:
+                total = queue_on(host)["done_total"]
+                self.assertGreaterEqual(total, seen.get(host.name, 0), host.name)
+                seen[host.name] = total
+            return [seen[host.name] for host in hosts]
+
+        self.worker(a)
+        publish(a, range(181))
+        eventually(lambda: look(a, b) == [181, 181], "both to count them")
+        time.sleep(2.5)  # until every holder has told its count
+        # These two have different counts in their databases, and the last has none.
+        c = self.join("c", a)
+        self.await_holders([a, b, c], 3)
+        d = self.join("d", a)
+        eventually(lambda: queue_on(d)["counts"], "the counts")
+        self.assertEqual(look(c, d), [0, 0])
+        publish(a, range(181, 200))
+        eventually(lambda: look(a, b, c, d) == [200, 200, 19, 19], "all to count the new ones")
+        time.sleep(2.5)
+        for host in (b, c):
+            self.restart(host)
+            del seen[host.name]
+            eventually(lambda: look(a, b, c, d) and queue_on(d)["copies"] == queue_on(host)["copies"] == 3, "copies")
+        self.assertEqual(look(a, b, c, d), [200, 0, 0, 19])
 
 
 if __name__ == "__main__":

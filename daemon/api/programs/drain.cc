@@ -90,6 +90,12 @@ void HostDrain::add_requests(Waits& waits) const {
 
 void HostDrain::add_jobs(Waits& waits) {
     QueueGroups& groups = messaging_.groups();
+    for (const auto& [group, count] : messaging_.workers().count_by_group()) {
+        if (!group.is_queue && !groups.has_successor(group.name))
+            waits.push_back(successor_wait("work in the " + group.text()));
+        else if (count > 0)
+            waits.push_back({"jobs", counted(count, "running job") + " of the " + group.text()});
+    }
     // They live in memory for a limited time, so this ends by itself.
     if (const std::string lone = groups.warn_of_leaving(); !lone.empty())
         waits.push_back({"successor", "the jobs of " + lone, true});

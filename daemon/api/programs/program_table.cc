@@ -173,6 +173,7 @@ api::HostClients ProgramTable::list(const Query& query) {
             OpenWork open{.since = program.reading().behind_since};
             if (kind == ClientKind::responder)
                 open = requests.contains(&program) ? requests.at(&program) : OpenWork{};
+            if (kind == ClientKind::worker) open = messaging_.workers().jobs_of(program);
             const Duration lag = now - open.since.value_or(now);
             std::string_view problem =
                 record == nullptr ? "" : record->problem(now - kTroubleShownFor);

@@ -35,6 +35,26 @@ Result<JobQuery, const char*> query_of(const std::optional<std::string>& state,
     return query;
 }
 
+// Programs of 0.4.0 expect this error for every job that is not there.
+std::string end_reply(const std::string& request_id, const JobEnd& end) {
+    constexpr std::array kOutcomes{"unknown", "ended", "done", "cancelled"};
+    const auto how =
+        std::min(static_cast<std::size_t>(end.how), kOutcomes.size()) % kOutcomes.size();
+    std::string line;
+    ApiReply reply(line, request_id, false);
+    reply.json().key("outcome").text(kOutcomes.at(how));
+    if (how != 0) reply.json().key("ended_ms").number(end.at_ms);
+    const std::string word =
+        end.how == JobEnd::How::ended ? "done or cancelled" : kOutcomes.at(how);
+    reply.error("no_such_message",
+                how == 0
+                    ? "the queue does not know this job: the id is wrong, or the job has ended "
+                      "too long ago"
+                    : "the job was " + word + " at " + utc_text(end.at_ms));
+    reply.end();
+    return line;
+}
+
 template <typename Fill>
 void reply_with(const ApiRequest& request, Output& output, const Fill& fill) {
     std::string line;
@@ -109,7 +129,8 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
         }
         (*send)(line);
     };
-    const auto on_result = [finish, id = request.id, alive = output.lifetime(),
+    const bool is_for_one = command.verb == JobCommand::Verb::list && !command.query.ids.empty();
+    const auto on_result = [finish, is_for_one, id = request.id, alive = output.lifetime(),
                             describe = std::move(describe)](std::optional<CommandResult> result) {
         if (alive.expired()) return;
         if (!result || !result->problem.empty())
@@ -117,11 +138,13 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
                                                     ? "a holder has refused: " + result->problem
                                                     : "the holder has not answered; a change may "
                                                       "have been made all the same"});
+        if (is_for_one && result->jobs.empty())
+            return finish(std::nullopt, end_reply(id, result->end));
         std::string line;
         ApiReply reply(line, id, true);
-        const auto error = describe(*result, reply.json());
+        describe(*result, reply.json());
         reply.end();
-        finish(error, line);
+        finish(std::nullopt, line);
     };
     if (const auto error = queues_.ask(queue, std::move(command), on_result))
         return output.reply_error(request, *error);
@@ -236,7 +259,6 @@ void QueueOperations::change(const ApiRequest& request, const std::string& queue
             json.key("count").number(result.count);
             json.key(retries ? "delayed" : "running")
                 .number(retries ? result.delayed : result.running);
-            return std::nullopt;
         });
 }
 
@@ -311,11 +333,8 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
         read.ec != std::errc() || read.ptr != end || query->after >= kNever)
         return refuse(R"("after" is the "next" of an earlier reply)");
 
-    const auto describe_all =
-        [this, limit, is_one = request.message.has_value(), &caller = output.caller()](
-            CommandResult& result, JsonWriter& json) -> std::optional<ApiError> {
-        if (is_one && result.jobs.empty())
-            return ApiError{"no_such_message", "the queue has no such job; it may be done"};
+    const auto describe_all = [this, limit, is_one = request.message.has_value(),
+                               &caller = output.caller()](CommandResult& result, JsonWriter& json) {
         api::QueueJobs listed;
         if (result.jobs.size() > limit) {
             result.jobs.resize(limit);
@@ -327,7 +346,6 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
             add_payload(listed.jobs.front(), result.jobs.front().id, std::move(result.batch),
                         caller);
         api::write_fields(json, listed);
-        return std::nullopt;
     };
     ask(request, request.queue, {0, JobCommand::Verb::list, *query}, output, describe_all);
 }

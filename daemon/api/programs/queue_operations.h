@@ -74,8 +74,8 @@ public:
     void retire(const RetireRequest& request, Output& output);
 
 private:
-    // Writes the keys of a reply, or returns an error.
-    using Describe = std::function<std::optional<ApiError>(CommandResult&, JsonWriter&)>;
+    // Writes the keys of a reply.
+    using Describe = std::function<void(CommandResult&, JsonWriter&)>;
 
     void ask(const ApiRequest& request, const std::string& queue, JobCommand command,
              Output& output, Describe describe);

@@ -40,6 +40,7 @@ struct Job {
     JobMessage message;
     std::uint64_t ends_ms = 0;
     std::uint64_t order = 0;      // in which this host has learnt that it is due
+    std::optional<Instant> leased_at{};  // when a worker of this host last got it
     Instant changed_at{};         // when it arrived, became due, or its state was last told
     bool is_leased = false;       // to a worker of this host
     bool began_cut_off = false;   // this host was cut off when that lease began

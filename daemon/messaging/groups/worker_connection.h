@@ -20,6 +20,11 @@ public:
     void cancel(const JobId& job) override {
         if (on_cancel) on_cancel(job);
     }
+    void note_work(WorkEnd end) override {
+        end.kind = group_.is_queue ? WorkEnd::Kind::queue : WorkEnd::Kind::group;
+        end.subject = group_.name;
+        program_.note_work(end);
+    }
     // Tells `workers` what it accepts, by its patterns and by the rights of its user as they are
     // now. `on_withheld` gets the topic of a sealed job that it would take if its user might.
     void enter(Workers& workers, const std::function<void(const std::string&)>& on_withheld);

@@ -131,6 +131,18 @@ std::vector<const WorkerConnection*> WorkerConnections::in(const LocalMember& me
     return found;
 }
 
+OpenWork WorkerConnections::jobs_of(const Program& client) const {
+    const WorkerConnection* const worker = worker_of(client);
+    if (worker == nullptr || worker->member == nullptr) return {};
+    return worker->member->group().workers().jobs_of(*worker);
+}
+
+std::map<GroupName, std::uint64_t> WorkerConnections::count_by_group() const {
+    std::map<GroupName, std::uint64_t> counts;
+    for (const auto& [client, worker] : workers_) counts[worker.group()] += jobs_of(*client).count;
+    return counts;
+}
+
 bool WorkerConnections::is_barred(const Program& client) const {
     const WorkerConnection* const worker = worker_of(client);
     return worker != nullptr && !worker->topics.empty() &&

@@ -230,6 +230,7 @@ bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Job* const job =
         was_handed && jobs_.is_durable() ? jobs_.find_or_make(id, kNever) : jobs_.find(id);
     if (was_handed) note_end(worker, id, job);
+    if (was_handed) count_end(worker, job, WorkEnd::Outcome::done, "", now.monotonic);
     if (job == nullptr) return was_handed || jobs_.is_finished(id);
     if (!was_handed && (job->state.version == 0 || job->message.topic.empty() ||
                         !worker.filter.accepts || !worker.filter.accepts(job->message)))
@@ -265,6 +266,29 @@ bool Workers::is_own(const Job& job) const {
     return job.state.status == JobStatus::held && job.state.holder == self_;
 }
 
+// A job that was cancelled or done elsewhere meanwhile is gone, and with it the time of its start.
+void Workers::count_end(const Worker& worker, const Job* job, WorkEnd::Outcome outcome,
+                        std::string_view error, Instant now) {
+    WorkEnd end{.subject = "", .outcome = outcome, .at = now};
+    if (job != nullptr) {
+        end.took = now - job->leased_at.value_or(now);
+        end.topic = job->message.topic;
+        if (!job->message.is_sealed) end.error = error;
+    }
+    worker.port->note_work(end);
+}
+
+OpenWork Workers::jobs_of(const WorkerPort& port) const {
+    const auto worker = std::ranges::find(workers_, &port, &Worker::port);
+    if (worker == workers_.end()) return {};
+    OpenWork open;
+    for (const auto& [id, deadline] : worker->leases)
+        if (const Job* const job = jobs_.find(id); job != nullptr && job->leased_at)
+            open.add(*job->leased_at);
+    open.count = worker->leases.size();
+    return open;
+}
+
 void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
     worker.cancelled.erase(id);
     if (worker.options.resumes && (job == nullptr || job->is_lease_told)) ++revision_;
@@ -277,6 +301,12 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
     Job* const job = jobs_.find(id);
     note_end(worker, id, job);
     if (job == nullptr) return;
+    if (why == Return::failed)
+        count_end(worker, job, WorkEnd::Outcome::error, how.error, now.monotonic);
+    else if (why == Return::timed_out || why == Return::crashed)
+        count_end(worker, job,
+                  why == Return::crashed ? WorkEnd::Outcome::crash : WorkEnd::Outcome::timeout, "",
+                  now.monotonic);
     if (why == Return::failed && !how.is_final) worker.streak.add(id, jobs_, now.monotonic);
     jobs_.set_leased(*job, false, now);
     if (!is_own(*job)) return;
@@ -445,6 +475,7 @@ void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now n
         now.monotonic + time_for(options, job.state.has_timed_out ? attempt : 1);
     worker.overdue.erase(job.id);
     jobs_.set_leased(job, true, now);
+    job.leased_at = now.monotonic;
     job.began_cut_off = jobs_.is_cut_off;
     worker.leases[job.id] = deadline;
     worker.first_deadline = std::min(worker.first_deadline, deadline);

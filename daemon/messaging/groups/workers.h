@@ -2,6 +2,7 @@
 
 #include "daemon/messaging/groups/failure_streak.h"
 #include "daemon/messaging/groups/parked_jobs.h"
+#include "daemon/messaging/port/work_end.h"
 
 namespace hearsay::host {
 
@@ -36,6 +37,8 @@ public:
     virtual Handed hand(const Job& job, bool is_repeat) = 0;
     // An operator wants the worker to end this job.
     virtual void cancel(const JobId& /*job*/) {}
+    // An attempt has ended. The port fills in `kind` and `subject`.
+    virtual void note_work(WorkEnd /*end*/) {}
 
 protected:
     ~WorkerPort() = default;
@@ -127,6 +130,7 @@ public:
     bool reserve(const std::string& queue, const Job& job, Now now);
     std::optional<Instant> next_deadline(Instant now) const;
     bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
+    OpenWork jobs_of(const WorkerPort& port) const;
     // Those that take new jobs.
     std::size_t count() const;
     std::size_t count_broken() const;
@@ -187,6 +191,8 @@ private:
     void begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now now);
     bool resume_job(Worker& worker, const JobId& id, const std::optional<SavedLease>& saved,
                     Now now);
+    static void count_end(const Worker& worker, const Job* job, WorkEnd::Outcome outcome,
+                          std::string_view error, Instant now);
     void note_end(Worker& worker, const JobId& id, const Job* job);
     void fail(Worker& worker, Job& job, JobTable::Return why, const JobRelease& how, Now now);
     void end_lease(Worker& worker, const JobId& id, JobTable::Return why, Now now,

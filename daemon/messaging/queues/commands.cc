@@ -47,7 +47,7 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
         if (!retries && (is_parked || std::ranges::binary_search(running, job.id)))
             step.running.push_back(job.id);
     }
-    for (const JobRange& range : changes) store.apply(range);
+    for (const JobRange& range : changes) retries ? store.apply(range) : store.cancel(range);
     if (command.query.ids.empty() && jobs.size() == command.query.limit &&
         jobs.back().position >> kJobIndexBits <= step.last_batch)
         step.next = jobs.back().position;
@@ -69,7 +69,27 @@ void JobCommands::ask(const crypto::NodeId& holder, JobCommand command, OnResult
 void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult result) {
     const auto asked = asked_.find(result.serial);
     if (asked == asked_.end() || asked->second.holder != sender) return;
-    asked_.extract(asked).mapped().on_result(std::move(result));
+    if (ask_further(asked->second, result)) return;
+    Asked done = std::move(asked_.extract(asked).mapped());
+    done.on_result(done.best ? std::move(done.best) : std::move(result));
+}
+
+// Only the holder that has cancelled a job, or has heard its confirmation, knows how it has ended.
+bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
+    if (asked.command.verb != JobCommand::Verb::list || asked.command.query.ids.size() != 1 ||
+        (!asked.best && (!result.jobs.empty() || !result.problem.empty())))
+        return false;
+    if (!asked.best || result.end.how > asked.best->end.how) asked.best = result;
+    asked.answered.insert(asked.holder);
+    const auto next = std::ranges::find_if(holders_.all, [&](const Holders::Holder& one) {
+        return one.is_able() && !one.is_old && !asked.answered.contains(one.id);
+    });
+    if (asked.best->end.how > JobEnd::How::ended || next == holders_.all.end()) return false;
+    asked.holder = next->id;
+    asked.tries_left = 0;
+    asked.until = now_().monotonic + kListPatience;
+    send_(asked.holder, asked.command);
+    return true;
 }
 
 void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm) {
@@ -91,7 +111,8 @@ void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm&
             return one.id == asked.holder && !one.is_alive;
         });
         if (is_gone || (now >= asked.until && asked.tries_left-- == 0)) {
-            asked_.extract(std::prev(entry)).mapped().on_result(std::nullopt);
+            Asked failed = std::move(asked_.extract(std::prev(entry)).mapped());
+            failed.on_result(std::move(failed.best));
             continue;
         }
         if (now >= asked.until) {
@@ -120,6 +141,8 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
     const auto list = [query](JobStore& store) {
         CommandResult result{.jobs = store.list(query)};
         if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
+        if (query.ids.size() == 1 && result.jobs.empty())
+            result.end = store.end_of(query.ids.front());
         return result;
     };
     database_.query(list, [this, sender, serial = command.serial](auto found) {

@@ -47,6 +47,9 @@ private:
         OnResult on_result;
         Instant until;
         int tries_left = 0;
+        // Of a search for the end of a job: who has answered, and the best that they have said.
+        std::set<crypto::NodeId> answered{};
+        std::optional<CommandResult> best{};
     };
 
     struct Pending {
@@ -58,6 +61,7 @@ private:
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                 CommandResult result);
+    bool ask_further(Asked& asked, const CommandResult& result);
     void add_leases(CommandResult& result) const;
 
     const ApiClock& now_;

@@ -119,6 +119,17 @@ struct ListedJob {
     }
 };
 
+// What has become of a job that a database no longer has.
+struct JobEnd {
+    // With `ended`, another holder has said only that it is done or cancelled.
+    enum class How : std::uint8_t { unknown, ended, done, cancelled };
+
+    How how = How::unknown;
+    std::uint64_t at_ms = 0;
+
+    static void fields(auto& io, auto& self) { io(self.how, self.at_ms); }
+};
+
 struct StoreStatus {
     api::QueueCounts counts;  // without the causes
     std::uint64_t revision = 0;
@@ -142,6 +153,12 @@ public:
     struct ReadyJobs {
         std::vector<JobBatch> batches;
         std::uint64_t end = 0;  // the place up to which it has looked
+    };
+
+    // Of the newest delayed jobs, those that have failed.
+    struct Retries {
+        std::uint64_t jobs = 0;
+        std::uint64_t attempts = 0;
     };
 
     virtual ~JobStore() = default;
@@ -168,6 +185,8 @@ public:
 
     // Finishes the jobs, or takes their state if it is newer. Unknown ones are ignored.
     virtual void apply(const JobRange& jobs) = 0;
+    // Finishes them for an operator.
+    virtual void cancel(const JobRange& jobs) = 0;
     virtual void note_failure(const JobId& id, const JobFailure& failure) = 0;
     virtual JobChanges changes(std::uint64_t after) = 0;
     virtual void merge(const JobChanges& changes) = 0;
@@ -182,6 +201,8 @@ public:
     // Of the batch with that job; empty if there is none.
     virtual Bytes bytes_of(const JobId& id) = 0;
     virtual api::Entries<std::uint64_t> causes() = 0;
+    virtual Retries retries() = 0;
+    virtual JobEnd end_of(const JobId& id) = 0;
 
     // A bounded step: makes delayed jobs due, fails expired ones, forgets, and frees disk space.
     virtual void do_chores() = 0;

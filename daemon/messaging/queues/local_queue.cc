@@ -80,6 +80,8 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
         load_ = {told->counts.jobs(), told->open_bytes.value_or(told->counts.bytes)};
     }
 
+    count_done();
+
     const bool was_handing_over = is_handing_over();
     const auto handover_ends =
         handover_.follow(rosters.of(name_), rosters.snapshot.self, now.monotonic);
@@ -92,6 +94,18 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
             "it again and run `hearsay queue retire`");
     return earliest(earliest(handover_ends, follow_use(rosters, now.monotonic)),
                     choice_.next_deadline(now.monotonic));
+}
+
+void LocalQueue::count_done() {
+    std::map<crypto::NodeId, std::optional<std::uint64_t>> counts;
+    for (const Holders::Holder& holder : holders_.all) {
+        std::optional<std::uint64_t>& count = counts[holder.id];
+        if (holder.is_self && database_.is_known() && !database_.has_failed())
+            count = database_.status().counts.done;
+        else if (holder.is_other() && holder.state && !holder.state->is_broken)
+            count = holder.state->counts.done;
+    }
+    done_.follow(counts);
 }
 
 // Returns when the queue will have expired. A holder that does not report may have jobs.
@@ -337,6 +351,8 @@ api::HolderState LocalQueue::own_state(Running running) const {
             "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
             "before 0.4.0";
     if (state.counts.delayed + state.counts.failed > 0) state.counts.causes = causes_;
+    state.counts.retrying = std::min(retries_.jobs, state.counts.delayed);
+    if (state.counts.retrying > 0) state.counts.failed_attempts = retries_.attempts;
     return state;
 }
 
@@ -352,6 +368,7 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
     listed.expires = record_.expires;
     listed.is_paused = record_.is_paused();
     listed.cancelled = record_.cancelled;
+    listed.done_total = done_.total();
     std::uint64_t refused = std::max<std::uint64_t>(refused_size_, 1);
     for (const Holders::Holder& holder : holders_.all)
         if (holder.is_other() && holder.state)
@@ -527,7 +544,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         });
     group.jobs().keeps_finished = !sees_holder;
     group.jobs().has_database = has_database();
-    group.workers().set_paused(record_.is_paused());
+    group.workers().set_paused(record_.is_paused() || services_.dispatch.is_draining);
     group.workers().set_attempts(record_.attempts);
     group.workers().withhold_backlog(boot_ ? std::optional(boot_->wall) : std::nullopt);
     if (group.workers().count() > 0) unused_since_.reset();
@@ -604,11 +621,11 @@ void LocalQueue::survey(Instant now, Alarm& alarm) {
     survey_from_.reset();
     database_.query(
         [first = after, last](JobStore& store) {
-            return std::pair(store.causes(), store.count_jobs(first, last));
+            return std::tuple(store.causes(), store.retries(), store.count_jobs(first, last));
         },
         [this](auto found) {
             survey_from_ = services_.now().monotonic + kStatePause / 4;
-            if (found) std::tie(causes_, uncopied_jobs_) = std::move(*found);
+            if (found) std::tie(causes_, retries_, uncopied_jobs_) = std::move(*found);
         });
 }
 

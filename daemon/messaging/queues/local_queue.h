@@ -2,6 +2,7 @@
 
 #include "daemon/messaging/groups/groups.h"
 #include "daemon/messaging/queues/commands.h"
+#include "daemon/messaging/queues/done_count.h"
 #include "daemon/messaging/queues/handover.h"
 #include "daemon/messaging/queues/intake.h"
 #include "daemon/messaging/queues/window.h"
@@ -111,6 +112,7 @@ private:
     // `needs_leases`: it is for a command that 0.4.0 does not know.
     std::optional<crypto::NodeId> choose_source(bool needs_leases = false) const;
     std::optional<api::HolderState> source_state() const;
+    void count_done();
     void list_holders(api::Queue& listed, const Rosters& rosters) const;
     void count_copies(api::Queue& listed, const Rosters& rosters) const;
     Running count_running() const;
@@ -165,8 +167,10 @@ private:
     // What a holder has last said in its value or in an acknowledgement: its jobs and its bytes.
     std::pair<std::uint64_t, std::uint64_t> load_{};
     api::QueueCounts told_counts_;
-    // These two take a query, so they are up to kStatePause old.
+    DoneCount done_;
+    // These three take a query, so they are up to kStatePause old.
     api::Entries<std::uint64_t> causes_;
+    JobStore::Retries retries_;
     std::uint64_t uncopied_jobs_ = 0;
     std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
     std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way

@@ -124,10 +124,11 @@ struct CommandResult {
     std::vector<RunningJob> leases{};  // of `jobs`
     std::uint64_t running = 0;         // among the jobs that it has cancelled
     std::uint64_t delayed = 0;         // jobs that a retry has left to wait for their next attempt
+    JobEnd end{};                      // if one job was asked for, and it is not there
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.problem, self.count, self.jobs, self.batch);
-        io.appended(self.leases, self.running, self.delayed);
+        io.appended(self.leases, self.running, self.delayed, self.end);
     }
 };
 

@@ -202,6 +202,40 @@ std::size_t flip_within(std::string& bytes, std::size_t begin, std::size_t end, 
     return 8 * at + static_cast<std::size_t>(choice % 8);
 }
 
+TEST_CASE("a database tells how its last jobs have ended, and forgets the oldest", "[queues]") {
+    using enum JobEnd::How;
+    Holder holder;
+    const JobBatch batch = published(1, 4);
+    const JobId still_known{published(6, 100).uid, 0};
+    const auto ends = [&] {
+        std::vector<JobEnd::How> found;
+        holder.run([&](JobStore& store) {
+            for (std::uint32_t i = 0; i < 5; ++i) found.push_back(store.end_of({batch.uid, i}).how);
+            found.push_back(store.end_of(still_known).how);
+        });
+        return found;
+    };
+    holder.add(batch);
+    holder.confirm(batch, 1);
+    holder.run([&](JobStore& store) { store.cancel({{batch.uid, 1}, 1}); });
+    CHECK(ends() == std::vector{done, cancelled, unknown, unknown, unknown, unknown});
+    holder.run([&](JobStore& store) {
+        store.apply({{batch.uid, 0}, 9, kNever, {.status = JobStatus::finished}});
+    });
+    holder.restart();
+    CHECK(ends() == std::vector{done, cancelled, ended, ended, unknown, unknown});
+
+    holder.run([&](JobStore& store) {
+        for (std::uint64_t seq = 2; seq < 6 + JobEnds::kCountMax / 100; ++seq) {
+            const JobBatch many = published(seq, 100);
+            store.add(many);
+            for (const StoredJob& job : many.jobs)
+                store.apply({{many.uid, job.index}, 1, kNever, kConfirmed});
+        }
+    });
+    CHECK(ends() == std::vector{unknown, unknown, unknown, unknown, unknown, done});
+}
+
 TEST_CASE("a flipped bit in any table never spreads, and every loss is reported", "[damage]") {
     static const auto model = [] {
         auto filled = std::make_unique<FilledHolder>();
