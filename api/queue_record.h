@@ -21,8 +21,8 @@ struct QueueRecord {
     std::uint64_t term = 0;    // rises with every change of the holders
     bool is_named = false;
     Texts holders = {};  // how their keys begin
-    // Hosts with jobs that the other holders lack: holders that were all replaced at once, or the
-    // last living one until it has filled another.
+    // Hosts with jobs that the other holders lack: holders that were all replaced or barred at
+    // once, or the last living one until it has filled another.
     Texts stranded = {};
 
     // Hosts that run 0.4.0 drop the rest, so in each part the default loses every merge.

@@ -10,6 +10,7 @@
 #include "api/rights.h"
 #include "api/rules.h"
 #include "api/runs.h"
+#include "api/saved_queues.h"
 #include "api/selection.h"
 #include "api/service_record.h"
 #include "api/status.h"
@@ -65,6 +66,7 @@ HEARSAY_API_STRUCT(Recipients);
 HEARSAY_API_STRUCT(Rights);
 HEARSAY_API_STRUCT(Rules);
 HEARSAY_API_STRUCT(Runs);
+HEARSAY_API_STRUCT(SavedQueues::Queue);
 HEARSAY_API_STRUCT(Scan);
 HEARSAY_API_STRUCT(Selection);
 HEARSAY_API_STRUCT(ServiceRecord);

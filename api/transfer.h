@@ -25,13 +25,15 @@ struct ImportedJobs {
     static constexpr const char* kOperation = "import.page";
 
     std::uint64_t imported = 0;
-    std::uint64_t not_admitted = 0;  // those of them that are kept as failed for their publisher
+    std::uint64_t forwarded = 0;     // by a host that is no holder, and cannot tell which are new
+    std::uint64_t not_admitted = 0;  // those of both that are kept as failed for their publisher
     std::uint64_t known = 0;         // they were there, done or cancelled
     std::uint64_t unreadable = 0;
     std::uint64_t left = 0;
 
     static void fields(auto& field, auto& self) {
         field.required("imported", self.imported);
+        field.required("forwarded", self.forwarded);
         field.required("not_admitted", self.not_admitted);
         field.required("known", self.known);
         field.required("unreadable", self.unreadable);

@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <set>
 
-#include "base/byte_io.h"
+#include "api/saved_queues.h"
 #include "cli/backup/archive.h"
 #include "cli/backup/transfer.h"
 
@@ -83,16 +83,12 @@ public:
     }
 
 private:
-    // Jobs are signed for their network, whose id only this file has:
-    // DurableQueues::begin_saving().
+    // Jobs are signed for their network, whose id only this file has.
     void add_networks(std::string_view queues_file) {
-        ByteReader reader(bytes_of(queues_file.substr(queues_file.find('\n') + 1)));
-        for (reader.bytes(1 + 8); reader.ok() && !reader.at_end();) {
-            const ByteView network = reader.bytes(crypto::NetworkId::kSize);
-            reader.bytes(reader.u8());
-            reader.bytes(reader.u32());
-            if (reader.ok()) networks_.insert(crypto::base32(network));
-        }
+        const auto saved =
+            api::decode_saved_queues(bytes_of(queues_file.substr(queues_file.find('\n') + 1)));
+        if (!saved) return;
+        for (const auto& queue : saved->queues) networks_.insert(crypto::base32(queue.network));
     }
 
     BlockSink begin_copy(const std::string& suffix) {
@@ -119,8 +115,9 @@ private:
             do {
                 const auto page = session_.visit.ask<api::ImportedJobs>(
                     {{"queue", queue}, {"networks", networks_}});
-                all = {all.imported + page.imported, all.not_admitted + page.not_admitted,
-                       all.known + page.known, all.unreadable + page.unreadable, page.left};
+                all = {all.imported + page.imported,         all.forwarded + page.forwarded,
+                       all.not_admitted + page.not_admitted, all.known + page.known,
+                       all.unreadable + page.unreadable,     page.left};
                 progress_.tell(label + std::to_string(all.left) + " jobs to go");
             } while (all.left > 0);
         } catch (const Stop& stop) {
@@ -134,11 +131,13 @@ private:
                          std::to_string(all.unreadable);
         results_.push_back(Json::parse(api::to_json(all)));
         results_.back()["name"] = queue;
-        std::string line = label + "imported " + std::to_string(all.imported) +
-                           (all.imported == 1 ? " job" : " jobs");
+        const std::uint64_t taken = all.imported + all.forwarded;
+        std::string line = label + (all.forwarded > 0 ? "forwarding " : "imported ") +
+                           std::to_string(taken) + (taken == 1 ? " job" : " jobs");
         if (all.not_admitted > 0)
             line += ", " + std::to_string(all.not_admitted) +
                     " of them as failed because the publisher is not admitted";
+        if (all.forwarded > 0) line += "; the holders skip those that they have, or know as done";
         if (all.known > 0)
             line += "; " + std::to_string(all.known) + " already there, done or cancelled";
         if (!options_.is_json) std::puts((line + '.').c_str());

@@ -10,7 +10,6 @@
 #include "api/transfer.h"
 #include "crypto/network.h"
 #include "daemon/job_store/sqlite_repair.h"
-#include "daemon/messaging/queues/job_batch.h"
 #include "daemon/state/state_file.h"
 
 namespace hearsay::host {
@@ -54,7 +53,7 @@ struct StateTransfer::Step {
     void bar_publishers(const NodePort& node);
     std::optional<ApiError> allow_networks(const NodePort& node, DurableQueues& queues) const;
     // False: the disk is full.
-    bool add_to(JobStore& store);
+    bool add_to(JobStore& store, bool is_holder);
 
     LaterReply reply;
     std::string queue;
@@ -104,7 +103,7 @@ std::optional<ApiError> StateTransfer::Step::allow_networks(const NodePort& node
     const crypto::NodeId self = node.identity().id;
     std::set<crypto::NetworkId> networks;
     for (const JobBatch& batch : page.batches) {
-        const auto former = imported_from(batch.bytes);
+        const auto former = gossip::former_network_of(batch.bytes);
         if (!former || std::ranges::count(options.former_networks, *former) == 0) continue;
         networks.insert(*former);
         for (const StoredJob& job : batch.jobs)
@@ -119,15 +118,16 @@ std::optional<ApiError> StateTransfer::Step::allow_networks(const NodePort& node
     return std::nullopt;
 }
 
-bool StateTransfer::Step::add_to(JobStore& store) {
+bool StateTransfer::Step::add_to(JobStore& store, bool is_holder) {
+    std::uint64_t& added = is_holder ? counts.imported : counts.forwarded;
     std::uint64_t jobs = store.status().counts.jobs();
     for (std::size_t i = 0; i < page.batches.size(); ++i) {
         if (store.add(page.batches[i]) == JobStore::Added::no_room) return false;
         const std::uint64_t before = std::exchange(jobs, store.status().counts.jobs());
-        counts.imported += jobs - before;
+        added += jobs - before;
         counts.not_admitted += std::min(barred[i], jobs - before);
     }
-    counts.known = page.jobs - counts.imported;
+    counts.known = page.jobs - added;
     return true;
 }
 
@@ -247,7 +247,8 @@ void StateTransfer::store(const std::shared_ptr<Step>& step) {
     const auto on_value_saved = [finish](const std::string& problem) {
         finish(problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
     };
-    database->query([step](JobStore& jobs) { return step->add_to(jobs); },
+    const bool is_holder = queues_.holds(step->queue);
+    database->query([step, is_holder](JobStore& jobs) { return step->add_to(jobs, is_holder); },
                     [this, step, finish, on_value_saved, database](std::optional<bool> is_stored) {
                         if (is_stored.value_or(false) && step->page.has_former)
                             return node_.when_saved("values", on_value_saved);

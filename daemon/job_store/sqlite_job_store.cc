@@ -175,18 +175,27 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
 
 bool SqliteJobStore::carry_over(const QueueFile& file) {
     if (file.created <= file.deleted ||
-        !database_.number(
-            "SELECT 1 FROM batches WHERE created >= ? OR (publisher = ? AND created >= ?)",
-            file.created, file.kept_publisher.view(), file.kept_since_ms))
+        !database_.number("SELECT 1 FROM batches WHERE created >= ? OR number > ?", file.created,
+                          file.kept_after))
         return false;
+    const JobFailure doubt{{}, "its queue was deleted and created again while it was out of reach"};
     transact(file.created, [&](JobStore&) {
-        for (Batch batch;; erase(batch, 0, batch.head.count, Erasure::dropped)) {
-            SqliteRows row = database_.query(
-                "SELECT * FROM batches WHERE number > ? AND created < ? AND "
-                "(publisher != ? OR created < ?) ORDER BY number",
-                batch.number, file.created, file.kept_publisher.view(), file.kept_since_ms);
-            if (!row.next()) break;
-            batch = batch_in(row);
+        for (Batch batch;;) {
+            if (SqliteRows row = database_.query(
+                    "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
+                    batch.number, file.created);
+                row.next())
+                batch = batch_in(row);
+            else
+                break;
+            if (batch.number <= file.kept_after) {
+                erase(batch, 0, batch.head.count, Erasure::dropped);
+            } else if (batch.created_ms + file.clock_skew_ms < file.created) {
+                const JobBatch kept = load(batch.head).value_or(JobBatch());
+                for (const StoredJob& job : kept.jobs)
+                    set_state(batch, job.index,
+                              {.version = job.state.version + 1, .due_ms = kNever}, &doubt);
+            }
         }
         database_.run_script("DELETE FROM done; DELETE FROM keys");
         key_hashes_.reset();

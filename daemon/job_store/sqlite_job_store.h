@@ -45,8 +45,8 @@ public:
     // When it returns, the work is on disk.
     void transact(std::uint64_t created, const QueueDisk::Work& work);
     StoreProgress progress() const;
-    // Its queue has been deleted. If it was created again, the jobs that this host has accepted
-    // since then stay, and all else goes. False: there are none, and nothing was changed.
+    // Its queue has been deleted. If it was created again, the jobs that `file` describes stay,
+    // and all else goes. False: there are none, and nothing was changed.
     bool carry_over(const QueueFile& file);
     // See Sqlite.
     void freeze(bool is_on) { database_.freeze(is_on); }

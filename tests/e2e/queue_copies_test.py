@@ -59,18 +59,24 @@ class Copies(JobsCase):
         eventually(lambda: a.command("check", "--copies").returncode == 0, "a second copy")
         self.assert_done([self.worker(b)], range(10))
 
-    def test_a_former_holder_tells_of_the_jobs_that_it_may_not_hand_over(self):
+    def test_a_holder_that_an_acl_bars_hands_its_jobs_over(self):
         a, b = self.queue_network("a", "b", holders=["a"])
         publish(b, range(10))
         self.assertEqual(b.command("queue", "retire").returncode, 0)
         b.stop()
         self.restart(a)  # so the flood has them no longer
         c = self.join("c", a, roles=["payer"])
-        a.call("network.allow", topic="hearsay/queue/work", roles=["payer"])
+        eventually(lambda: queue_on(c)["holders"][0]["state"] == "ok", "the queue")
+        self.assertIn("which leaves none: name others",
+                      a.command("network", "allow", "hearsay/queue/work", "payer").stderr)
         eventually(lambda: "hearsay/queue/work" in str(c.call("network.rules")), "the ACL")
-        c.call("queue.create", queue="work", holders=[])
-        self.await_advice(a, ".*only this host has 10 jobs")
-        a.call("network.role", member="a", name="payer")
+        a.stop()
+        c.call("queue.create", queue="work", holders=["c"])
+        eventually(lambda: "on a: it has jobs that no living holder has" in c.command("check").stdout, "the finding")
+        self.assertNotEqual(c.command("check", "--copies").returncode, 0)
+        a.start()
+        eventually(lambda: c.command("check", "--copies").returncode == 0, "the handover")
+        self.assertEqual([queue_on(c)["counts"]["waiting"], queue_on(a)["only_here"]], [10, 0])
         self.assert_done([self.worker(c)], range(10))
 
     def test_the_jobs_of_a_retired_and_banned_host_can_be_released(self):

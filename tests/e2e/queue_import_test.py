@@ -35,6 +35,18 @@ class Importing(JobsCase):
         file.write_bytes(file.read_bytes()[:-1])
         self.assertIn("truncated", a.command("queue", "import", file).stderr)
 
+    def test_a_host_that_is_no_holder_claims_no_job_as_imported(self):
+        a, b = self.queue_network("a", "b", holders=["a"])
+        publish(a, range(5))
+        file = a.folder / "backup"
+        a.command("backup", file, check=True)
+        worker = self.worker(a)
+        self.assert_done([worker], range(5))
+        self.assertIn("forwarding 5 jobs; the holders skip those", b.command("queue", "import", file).stdout)
+        eventually(lambda: queue_on(b)["only_here"] == 0, "the handover")
+        publish(b, [5])
+        self.assert_done([worker], range(6))
+
     def test_a_damaged_file_yields_the_jobs_whose_signature_is_right(self):
         a, = self.queue_network("a")
         for number in range(1000, 1005):
@@ -84,7 +96,7 @@ class Importing(JobsCase):
         worker = self.worker(b)
         self.await_count([b], waiting=0, failed=1)
         self.assert_done([worker], [*range(11), 12])
-        new.call("network.accept", member=key_of(thief), name="thief")
+        new.command("network", "accept", key_of(thief), "--name", "thief", check=True)
         eventually(lambda: b.call("queue.retry", queue="work") and 666 in worker.done, "the admitted job")
 
     def test_jobs_of_a_former_network_need_the_rights_of_the_host_that_imports_them(self):

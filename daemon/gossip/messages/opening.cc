@@ -7,8 +7,6 @@
 namespace hearsay::gossip {
 namespace {
 
-constexpr std::uint8_t kPortableFormer = 2;
-
 Delivery first_message_of(const crypto::Uid& uid, const auto& says) {
     return {.id = {uid, 0},
             .publisher = says.publisher,
@@ -68,13 +66,6 @@ Bytes from_former_network(const crypto::NetworkId& network, ByteView bytes) {
     writer.bytes(network.view());
     writer.bytes(bytes);
     return wrapped;
-}
-
-std::optional<crypto::NetworkId> former_network_of(ByteView bytes) {
-    ByteReader reader(bytes);
-    if (reader.u8() != kPortableFormer) return std::nullopt;
-    const auto network = reader.fixed<crypto::NetworkId>();
-    return reader.ok() ? std::optional(network) : std::nullopt;
 }
 
 }  // namespace hearsay::gossip

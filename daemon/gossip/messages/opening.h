@@ -8,9 +8,6 @@
 
 // From the bytes of portable_batch.h to their messages. It needs no engine, so any thread may do
 // it.
-//
-// A signature is valid for one network. So jobs that were imported from a former one name it:
-//     2 u8 | network[32] | the bytes that they had there
 namespace hearsay::gossip {
 
 // The messages as they were published, so sealed ones stay sealed. Null: the bytes are damaged, or
@@ -33,6 +30,5 @@ void for_each_message(const BatchContent& content, Delivery delivery, const Sect
 }
 
 Bytes from_former_network(const crypto::NetworkId& network, ByteView bytes);
-std::optional<crypto::NetworkId> former_network_of(ByteView bytes);
 
 }  // namespace hearsay::gossip

@@ -30,7 +30,7 @@ std::optional<ApiError> set_released(const GroupName& queue, std::string text, N
 }
 
 std::string warn_of_barred_holders(const LocalQueue& queue, const api::Queue& listed,
-                                   const Rosters& rosters) {
+                                   const Rosters& rosters, bool is_ban) {
     const HolderChoice choice({listed.name, true});
     api::Texts barred;
     api::Texts staying;
@@ -43,13 +43,16 @@ std::string warn_of_barred_holders(const LocalQueue& queue, const api::Queue& li
     }
     if (barred.empty()) return "";
     const std::string text = some_of(barred) + " may no longer hold the queue " + listed.name;
+    if (staying.empty() && (is_ban || choice.candidates(rosters).empty()))
+        return text + ", and no other holder has its jobs. They stay on disk, out of reach until " +
+               (is_ban ? "that host is admitted again" : "a host is allowed");
+    if (queue.record().is_named)
+        return text + ", which leaves " + (staying.empty() ? "none" : some_of(staying)) +
+               ": name others with `hearsay queue create`";
     if (staying.empty())
         return text +
-               ", and no other holder has its jobs. They stay on disk, out of reach until one of "
-               "these hosts is allowed again";
-    if (queue.record().is_named)
-        return text + ", which leaves " + some_of(staying) +
-               ": name others with `hearsay queue create`";
+               ". Its jobs move to hosts that are allowed, so keep these running until `hearsay "
+               "check --copies` passes";
     if (staying.size() == 1 && choice.candidates(rosters).size() < 2)
         return text + ". Those copies will be deleted, and " + staying.front() +
                " will have the only one: allow a second host";
@@ -88,7 +91,9 @@ api::Texts warn_of_lost_rights(const std::vector<LocalQueue*>& queues, const Ros
     api::Texts with_jobs;
     for (const LocalQueue* const queue : queues) {
         const api::Queue listed = queue->describe(rosters);
-        if (std::string warning = warn_of_barred_holders(*queue, listed, rosters); !warning.empty())
+        if (std::string warning =
+                warn_of_barred_holders(*queue, listed, rosters, banned.has_value());
+            !warning.empty())
             warnings.push_back(std::move(warning));
         if (!listed.counts || listed.counts->jobs() > 0) with_jobs.push_back(listed.name);
     }

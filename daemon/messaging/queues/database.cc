@@ -23,6 +23,11 @@ void QueueDatabase::set_record(std::uint64_t created, std::uint64_t deleted) {
     file_.deleted = deleted;
 }
 
+void QueueDatabase::keep_after(std::uint64_t batch, Duration clock_skew) {
+    file_.kept_after = batch;
+    file_.clock_skew_ms = static_cast<std::uint64_t>(clock_skew / std::chrono::milliseconds(1));
+}
+
 void QueueDatabase::create() { needs_look_ |= !std::exchange(file_.may_create, true); }
 
 void QueueDatabase::run(QueueDisk::Work work, OnDone on_done, std::size_t size) {

@@ -34,6 +34,8 @@ public:
     std::function<void()> on_change;
 
     void set_record(std::uint64_t created, std::uint64_t deleted);
+    // See QueueFile.
+    void keep_after(std::uint64_t batch, Duration clock_skew);
     // Until then work is done only if there is a database already.
     void create();
 

@@ -21,6 +21,7 @@ void Handover::forget_target() {
 
 bool Handover::serve(bool is_idle) {
     if (std::exchange(resets_, database_.resets()) != database_.resets()) forget_target();
+    if (std::exchange(own_.emptied, replicator_.emptied()) != replicator_.emptied()) return true;
     if ((!own_.is_stopping && !is_stranded_) || own_.is_copied || !database_.exists()) return false;
     if (!target_ && !is_reading_ && (is_idle || !own_.is_stopping)) {
         is_reading_ = true;

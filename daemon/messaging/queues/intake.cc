@@ -20,8 +20,7 @@ void OwnJobs::count(Waiting& waiting) {
 
 void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now) {
     const std::size_t size = batch.bytes.size();
-    waiting_.push_back({batch.head, batch.uid, batch.created_ms, batch.jobs.size(), size, now,
-                        std::move(on_stored)});
+    waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
     for (const Holders::Holder& holder : holders_.all)
         if (is_addressed && holder.is_other()) send_(holder.id, SyncPage{.batches = {batch}});
     database_.create();
@@ -48,7 +47,6 @@ bool OwnJobs::waits_for(const crypto::Uid& batch) const {
 }
 
 void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& stored) {
-    alone_since_ms_ = kNever;
     for (const BatchHead& head : stored.heads) {
         const auto waiting =
             std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
@@ -78,8 +76,6 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         if (copies < 2 && now < until && (awaits_own || awaits_holder(first)))
             return alarm.set(until);
         count(first);
-        if (first.holders.empty() && holders_.all.size() > (holders_.has_self ? 1U : 0U))
-            alone_since_ms_ = std::min(alone_since_ms_, first.created_ms);
         const OnStored on_stored = std::move(first.on_stored);
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
         // A host that is no holder knows few ids, and may know one that has been freed.

@@ -36,9 +36,6 @@ public:
     // Those that no count of a holder includes yet.
     std::uint64_t uncounted_jobs() const { return uncounted_jobs_; }
     std::uint64_t uncounted_bytes() const { return uncounted_bytes_; }
-    // The earliest date of the jobs that were accepted since the other holders last answered.
-    // kNever: there are none.
-    std::uint64_t alone_since_ms() const { return alone_since_ms_; }
 
     // `on_stored` is called in the order of these calls. A batch that `is_addressed` is sent to the
     // holders, as they do not get it from the flood.
@@ -55,7 +52,6 @@ private:
     struct Waiting {
         BatchHead head;
         crypto::Uid uid;
-        std::uint64_t created_ms = 0;
         std::uint64_t jobs = 0;  // while they are uncounted, as are the bytes
         std::uint64_t bytes = 0;
         Instant since;
@@ -72,7 +68,6 @@ private:
     QueueDatabase& database_;
     const Holders& holders_;
     SendToHost send_;
-    std::uint64_t alone_since_ms_ = kNever;
     std::deque<Waiting> waiting_;
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;

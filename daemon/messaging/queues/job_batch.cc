@@ -67,11 +67,4 @@ std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
                     std::min(first.created.ms, kNever)};
 }
 
-// daemon/gossip/messages/opening.h has the format.
-std::optional<crypto::NetworkId> imported_from(ByteView batch) {
-    ByteReader reader(batch);
-    if (reader.u8() != 2) return std::nullopt;
-    return reader.fixed<crypto::NetworkId>();
-}
-
 }  // namespace hearsay::host

@@ -17,7 +17,4 @@ std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
                                 const std::function<bool(const gossip::Delivery&)>& is_job);
 
-// The former network for which an imported batch was signed; nullopt: it is of this one.
-std::optional<crypto::NetworkId> imported_from(ByteView batch);
-
 }  // namespace hearsay::host

@@ -217,9 +217,10 @@ struct QueueFile {
     std::uint64_t created = 0;
     std::uint64_t deleted = 0;
     bool may_create = false;
-    // A queue that was created again takes over the jobs that are dated after that, and these.
-    crypto::NodeId kept_publisher{};
-    std::uint64_t kept_since_ms = kNever;
+    // A queue that was created again takes over the jobs that are dated after that, and those of
+    // the batches above this number. If these are older than clocks may differ, they become failed.
+    std::uint64_t kept_after = kNever;
+    std::uint64_t clock_skew_ms = 0;
 };
 
 // The databases of a host. Work is done in the order in which it was given, away from the loop.

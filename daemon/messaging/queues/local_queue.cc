@@ -64,8 +64,9 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
             flooded_jobs_.publishers[host.id] = host.is_gone() ? 0 : host.epoch;
         has_old_hosts_ |= !host.knows_queues && !host.is_gone();
     }
+    // A stranded host needs one to say that it has no jobs.
+    if (holders_.has_self || is_stranded(record_, rosters.snapshot.self)) database_.create();
     if (holders_.has_self) {
-        database_.create();
         if (!has_stopped_) join();
     } else if (state_value_.is_set()) {
         state_value_.unset();
@@ -435,6 +436,7 @@ void LocalQueue::count_copies(api::Queue& listed, const Rosters& rosters) const 
     // Holders that call themselves complete do not know of these jobs.
     if (!record_.stranded.empty() || is_copy_stalled)
         listed.copies = std::min<std::uint64_t>(listed.copies, 1);
+    if (!record_.stranded.empty() && holders_.is_single) listed.copies = 0;
     // Hosts count even if an ACL keeps them from holding the queue.
     const auto hosts = std::ranges::count_if(
         rosters.snapshot.members,

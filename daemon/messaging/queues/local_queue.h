@@ -67,6 +67,9 @@ public:
     const Holders& holders() const { return holders_; }
     const api::QueueRecord& record() const { return record_; }
     QueueDatabase& database() { return database_; }
+    std::uint64_t last_batch_at(const crypto::NodeId& holder) const {
+        return replicator_.last_batch_at(holder);
+    }
     bool has_candidates(const Rosters& rosters) const;
     bool may_have_jobs() const;
     // Whether all holders have seen it empty and unused for as long as its record allows.

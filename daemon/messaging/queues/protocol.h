@@ -20,11 +20,12 @@ struct SyncPage {
     bool has_more_heads = false;
     std::vector<JobBatch> batches{};
     bool is_booting = false;  // the sender may itself not know what was done while it was down
+    bool is_emptied = false;  // the record lists the sender as stranded, and it has no jobs left
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.session, self.wants_changes, self.changes, self.heads,
            self.has_more_heads, self.batches);
-        io.appended(self.is_booting);
+        io.appended(self.is_booting, self.is_emptied);
     }
 };
 

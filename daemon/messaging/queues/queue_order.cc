@@ -65,7 +65,9 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
         return std::nullopt;
     ++record.choice;
     record.is_named = !names.empty();
-    if (record.is_named) set_holders(record, std::move(names), rosters.snapshot.self);
+    if (!record.is_named) return std::nullopt;
+    HolderChoice(queue).strand_barred(record, rosters);
+    set_holders(record, std::move(names), rosters.snapshot.self);
     return std::nullopt;
 }
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "api/saved_queues.h"
 #include "base/deadline.h"
 #include "config/text/suggest.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/messaging/queues/access_changes.h"
-#include "daemon/messaging/queues/saved_queues.h"
 
 namespace hearsay::host {
 
@@ -48,17 +48,10 @@ DurableQueues::Entry& DurableQueues::entry_of(const std::string& name) {
         .first->second;
 }
 
-// Whoever deleted the queue has not seen the jobs that this host accepted while it was cut off.
-// They go only if they are older than its successor by more than two clocks may differ.
-void DurableQueues::keep_lone_jobs(LocalQueue& deleted, const api::QueueRecord& successor) {
-    const auto skew_ms = static_cast<std::uint64_t>(services_.node.config().flood.clock_skew_max /
-                                                    std::chrono::milliseconds(1));
-    QueueFile file{network_, deleted.name(), successor.created, successor.deleted};
-    file.kept_publisher = services_.node.identity().id;
-    file.kept_since_ms = std::max(deleted.own_jobs().alone_since_ms(),
-                                  successor.created - std::min(successor.created, skew_ms));
-    services_.disk->run(
-        std::move(file), [](JobStore&) {}, [](const QueueDisk::Outcome&) {});
+void DurableQueues::keep_after(Entry& entry, std::optional<std::uint64_t> batch) const {
+    entry.kept_after = batch;
+    if (batch)
+        entry.queue->database().keep_after(*batch, services_.node.config().flood.clock_skew_max);
 }
 
 void DurableQueues::set_record(const std::string& name, Entry& entry,
@@ -66,11 +59,12 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
     if (record == entry.record) return;
     if (entry.queue && entry.record.created <= record.deleted) {
         entry.queue->flush();  // a new queue of its name takes over the newer jobs
-        if (record.exists()) keep_lone_jobs(*entry.queue, record);
         entry.queue->close("the queue has been deleted");
         entry.queue.reset();
         std::erase(living_, &entry);
         entry.cancelled = 0;
+        entry.outages = {};
+        entry.kept_after.reset();
         if (entry.record.expires == Duration{})
             services_.dispatch.workers.warn("queue " + name + " has been deleted, with its jobs");
     }
@@ -148,14 +142,19 @@ void DurableQueues::learn_records(const Rosters& rosters) {
         for (const Roster::Record& told : roster.records)
             if (told.queue.holders.size() <= HolderChoice::kNamedMax)
                 record = merged(record, told.queue);
+        std::optional<std::uint64_t> kept_after;
+        if (entry.queue && record.exists() && entry.record.created <= record.deleted)
+            kept_after = entry.outages.last_batch_before(record, *entry.queue, rosters);
         // The holders found it empty, but this host was cut off or a job was on its way.
         if (entry.queue && record.expired != 0 && entry.queue->may_have_jobs()) {
             const std::uint64_t deleted = std::exchange(record, entry.record).deleted;
             record.created = deleted + 1;
             record.deleted = deleted;
             entry.passes_on_from = now().monotonic;
+            kept_after = 0;
         }
         set_record(name, entry, record);
+        if (kept_after) keep_after(entry, kept_after);
     }
     if (entries_.size() <= living_.size() + kDeletedMax) return;
     // By when it was deleted, or last contradicted. Otherwise the deletion of an old queue would be
@@ -233,6 +232,9 @@ void DurableQueues::announce(Entry& entry) {
 Rosters DurableQueues::refresh() {
     follow_network();
     Rosters rosters = read_rosters(services_.node);
+    for (Entry* const entry : living_)
+        is_unsaved_ |= entry->outages.follow(*entry->queue, rosters, services_.node.sync().values,
+                                             now().monotonic);
     learn_records(rosters);
     is_stale_ = false;
     refresh_at_.reset();
@@ -328,6 +330,10 @@ void DurableQueues::serve() {
     for (QueueMail::Incoming& mail : services_.mail.take_incoming()) handle_mail(std::move(mail));
     for (Entry* const entry : living_) {
         LocalQueue& queue = *entry->queue;
+        if (const QueueDatabase& database = queue.database();
+            database.is_known() && !database.has_failed())
+            is_unsaved_ |=
+                entry->outages.note_stored(database.status().last_batch, now().monotonic);
         const bool was_member = queue.seat() != nullptr;
         // Its value changes with the number of its workers.
         const std::size_t workers = was_member ? queue.seat()->member.group().workers().count() : 0;
@@ -366,27 +372,32 @@ std::optional<Instant> DurableQueues::save_due() const {
 }
 
 Bytes DurableQueues::begin_saving() {
-    SavedQueues saved{has_stopped_, services_.doubt_until};
+    api::SavedQueues saved{has_stopped_, services_.doubt_until};
+    const auto id_of = [](const crypto::NetworkId& id) {
+        return Bytes(id.bytes.begin(), id.bytes.end());
+    };
     for (const auto& [name, entry] : entries_) {
         const bool is_last = has_stopped_ && entry.queue && entry.queue->is_last_holder();
-        saved.queues.push_back({network_, name, entry.record, is_last ? now().wall : WallTime{}});
+        saved.queues.push_back({id_of(network_), name, entry.record, is_last ? now().wall.ms : 0,
+                                entry.outages.saved(), entry.kept_after});
     }
     for (const auto& [network, records] : other_networks_)
-        for (const auto& [name, record] : records) saved.queues.push_back({network, name, record});
+        for (const auto& [name, record] : records)
+            saved.queues.push_back({id_of(network), name, record});
     is_unsaved_ = false;
     confirmations().begin_saving();
     return encode_saved_queues(saved);
 }
 
 bool DurableQueues::decode(ByteView content) {
-    const auto saved = decode_saved_queues(content);
-    if (!saved ||
-        !std::ranges::all_of(saved->queues, NamedReaders::is_valid_name, &SavedQueues::Queue::name))
+    using Saved = api::SavedQueues::Queue;
+    const auto saved = api::decode_saved_queues(content);
+    if (!saved || !std::ranges::all_of(saved->queues, NamedReaders::is_valid_name, &Saved::name))
         return false;
     services_.doubt_until = saved->doubt_until;
     if (!saved->has_stopped) note_loss();
-    for (const SavedQueues::Queue& queue : saved->queues)
-        other_networks_[queue.network][queue.name] = queue.record;
+    for (const Saved& queue : saved->queues)
+        other_networks_[crypto::NetworkId::from(queue.network)][queue.name] = queue.record;
     services_.seems_stopped = saved->has_stopped;
     // A full disk must not stop the work that would make room on it.
     confirmations().add([this](const std::string& /*problem*/) {
@@ -395,9 +406,13 @@ bool DurableQueues::decode(ByteView content) {
     });
     // A publisher may come before the first turn.
     follow_network();
-    for (const SavedQueues::Queue& queue : saved->queues)
-        if (queue.network == network_ && exists(queue.name))
-            entries_.at(queue.name).queue->boot(queue.last_stop);
+    for (const Saved& queue : saved->queues) {
+        if (crypto::NetworkId::from(queue.network) != network_ || !exists(queue.name)) continue;
+        Entry& entry = entries_.at(queue.name);
+        entry.queue->boot({queue.last_stop_ms});
+        entry.outages.restore(queue.outages);
+        keep_after(entry, queue.kept_after);
+    }
     return true;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/messaging/queues/accepted_batches.h"
+#include "daemon/messaging/queues/outages.h"
 #include "daemon/messaging/queues/queue_order.h"
 
 namespace hearsay::host {
@@ -33,6 +34,9 @@ public:
     std::optional<ApiError> set_paused(const std::string& name, bool is_paused);
     std::optional<ApiError> remove(const std::string& name);
     bool exists(const std::string& name) const { return find(name) != nullptr; }
+    bool holds(const std::string& name) const {
+        return exists(name) && find(name)->holders().has_self;
+    }
     // None if there is no such queue.
     api::Texts topics_of(const std::string& name) const;
     // Of a worker's patterns that a queue whose patterns were set does not take.
@@ -110,6 +114,8 @@ private:
         // Every host saves each change of a record, so cancellations are collected.
         std::uint64_t cancelled = 0;
         Instant counted_at = Instant::min();
+        Outages outages{};
+        std::optional<std::uint64_t> kept_after{};  // of the database of its predecessor
     };
 
     Now now() const { return services_.now(); }
@@ -118,7 +124,7 @@ private:
     ApiError no_such_queue(const std::string& name) const;
     ApiError unknown_queue(const std::string& name) const;
     Entry& entry_of(const std::string& name);
-    void keep_lone_jobs(LocalQueue& deleted, const api::QueueRecord& successor);
+    void keep_after(Entry& entry, std::optional<std::uint64_t> batch) const;
     void set_record(const std::string& name, Entry& entry, const api::QueueRecord& record);
     std::optional<ApiError> refuse_change(const std::string& name, const Rosters& rosters) const;
     std::optional<ApiError> refuse_setting(const std::string& name, const Rosters& rosters) const;

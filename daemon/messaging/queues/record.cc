@@ -164,8 +164,9 @@ Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, b
     // A host that may not announce a choice would be alone with it.
     const crypto::NodeId& self = rosters.snapshot.self;
     if (are_known && may_join(rosters.keeping, self, queue_)) {
-        if (own.is_copied && is_stranded(record, self)) {
-            record.stranded.clear();
+        if (api::Texts stranded = still_stranded(record, holders, rosters, own);
+            stranded != record.stranded) {
+            record.stranded = std::move(stranded);
             set_holders(record, record.holders, self);
         } else if (!record.is_named) {
             if (!own.is_stopping) choose(record, holders, rosters, now);
@@ -176,6 +177,42 @@ Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, b
     if (record.term != holders.term) holders = resolve(record, rosters);
     holders.are_known = are_known;
     return holders;
+}
+
+void HolderChoice::strand_barred(api::QueueRecord& record, const Rosters& rosters) const {
+    const Holders holders = resolve(record, rosters);
+    if (std::ranges::any_of(holders.all, &Holders::Holder::has_all)) return;
+    for (const Holders::Holder& holder : holders.all)
+        if (rosters.member(holder.id) != nullptr && !may_join(rosters.keeping, holder.id, queue_) &&
+            !is_stranded(record, holder.id) && record.stranded.size() < kNamedMax)
+            record.stranded.push_back(holder.name);
+}
+
+// This host clears its own name once it has filled another, and the first living holder the rest.
+// One that returns brings the jobs of all that are away. One that is barred stays until it has.
+api::Texts HolderChoice::still_stranded(const api::QueueRecord& record, const Holders& holders,
+                                        const Rosters& rosters, const OwnCopy& own) const {
+    if (is_stranded(record, rosters.snapshot.self))
+        return own.is_copied ? api::Texts() : record.stranded;
+    const auto first = std::ranges::find_if(holders.all, &Holders::Holder::is_alive);
+    if (record.stranded.empty() || own.is_stopping || first == holders.all.end() || !first->is_self)
+        return record.stranded;
+    api::Texts barred;
+    bool has_absent = false;
+    bool has_source = false;
+    for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
+        if (!is_stranded(record, host.id)) continue;
+        if (own.emptied.contains(host.id) ||
+            (!host.is_gone() && may_join(rosters.keeping, host.id, queue_)))
+            has_source = true;
+        else if (host.is_gone())
+            has_absent = true;
+        else
+            barred.push_back(holder_name(host.id));
+    }
+    return (has_absent && !has_source) || std::ranges::is_permutation(barred, record.stranded)
+               ? record.stranded
+               : barred;
 }
 
 bool HolderChoice::is_last(const Holders& holders, const OwnCopy& own, Instant now) const {
@@ -235,21 +272,7 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
     };
     if (chosen.size() > kWanted && std::ranges::all_of(std::span(chosen).first(kWanted), has_all))
         chosen.resize(kWanted);
-    // One that returns brings the jobs of all.
-    api::Texts stranded = record.stranded;
-    if (!actor && stranded.empty()) stranded = lost;
-    const auto has_state = [&](bool is_gone) {
-        return std::ranges::any_of(
-            rosters.snapshot.members, [&](const gossip::MemberSnapshot& host) {
-                return host.is_gone() == is_gone &&
-                       std::ranges::count(stranded, holder_name(host.id)) > 0;
-            });
-    };
-    // This host clears its own name once it has filled another.
-    if (!is_stranded(record, rosters.snapshot.self) && (has_state(false) || !has_state(true)))
-        stranded.clear();
-    const bool is_whole =
-        chosen == record.holders && chosen.size() >= kWanted && stranded == record.stranded;
+    const bool is_whole = chosen == record.holders && chosen.size() >= kWanted;
     if (is_whole || (!actor && !chosen.empty()) || (actor && actor != rosters.snapshot.self))
         return;
     const std::vector<crypto::NodeId> best = candidates(rosters);
@@ -259,11 +282,12 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
         if (chosen.size() < (is_transient(rosters, host) ? 2 : kWanted) &&
             std::ranges::count(chosen, holder_name(host)) == 0)
             chosen.push_back(holder_name(host));
-    for (std::string& name : lost)
-        if (chosen.size() < kWanted) chosen.push_back(std::move(name));
-    if (std::ranges::is_permutation(chosen, record.holders) && stranded == record.stranded) return;
+    for (const std::string& name : lost)
+        if (chosen.size() < kWanted) chosen.push_back(name);
+    if (std::ranges::is_permutation(chosen, record.holders)) return;
+    if (!actor && record.stranded.empty()) record.stranded = lost;
+    strand_barred(record, rosters);
     set_holders(record, std::move(chosen), rosters.snapshot.self);
-    record.stranded = std::move(stranded);
 }
 
 std::optional<Instant> HolderChoice::next_deadline(Instant now) const {

@@ -59,6 +59,7 @@ struct OwnCopy {
     bool is_stopping = false;
     bool is_copied = false;               // a holder that goes on has all of it
     std::set<crypto::NodeId> stopping{};  // other holders that have said that they stop too
+    std::set<crypto::NodeId> emptied{};   // stranded hosts that have handed all their jobs over
 
     bool may_rely_on(const Holders::Holder& holder) const {
         return !holder.is_self && holder.is_able() && !stopping.contains(holder.id);
@@ -85,9 +86,14 @@ public:
     // The hosts that could hold the queue, best first.
     std::vector<crypto::NodeId> candidates(const Rosters& rosters) const;
     bool is_barred(const Rosters& rosters, const crypto::NodeId& host) const;
+    // To be called before the holders are replaced. If none that an ACL allows has all jobs, the
+    // others become stranded, which lets them hand theirs over.
+    void strand_barred(api::QueueRecord& record, const Rosters& rosters) const;
 
 private:
     Holders resolve(const api::QueueRecord& record, const Rosters& rosters) const;
+    api::Texts still_stranded(const api::QueueRecord& record, const Holders& holders,
+                              const Rosters& rosters, const OwnCopy& own) const;
     bool is_last(const Holders& holders, const OwnCopy& own, Instant now) const;
     void recruit(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
                  const OwnCopy& own) const;

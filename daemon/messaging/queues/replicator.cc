@@ -26,6 +26,7 @@ void Replicator::follow(const Rosters& rosters) {
     epoch_ = rosters.snapshot.epoch;
     last_serial_ = std::max(last_serial_, epoch_ << 16 & kNever);
     follow_holders();
+    std::erase_if(emptied_, [&](const auto& host) { return !is_stranded(record_, host); });
     // No job is handed out during the wait, and these hosts will bring nothing.
     std::erase_if(former_, [&](const auto& entry) {
         const gossip::MemberSnapshot* const host = rosters.member(entry.first);
@@ -178,6 +179,12 @@ bool Replicator::wants_changes(const Peer& peer) const {
            now_().monotonic >= peer.subscribed_until - kSubscribedFor / 2;
 }
 
+// A host that may not change the record tells the holders until they have.
+bool Replicator::is_emptied() const {
+    return !record_.stranded.empty() && is_stranded(record_, node_.identity().id) &&
+           has_handed_over();
+}
+
 void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     const Instant now = now_().monotonic;
     const auto wake_at = [&](Instant at) { at > now ? alarm.set(at) : void(); };
@@ -195,7 +202,8 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     }
     const bool has_news =
         peer.changes < database_.status().revision || (peer.is_holder && peer.batches < offered_);
-    const bool needs_answer = is_stopping_ && peer.is_holder && !peer.has_answered;
+    const bool needs_answer =
+        peer.is_holder && ((is_stopping_ && !peer.has_answered) || is_emptied());
     if (peer.serial != 0 || !(has_news || peer.has_asked || needs_answer || wants_changes(peer)))
         return;
     now < peer.next_at ? alarm.set(peer.next_at) : send_page(host, peer);
@@ -204,6 +212,7 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
 void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
     SyncPage begun{peer.serial = ++last_serial_, session(), wants_changes(peer)};
     begun.is_booting = is_booting;
+    begun.is_emptied = is_emptied();
     if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
     peer.has_asked = false;
     const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
@@ -309,10 +318,12 @@ void Replicator::drop_handed_over() {
 // ---- receiving ----------------------------------------------------------------------------------
 
 // Leaves in the page what is proven and what its sender may say. A host that may not work on the
-// queue can only bring its own jobs, as it has published them.
+// queue can only bring its own jobs, as it has published them. While it is stranded it may bring
+// those of others too. It can never call a job done.
 void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
                             SyncPage& page) const {
     const bool is_trusted = node_.allows(sender, key_);
+    const bool was_holder = is_stranded(record_, sender);
     if (!is_trusted) page.changes = {};
     page.batches.resize(holders_.has_self ? std::min(page.batches.size(), kBatchesPerPage) : 0);
     if (!holders_.has_self) page.heads.clear();
@@ -333,19 +344,19 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
         for (StoredJob& job : brought.jobs) open[job.index] = &job;
         auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
             return open.contains(message.id.index) &&
-                   (is_trusted ||
-                    (message.publisher == sender && (jobs_since(record_, message.topic) ||
-                                                     was_job_topic(record_, message.topic))));
+                   (is_trusted || ((was_holder || message.publisher == sender) &&
+                                   (jobs_since(record_, message.topic) ||
+                                    was_job_topic(record_, message.topic))));
         });
         if (!batch || !batch->head.is(brought.head)) continue;
-        batch->head.after = brought.head.after;
+        if (is_trusted || batch->publisher == sender) batch->head.after = brought.head.after;
         for (StoredJob& job : batch->jobs) {
             StoredJob& told = *open.at(job.index);
             if (batch->publisher == sender && !node_.allows(sender, job.topic)) {
                 // Later its admission may be gone, and then nobody could tell.
                 job.state = {.version = 1, .due_ms = kNever};
                 job.failure = {sender, "its publisher may no longer publish on its topic"};
-            } else if (is_trusted && told.state.version > 0) {
+            } else if ((is_trusted || was_holder) && told.state.version > 0) {
                 job.state = told.state;
                 job.failure = std::move(told.failure);
             }
@@ -357,6 +368,7 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
 void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page) {
     if (database_.is_backed_up()) return;
     check_page(sender, epoch, page);
+    if (page.is_emptied && is_stranded(record_, sender)) emptied_.insert(sender);
     if (page.serial != 0 && (page.wants_changes || peers_.contains(sender))) {
         Peer& peer = peers_[sender];
         note_session(peer, page.session);

@@ -76,12 +76,18 @@ public:
     // The batches above the first number, and up to the second, are old enough to have reached a
     // living holder, and none is known to have them.
     std::pair<std::uint64_t, std::uint64_t> uncopied() const;
+    // The highest batch up to which that holder has acknowledged all.
+    std::uint64_t last_batch_at(const crypto::NodeId& host) const {
+        return peers_.contains(host) ? peers_.at(host).batches : 0;
+    }
     // Whether enough holders have all that this host has.
     bool has_handed_over() const;
     // Whether a living holder that goes on has all that this host had in that state.
     bool has_copied(const StoreStatus& status) const;
     // The holders that have answered since stop() that they stop too.
     const std::set<crypto::NodeId>& stopping() const { return stopping_; }
+    // The stranded hosts that have said that they have no jobs left.
+    const std::set<crypto::NodeId>& emptied() const { return emptied_; }
 
 private:
     // A holder ignores the state of a job that it lacks, and the flood may bring that job later
@@ -131,6 +137,7 @@ private:
     void follow_holders();
     void note_session(Peer& peer, std::uint64_t session) const;
     bool wants_changes(const Peer& peer) const;
+    bool is_emptied() const;
     void serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm);
     void send_page(const crypto::NodeId& host, Peer& peer);
     void check_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage& page) const;
@@ -161,6 +168,7 @@ private:
     bool is_dropping_ = false;
     bool is_stopping_ = false;
     std::set<crypto::NodeId> stopping_;
+    std::set<crypto::NodeId> emptied_;
 };
 
 }  // namespace hearsay::host

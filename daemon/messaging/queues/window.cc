@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/gossip/told/portable_batch.h"
 #include "daemon/messaging/port/glob.h"
-#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -180,7 +180,8 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
 std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_own,
                                                            const MemoryAccount& memory,
                                                            Instant now) {
-    if (const auto former = imported_from(bytes); former && !imports_.contains(*former)) {
+    if (const auto former = gossip::former_network_of(bytes);
+        former && !imports_.contains(*former)) {
         awaits_import_until_ = awaits_import_until_.value_or(now + kImportPatience);
         if (now < *awaits_import_until_) return nullptr;
     }
@@ -255,7 +256,7 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::find_opened(const JobId& j
 
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
     const gossip::Delivery& message = job.message.batch->messages[job.id.index];
-    const auto former = imported_from(job.message.batch->bytes);
+    const auto former = gossip::former_network_of(job.message.batch->bytes);
     if (former && std::ranges::none_of(imports_, [&](const auto& one) {
             return one.first == *former && node_.allows(one.second, message.topic);
         }))

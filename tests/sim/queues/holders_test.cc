@@ -171,28 +171,103 @@ TEST_CASE("after a stop of all holders only the last one works without the other
 }
 
 TEST_CASE("a job from a cut-off host enters the queue that was made again", "[sim][holders]") {
+    const std::string who = GENERATE("holder", "publisher", "two holders", "only holder");
+    const int lag_s = GENERATE(0, 240, -240, 7200);  // below zero, the creator's clock is ahead
+    const bool restarts = GENERATE(false, true);
+    CAPTURE(who, lag_s, restarts);
     HeldQueue queue(4);
-    const std::size_t away = GENERATE(false, true) ? queue.holders[0] : queue.others[0];
+    const std::size_t away = who == "publisher" ? queue.others[0] : queue.holders[0];
     const std::size_t staying = queue.holders[1];
-    const int lag_s = GENERATE(0, 30, 240);
-    const bool is_creator_ahead = GENERATE(false, true);
-    CAPTURE(lag_s, is_creator_ahead);
-    const std::size_t wrong = is_creator_ahead ? staying : away;
-    queue.network.set_clock_offset(wrong, std::int64_t{lag_s} * (is_creator_ahead ? 1000 : -1000));
+    if (who == "only holder")
+        queue.hosts.create(away, {.name = QueueHosts::kQueue,
+                                  .holders = std::vector{queue.network.node(away).id}});
+    if (lag_s < 0) queue.network.set_clock_offset(staying, std::int64_t{lag_s} * -1000);
     queue.network.run_for(5min);
     queue.publish(away, 1);
-    queue.cut_off(away);
+    // The new queue's hosts have not all acknowledged that job, and an outage is noticed late.
+    if (who == "only holder" || who == "two holders")
+        queue.network.run_for(host::Outages::kNoticedWithin);
+    if (who == "two holders")
+        queue.network.partition({{away, queue.holders[2]}, {staying, queue.others[0]}});
+    else
+        queue.cut_off(away);
     REQUIRE(!queue.hosts.queues(staying).remove(QueueHosts::kQueue));
     queue.network.run_for(5s);
     queue.hosts.create(staying);
-    queue.network.run_for(5s);
+    const auto restart = [&] {
+        if (restarts) queue.network.kill(away);
+        if (restarts) queue.network.restart(away);
+        queue.network.run_for(5s);
+    };
+    restart();
+    if (lag_s > 0) queue.network.set_clock_offset(away, std::int64_t{lag_s} * -1000);
     queue.publish(away, 1);
+    queue.network.run_for(10s);
+    queue.network.set_clock_offset(away, 0);
+    restart();
     queue.network.run_for(3min);
     queue.network.heal();
     queue.hosts.add_worker({.host = staying});
     queue.network.run_for(1min);
     CHECK(queue.hosts.jobs[0].starts.empty());
-    CHECK(queue.hosts.jobs[1].starts.size() == 1);
+    CHECK(queue.hosts.jobs[1].starts.size() == (lag_s < 300 ? 1 : 0));
+    CHECK(queue.hosts.describe(staying).counts.value().failed == (lag_s < 300 ? 0 : 1));
+}
+
+TEST_CASE("a queue that is made again keeps no job from before an outage", "[sim][holders]") {
+    HeldQueue queue(5);
+    queue.network.kill(queue.others[1]);
+    queue.publish(queue.holders[0], 3);
+    queue.network.run_for(2min);
+    queue.network.kill(queue.holders[0]);
+    const std::size_t creator = GENERATE(false, true) ? queue.holders[1] : queue.others[0];
+    queue.publish(queue.holders[1], 3);
+    queue.network.run_for(10s);
+    REQUIRE(!queue.hosts.queues(creator).remove(QueueHosts::kQueue));
+    queue.hosts.create(creator);
+    queue.network.run_for(10s);
+    for (const std::size_t host : {queue.holders[0], queue.others[1]}) queue.network.restart(host);
+    queue.network.run_for(30s);
+    for (const std::size_t host : queue.network.running())
+        CHECK(queue.hosts.stored(host).jobs() == 0);
+}
+
+TEST_CASE("holders that an ACL bars together hand their jobs over", "[sim][holders]") {
+    const std::size_t allowed = GENERATE(1U, 3U);
+    const bool is_named = GENERATE(false, true);
+    const bool are_away = GENERATE(false, true);
+    CAPTURE(allowed, is_named, are_away);
+    Options options = ethernet(6, base_seed());
+    options.keepers = {0, 1, 2, 3, 4, 5};
+    HeldQueue queue(std::move(options));
+    Network& network = queue.network;
+    const std::size_t heir = queue.others[0];
+    const auto name_holder = [&](std::size_t host) {
+        if (is_named)
+            queue.hosts.create(
+                host, {.name = QueueHosts::kQueue, .holders = std::vector{network.node(host).id}});
+    };
+    name_holder(queue.holders[0]);
+    for (const std::size_t host : network.running()) queue.publish(host, 5);
+    network.run_for(2min);  // the flood has them no longer
+    for (const std::size_t host : queue.holders)
+        if (are_away) network.kill(host);
+    for (const std::size_t host : std::span(queue.others).first(allowed))
+        REQUIRE(!network.decide(heir, gossip::SetRole{network.node(host).id, "worker"}));
+    REQUIRE(!network.decide(heir, gossip::LimitTopics{"hearsay/queue/work", {"worker"}}));
+    network.run_for(100ms);
+    name_holder(heir);
+    for (int step = 0; step < 200; ++step) {
+        if (step == 100 && are_away) network.restart(queue.holders[0]);
+        const api::Queue listed = queue.hosts.describe(heir);
+        if (listed.copies >= listed.copies_wanted) REQUIRE(queue.hosts.stored(heir).waiting == 30);
+        network.run_for(100ms);
+    }
+    CHECK(queue.hosts.describe(heir).copies == (is_named ? 1 : allowed));
+    CHECK(queue.hosts.stored(queue.holders[0]).waiting == 0);
+    queue.hosts.add_worker({.host = heir});
+    network.run_for(5s);
+    CHECK(queue.starts() == 30);
 }
 
 TEST_CASE("a job of another network runs only once an import has named that", "[sim][holders]") {
