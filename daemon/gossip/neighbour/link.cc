@@ -106,6 +106,7 @@ std::vector<wire::SessionId> Link::retire_channels(Instant now) {
         retired.push_back(channel.facts().our_session);
         if (const auto gap = channel.gap_at())
             clean_from_ = std::max(clean_from_, *gap + kCleanAfterLoss);
+        packets_lost_before_ += channel.recovery().lost_count();
         lost_.clear();
         channel.recovery().take_all(lost_);
         chunks_.put_back(lost_);
@@ -430,6 +431,7 @@ LinkSnapshot Link::snapshot(Instant now) const {
     result.packets_received = packets_received_;
     result.bytes_sent = bytes_sent_;
     result.bytes_received = bytes_received_;
+    result.packets_lost = packets_lost_before_;
     for (const auto& channel : channels_) {
         result.packets_lost += channel->recovery().lost_count();
         result.packets_in_flight += channel->recovery().in_flight();

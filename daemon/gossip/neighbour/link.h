@@ -325,6 +325,7 @@ private:
     std::uint64_t extras_read_ = 0;
 
     std::uint64_t packets_sent_ = 0;
+    std::uint64_t packets_lost_before_ = 0;  // in channels that have been retired
     std::uint64_t packets_received_ = 0;
     std::uint64_t bytes_sent_ = 0;
     std::uint64_t bytes_received_ = 0;

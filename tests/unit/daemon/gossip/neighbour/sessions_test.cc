@@ -150,6 +150,26 @@ TEST_CASE("what a retired session left unacknowledged is sent again in the new o
     CHECK(only<wire::Chunk>(scene.heard_by(scene.ends[1], 5'001ms)).size() == 1);
 }
 
+TEST_CASE("the lost packets of a link stay counted when their session is retired", "[links]") {
+    Scene scene;
+    Link* link = scene.establish(2, false);
+    const ground::Batch batch = ground::Author(7).message(1, "payload");
+    StoredBatch& stored = scene.store.add(batch.chunk().header, batch.uid, batch.signature,
+                                          batch.built.root, kStart + 1h);
+    scene.store.add_chunk(stored, batch.chunk());
+    link->queue_chunk(stored, 0);
+    for (Duration now = 0s; now < 1s; now += 10ms) {
+        link->handle_timeout(scene.store, after(now));
+        scene.heard_by(scene.ends[0], now);
+    }
+    const std::uint64_t lost = link->snapshot(kStart + 1s).packets_lost;
+    REQUIRE(lost > 0);
+    scene.establish(2, false, 1s);
+    link->note_received(1, kStart + 7s);
+    REQUIRE(link->retire_channels(kStart + 7s).size() == 1);
+    CHECK(link->snapshot(kStart + 7s).packets_lost == lost);
+}
+
 TEST_CASE("an ack leaves in the session whose packets it names", "[links]") {
     Scene scene;
     scene.establish(2, false);
