@@ -9,18 +9,10 @@
 namespace hearsay::client {
 namespace {
 
-std::string ask_for_metrics(const Globals& globals) {
-    Visit visit(globals);
-    return visit.use([](Client& client) {
-        const auto status = ask_for<api::Status>(client);
-        return platform::metrics_text(status, ask_for<api::Links>(client));
-    });
-}
-
 // A file for a collector has to say that the daemon is away, so there is always something to print.
 void print_metrics(const Globals& globals) {
     try {
-        std::fputs(ask_for_metrics(globals).c_str(), stdout);
+        std::fputs(Visit(globals).use(platform::ask_for_metrics).c_str(), stdout);
     } catch (const Stop&) {
         std::fputs(platform::metrics_of_nothing().c_str(), stdout);
         throw;

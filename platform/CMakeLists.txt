@@ -9,4 +9,4 @@ target_link_libraries(hearsay_platform PUBLIC hearsay_client hearsay_os nlohmann
 # Figures for Prometheus, for the command and for hearsay-web.
 add_library(hearsay_metrics STATIC metrics/metrics.cc)
 target_compile_options(hearsay_metrics PRIVATE -O1)
-target_link_libraries(hearsay_metrics PUBLIC hearsay_api PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(hearsay_metrics PUBLIC hearsay_api hearsay_client PRIVATE nlohmann_json::nlohmann_json)

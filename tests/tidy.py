@@ -90,7 +90,7 @@ MAY_INCLUDE = {
     "daemon": rooms("api node loop"),
     "client": {"base", "api", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},
-    "platform/metrics": {"base", "api", "platform"},
+    "platform/metrics": {"base", "api", "client", "platform"},
     "addons/duties": above("os/process"),
     "addons/files/local": {"base", "api", "config/text", "os"},
     "addons/files/store": above("addons/files/local"),

@@ -12,6 +12,7 @@
 #include "addons/services/view/offers.h"
 #include "api/names.h"
 #include "api/rules.h"
+#include "api/status.h"
 #include "api/topics.h"
 #include "api/values.h"
 #include "client/hearsay.hpp"
@@ -280,8 +281,7 @@ std::string Daemon::state() {
 std::string Daemon::metrics() const {
     try {
         client::Client client = connect(socket_);
-        const auto status = client::ask_for<api::Status>(client);
-        return platform::metrics_text(status, client::ask_for<api::Links>(client));
+        return platform::ask_for_metrics(client);
     } catch (const client::Error&) {
         return platform::metrics_of_nothing();
     }

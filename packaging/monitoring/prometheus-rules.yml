@@ -192,3 +192,46 @@ groups:
         annotations:
           summary: "A queue group loses jobs ({{ $labels.code }})"
           description: "hearsay status names it. With --queue in place of --group, jobs stay until they are done"
+
+      - alert: HearsayQueueFailing
+        expr: max(hearsay_findings{code="queue_failing"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of a queue fail again and again"
+          description: "hearsay status names the queue, and hearsay clients --problems its workers"
+
+      - alert: HearsayProgramFailing
+        expr: hearsay_findings{code="program_failing"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A program on {{ $labels.instance }} fails at least half of its requests or jobs"
+          description: "On any host, hearsay clients --problems names its process"
+
+      - alert: HearsayProgramTooSlow
+        expr: hearsay_findings{code=~"program_dropping|program_behind"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A program on {{ $labels.instance }} does not keep up ({{ $labels.code }})"
+          description: "On any host, hearsay clients --problems names its process"
+
+      # A service can fail too often although no single program of it fails half of its requests.
+      - alert: HearsayRequestsFail
+        expr: >-
+          sum by (topic) (rate(hearsay_requests_total{outcome!="done"}[5m]))
+          / sum by (topic) (rate(hearsay_requests_total[5m])) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests for {{ $labels.topic }} fail or are dropped"
+          description: "hearsay clients '{{ $labels.topic }}' lists the responders"
+
+      - alert: HearsayStillDraining
+        expr: hearsay_draining == 1
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been draining for two hours, and takes no work"
+          description: "There: hearsay status shows what it waits for, and sudo hearsay drain --undo ends it"

@@ -7,6 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/links.h"
+#include "api/status.h"
+#include "client/replies.h"
 #include "platform/json.h"
 
 namespace hearsay::platform {
@@ -42,9 +45,13 @@ public:
     }
     // `name` without "_total".
     void counter(const std::string& name, std::string_view help) { begin(name + "_total", help); }
+    void histogram(const std::string& name, std::string_view help) {
+        begin(name, help);
+        text_ += "# TYPE " + family_ + " histogram\n";
+    }
 
-    void sample(const Json& value, const Labels& labels = {}) {
-        text_ += family_;
+    void sample(const Json& value, const Labels& labels = {}, const char* suffix = "") {
+        text_ += family_ + suffix;
         char before = '{';
         for (const auto& [name, label] : labels) {
             text_ += before + std::string(name) + "=\"" + escaped(label) + '"';
@@ -246,13 +253,77 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
     sample_counts(&api::QueueCounts::failed);
     page.gauge("queue_bytes", "Size of all these jobs.");
     sample_counts(&api::QueueCounts::bytes);
-    page.counter("queue_done_jobs", "Jobs that were confirmed or cancelled, as one holder counts.");
-    sample_counts(&api::QueueCounts::done);
+    // Not `counts.done`, which falls when another holder reports.
+    page.counter("queue_done_jobs", "Jobs that were done on any host since this daemon's start.");
+    for (const api::Queue& queue : queues)
+        if (queue.done_total) page.sample(*queue.done_total, {{"queue", queue.name}});
     page.gauge("queue_oldest_job_seconds", "For how long the oldest waiting job is due; else 0.");
     for (const api::Queue& queue : queues)
         if (queue.counts)
             page.sample(seconds_json(queue.oldest_age.value_or(Duration{})),
                         {{"queue", queue.name}});
+}
+
+void write_durations(Page& page, const api::WorkTotals& totals, const Labels& labels) {
+    if (totals.buckets.size() != api::kLatencyBoundsUs.size() + 1) return;  // of another release
+    std::uint64_t count = 0;
+    for (std::size_t i = 0; i < totals.buckets.size(); ++i) {
+        Labels bucket = labels;
+        bucket.emplace_back("le",
+                            i < api::kLatencyBoundsUs.size()
+                                ? number_text(static_cast<double>(api::kLatencyBoundsUs[i]) / 1e6)
+                                : "+Inf");
+        count += totals.buckets[i];
+        page.sample(count, bucket, "_bucket");
+    }
+    page.sample(count, labels, "_count");
+    page.sample(seconds_json(totals.time), labels, "_sum");
+}
+
+// Each host counts only its own programs, so these are added over hosts. The daemon bounds the
+// subjects.
+void write_work(Page& page, const std::vector<api::WorkTotals>& work) {
+    const auto write = [&](const std::string& name, const std::string& what, bool of_requests) {
+        std::vector<std::pair<const api::WorkTotals*, Labels>> rows;
+        for (const api::WorkTotals& totals : work) {
+            if ((totals.kind == "request") != of_requests) continue;
+            rows.emplace_back(
+                &totals, of_requests ? Labels{{"topic", totals.subject}}
+                                     : Labels{{"kind", totals.kind}, {"name", totals.subject}});
+        }
+        if (rows.empty()) return;
+        page.counter(name + "s", what + " of this host, by outcome.");
+        for (const auto& [totals, labels] : rows)
+            for (const auto& [outcome, count] :
+                 {std::pair{"done", totals->done}, std::pair{"failed", totals->failed},
+                  std::pair{"dropped", totals->dropped}}) {
+                Labels all = labels;
+                all.emplace_back("outcome", outcome);
+                page.sample(count, all);
+            }
+        page.histogram(name + "_duration_seconds", "How long the done and failed ones took.");
+        for (const auto& [totals, labels] : rows) write_durations(page, *totals, labels);
+    };
+    write("request", "Requests to the responders", true);
+    write("job_attempt", "Attempts at jobs by the workers", false);
+}
+
+// Names and process ids are no labels, since nothing bounds how many come and go.
+void write_programs(Page& page, const api::HostClients& host) {
+    std::map<std::pair<std::string, std::string>, int> counts;
+    for (const api::Client& program : host.clients)
+        if (!program.has_ended || !program.problem.empty())
+            ++counts[{std::string(name_of(program.kind)),
+                      program.problem.empty() ? "none" : program.problem}];
+    page.gauge("programs", "Subscribers, responders and workers of this host, by their problem.");
+    for (const auto& [kind, count] : counts)
+        page.sample(count, {{"kind", kind.first}, {"problem", kind.second}});
+}
+
+void write_drain(Page& page, const std::optional<api::Drain>& drain) {
+    write_figures(page, {{drain.has_value(), "draining", "1 while this host is draining."},
+                         {drain && drain->waiting_for.empty(), "drained",
+                          "1 when it has finished, and may be switched off."}});
 }
 
 void write_counters(Page& page, const api::Entries<std::uint64_t>& counters) {
@@ -289,7 +360,8 @@ void write_links(Page& page, const std::vector<api::Link>& links) {
 
 }  // namespace
 
-std::string metrics_text(const api::Status& status, const api::Links& links) {
+std::string ask_for_metrics(client::Client& daemon) {
+    const auto status = client::ask_for<api::Status>(daemon);
     Page page;
     write_self(page, status);
     write_findings(page, status);
@@ -298,7 +370,13 @@ std::string metrics_text(const api::Status& status, const api::Links& links) {
     if (status.delivery) write_delivery(page, *status.delivery);
     write_groups(page, status.groups);
     write_queues(page, status.queues);
-    write_links(page, links.links);
+    if (status.work) {
+        write_work(page, *status.work);
+        for (const auto& self : client::ask_for<api::Clients>(daemon, R"("local":true)").hosts)
+            write_programs(page, self);
+        write_drain(page, status.drain);
+    }
+    write_links(page, client::ask_for<api::Links>(daemon).links);
     write_counters(page, status.counters);
     return std::move(page).finish();
 }

@@ -2,8 +2,7 @@
 
 #include <string>
 
-#include "api/links.h"
-#include "api/status.h"
+#include "client/hearsay.hpp"
 
 // What `hearsay metrics` prints and hearsay-web gives at /metrics.
 //
@@ -12,7 +11,8 @@
 // how the type of a counter is declared, so counters have a name (..._total) and no TYPE line.
 namespace hearsay::platform {
 
-std::string metrics_text(const api::Status& status, const api::Links& links);
+// Throws client::Error.
+std::string ask_for_metrics(client::Client& daemon);
 // For a daemon that does not answer: hearsay_up is 0, and nothing else is known.
 std::string metrics_of_nothing();
 

@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import time
 
 from support import machine
 from support.handlers import Handlers
@@ -27,10 +28,103 @@ def dashboard_queries():
                                    .replace("$instance", ".*"))
 
 
+def figures(daemon):
+    """{series: value}"""
+    lines = daemon.command("metrics").stdout.splitlines()
+    return {series: float(value) for series, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}
+
+
 class Figures(Viewed):
+    def serve(self, daemon, topic="price", done=1, failed=0):
+        """A responder that stays, and has answered so many requests."""
+        responder, asker = self.enterContext(daemon.api()), self.enterContext(daemon.api())
+        responder.call("answer", topics=[topic])
+        for number in range(done + failed):
+            asker.call("ask", b"", topic=topic, to=[daemon.name])
+            question = responder.next_event("question")[0]["question"]
+            responder.call("reply", b"private text", question=question, failed=number >= done)
+            asker.next_event("asked")
+
+    def work(self, daemon, jobs):
+        with daemon.api() as worker:
+            worker.call("subscribe", topics=["mail/*"], queue="mail")
+            for _ in range(jobs):
+                daemon.call("publish", b"", topic="mail/1")
+                worker.call("confirm", message=worker.next_event("message")[0]["id"])
+
+    def await_copies(self, daemons):
+        for daemon in daemons:
+            eventually(lambda: figures(daemon).get('hearsay_queue_copies{queue="mail"}') == 3, "all holders")
+
+    def test_requests_and_jobs_are_counted_with_their_durations(self):
+        a, b = self.network_of("alpha", "beta")
+        topic = 'price/"a\\b"'
+        self.serve(a, topic, done=2, failed=6)
+        self.work(a, 3)
+        found, label = figures(a), "topic=" + json.dumps(topic)
+        self.assertEqual([found[f'hearsay_requests_total{{{label},outcome="{outcome}"}}']
+                          for outcome in ("done", "failed", "dropped")], [2, 6, 0])
+        buckets = [value for series, value in found.items() if series.startswith("hearsay_request_duration_seconds_b")]
+        self.assertEqual((len(buckets), buckets[-2:]), (15, [8, 8]))
+        self.assertEqual(buckets, sorted(buckets))
+        self.assertEqual(found[f"hearsay_request_duration_seconds_count{{{label}}}"], 8)
+        self.assertGreater(found[f"hearsay_request_duration_seconds_sum{{{label}}}"], 0)
+        self.assertEqual(found['hearsay_job_attempts_total{kind="queue",name="mail",outcome="done"}'], 3)
+        self.assertEqual(found['hearsay_programs{kind="responder",problem="failing"}'], 1)
+        self.assertNotIn("private", str(found))
+        self.assertNotIn("price", str(figures(b)), "each host counts its own, so they can be added")
+        self.assertEqual(found["hearsay_draining"], 0)
+        b.call("drain")
+        eventually(lambda: (figures(b)["hearsay_draining"], figures(b)["hearsay_drained"]) == (1, 1), "the drain")
+
+    def test_a_host_that_may_not_ask_for_programs_exports_its_own(self):
+        a, b = self.network_of("alpha", "beta")
+        alone = self.daemon("alone").start()
+        self.serve(b)
+        a.call("network.allow", topic="hearsay/clients", roles=["ops"])
+        eventually(lambda: b.command("clients").returncode, "the ACL")
+        self.assertEqual(figures(b)['hearsay_programs{kind="responder",problem="none"}'], 1)
+        self.assertEqual(figures(alone)["hearsay_up"], 1)
+
+    def test_a_topic_for_each_user_makes_no_more_series(self):
+        a, = self.network_of("alpha")
+        for user in range(80):
+            self.serve(a, f"user/{user}")
+        done = [value for series, value in figures(a).items() if re.match('hearsay_requests_total.*"done"', series)]
+        self.assertEqual((len(done), sum(done)), (65, 80))
+
+    def test_no_counter_falls_unless_its_own_daemon_restarts(self):
+        self.keeps_ports = True
+        daemons = a, b, c = self.network_of("alpha", "beta", "gamma")
+        a.call("queue.create", queue="mail", topics=["mail/*"])
+        self.await_copies(daemons)
+        done, seen = 'hearsay_queue_done_jobs_total{queue="mail"}', {}
+
+        def look(daemon):
+            now = {series: value for series, value in figures(daemon).items()
+                   if re.search("_(total|bucket|count|sum)($|{)", series)}
+            for series, before in seen.get(daemon, {}).items():
+                # A link's counters begin anew with the link.
+                if not series.startswith("hearsay_link_"):
+                    self.assertGreaterEqual(now.get(series, before), before, f"{series} on {daemon.name}")
+            seen[daemon] = seen.get(daemon, {}) | now
+            return now.get(done)
+        for away, worker in ((a, b), (b, c), (c, a)):
+            wanted = {each: (look(each) or 0) + 5 for each in daemons if each is not away}
+            away.stop()
+            self.serve(worker, f"service/{away.name}")
+            self.work(worker, 5)
+            eventually(lambda: {each: look(each) for each in wanted} == wanted, "the jobs to be counted")
+            time.sleep(2.5)  # the holders' reports are up to two seconds old, and would look new to the next daemon
+            seen.pop(away, None)
+            away.start()
+            self.await_copies(daemons)
+            self.assertEqual(look(away), 0, "it has restarted at zero, not at the old total")
+
     def test_promtool_finds_nothing_to_complain_of(self):
         a, _ = self.network_of("alpha", "beta")
-        a.call("queue.create", queue="mail", topics=["mail/*"])
+        self.serve(a)
+        self.work(a, 1)
         web = self.web(a)
         eventually(lambda: "queue_waiting_jobs{" in a.command("metrics").stdout, "the counts")
         for text in (web.get("/metrics")[1], a.command("metrics").stdout):
@@ -47,6 +141,8 @@ class Figures(Viewed):
         handlers.begin()
         self.enterContext(daemons[1].api()).call("subscribe", topics=["jobs/*"], group="workers")
         daemons[1].call("queue.create", queue="mail", topics=["mail/*"])
+        self.serve(daemons[1], failed=5)
+        self.work(daemons[1], 1)
         webs = []
         for daemon in daemons:
             webs.append(Web(daemon.folder / "api", daemon.folder / "web.log"))
@@ -64,7 +160,7 @@ class Figures(Viewed):
 
         daemons[2].stop(signal.SIGKILL)
         ringing = eventually(lambda: {a["labels"]["alertname"] for a in prometheus.ask("alerts")["alerts"]}
-                             >= {"HearsayDown", "HearsayMemberFailed"}, "the alarms")
+                             >= {"HearsayDown", "HearsayMemberFailed", "HearsayProgramFailing"}, "the alarms")
         self.assertTrue(ringing)
         groups = prometheus.ask("rules")["groups"]
         wrong = [(r["name"], r.get("lastError")) for g in groups for r in g["rules"] if r["health"] != "ok"]
@@ -73,6 +169,7 @@ class Figures(Viewed):
     def test_each_rule_uses_figures_that_there_are(self):
         a, _ = self.network_of("alpha", "beta")
         a.call("queue.create", queue="mail", topics=["mail/*"])
+        self.serve(a)
         web = self.web(a)
         used = set(re.findall(r"\bhearsay_\w+", RULES.read_text().split("groups:")[1]))
         used -= {"hearsay_findings", "hearsay_component_up", "hearsay_component_problems"}  # only while there are some
@@ -87,7 +184,7 @@ class Outages(Viewed):
     """By promtool's tests of rules. In minute 5 the daemon of a stops, in 10 host b dies, in 15 c, which is in a
     job of another name, in 20 a too; d never answers, and e has nothing to do with hearsay."""
 
-    def check(self, expected, more=()):
+    def check(self, expected, more=(), minutes=(3, 8, 13, 18, 23)):
         series = {'up{job="hearsay",instance="d"}': "0x30", 'up{job="node",instance="e"}': "0x30"}
         series.update(more)
         for job, host, stops, dies in (("hearsay", "a", 5, 20), ("hearsay", "b", 10, 10), ("node", "c", 15, 15)):
@@ -101,7 +198,7 @@ class Outages(Viewed):
             "input_series": [{"series": name, "values": values} for name, values in series.items()],
             "promql_expr_test": [
                 {"expr": query, "eval_time": f"{minute}m", "exp_samples": [{"labels": "{}", "value": value}]}
-                for query, values in expected.items() for minute, value in zip((3, 8, 13, 18, 23), values)]}]}))
+                for query, values in expected.items() for minute, value in zip(minutes, values)]}]}))
         checked = promtool("test", "rules", path)
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
@@ -155,6 +252,21 @@ class Outages(Viewed):
         paused = {'hearsay_queue_paused{queue="q",instance="a"}': "1x14 0x30"}
         for word, bad in (("workers", 0), ("oldest", 4000)):
             self.check({firing("Queue.*"): (0, 0, 0, int(word == "oldest"), 1)}, series(word, bad, 30) | paused)
+
+    def test_alerts_about_programs_fire_and_end(self):
+        firing = 'count(ALERTS{{alertname=~"Hearsay{}",alertstate="firing"}}) or vector(0)'.format
+        for alert, code in (("ProgramFailing", "program_failing"), ("ProgramTooSlow", "program_dropping"),
+                            ("ProgramTooSlow", "program_behind"), ("QueueFailing", "queue_failing")):
+            expected = (0, int(alert != "QueueFailing"), 1, 0)
+            self.check({firing(alert): expected, firing("(Program|Queue|Finding).*"): expected},
+                       {f'hearsay_findings{{code="{code}",severity="notice"}}': "0x3 1x10 0x15"})
+        requests = 'hearsay_requests_total{{topic="price",instance="{}",outcome="{}"}}'.format
+        for outcome, each_minute, expected in (("failed", 30, (0, 1, 1, 0)), ("dropped", 30, (0, 1, 1, 0)),
+                                               ("failed", 5, (0, 0, 0, 0))):
+            self.check({firing("RequestsFail"): expected},
+                       {requests("a", "done"): "0+100x30",
+                        requests("b", outcome): f"0+{each_minute}x12 {12 * each_minute}x18"})
+        self.check({firing("StillDraining"): (0, 1, 0)}, {"hearsay_draining": "1x150 0x60"}, minutes=(60, 130, 160))
 
     def test_the_alarm_rings_for_each(self):
         self.check({'count(ALERTS{alertname="HearsayDown",alertstate="firing"})': (1, 2, 3, 4, 4)})
