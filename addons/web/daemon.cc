@@ -77,6 +77,7 @@ Json member_of(const api::Member& member) {
             {"linked", member.is_linked},
             {"leaf", member.is_leaf},
             {"auto_leaf", member.is_auto_leaf},
+            {"draining", member.is_draining},
             {"state", name_of(member.state)},
             {"address", member.addresses.empty() ? "" : member.addresses.front()},
             {"tags", std::move(tags)},
@@ -145,9 +146,7 @@ void ask_part(Json& unknown, const char* part, const std::function<void()>& ask)
 } catch (const client::Error& error) {
     if (error.code() != HEARSAY_REFUSED) throw;
     std::string why = error.what();
-    if (error.name() == "unknown_op")
-        why = "hearsayd is too old for this. Upgrade it, then run `" +
-              config::hint::restart_daemon() + "`";
+    if (error.name() == "unknown_op") why = too_old_text();
     if (error.name() == "forbidden")
         why += ". Add _hearsay-web to that table's `read` list, then run `" +
                config::hint::reload_daemon() + "`";
@@ -233,6 +232,8 @@ Json Daemon::ask_state() {
         ask_part(unknown, "groups", [&] { groups = groups_.json(client); });
     }
     ask_part(unknown, "runs", [&] { runs = runs_.json(client); });
+    Json programs = programs_.json(client.socket_path(), unknown);
+    jobs_.note_queues(client.socket_path(), status.queues);
     Json kept;
     if (status.kept && status.kept->messages > 0) {
         kept = kept_.json(client);
@@ -251,6 +252,7 @@ Json Daemon::ask_state() {
             {"rates", document_of(status.rates)},
             {"offers", Json::parse(services::services_json(said))},
             {"duties", Json::parse(duties::duties_json(said)).at("duties")},
+            {"programs", std::move(programs)},
             {"groups", std::move(groups)},
             {"queues", queues_of(status)},
             {"runs", std::move(runs)},
@@ -277,6 +279,8 @@ std::string Daemon::state() {
                                                    {"commands", problem.commands}}})}});
     }
 }
+
+std::string Daemon::jobs(const std::string& queue) { return text_of(jobs_.json(queue)); }
 
 std::string Daemon::metrics() const {
     try {

@@ -4,9 +4,11 @@
 
 #include "addons/web/files.h"
 #include "addons/web/groups.h"
+#include "addons/web/jobs.h"
 #include "addons/web/kept.h"
 #include "addons/web/links.h"
 #include "addons/web/periodic.h"
+#include "addons/web/programs.h"
 #include "addons/web/runs.h"
 #include "api/selection.h"
 
@@ -21,6 +23,8 @@ public:
 
     // For the page: JSON that only it reads, and that may change with it.
     std::string state();
+    // Likewise, for the page of a queue that the last state() has listed.
+    std::string jobs(const std::string& queue);
     std::string metrics() const;
     // "ok", or what is wrong.
     std::string health() const;
@@ -31,6 +35,8 @@ private:
     std::string socket_;
     Links links_;
     Periodic<api::Selection> all_hosts_;
+    ProgramList programs_;
+    JobLists jobs_;
     GroupList groups_;
     KeptList kept_;
     RunList runs_;

@@ -141,7 +141,14 @@ struct Server::Site {
         return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(*json)};
     }
 
-    Answer answer(MHD_Connection* connection, std::string_view path) const {
+    Answer answer_jobs(MHD_Connection* connection) {
+        const char* const queue =
+            MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "queue");
+        return {MHD_HTTP_OK, "application/json",
+                std::make_shared<const std::string>(daemon.jobs(queue == nullptr ? "" : queue))};
+    }
+
+    Answer answer(MHD_Connection* connection, std::string_view path) {
         for (const Place& place : places) {
             if (place.path != path) continue;
             Answer answer{MHD_HTTP_OK, place.type, place.text()};
@@ -153,6 +160,7 @@ struct Server::Site {
                 answer.type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             return answer;
         }
+        if (path == "/jobs") return answer_jobs(connection);
         if (path == "/services") return answer_targets("");
         if (path.starts_with("/services/")) return answer_targets(path.substr(path.rfind('/') + 1));
         return refusal(MHD_HTTP_NOT_FOUND, "not found; try /, /services, /metrics or /healthz");

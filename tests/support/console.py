@@ -6,7 +6,7 @@ from support.browser import Browser
 from support.viewed import Viewed
 from support.waiting import eventually
 
-VIEWS = ("overview", "hosts", "services", "queues", "topics", "runs", "files")
+VIEWS = ("overview", "hosts", "services", "programs", "queues", "topics", "runs", "files")
 
 
 def open_browser():

@@ -23,10 +23,11 @@ class Verdict(Console, RunCase):
         self.browser.open(self.site.url, 390)
         self.expect("well")
 
-    def expect(self, level, words="", view=None):
-        """Waits for that verdict. Then `view` alone shows trouble, and its tab says so."""
+    def expect(self, level, words="", view=None, views=VIEWS):
+        """Waits for that verdict. Then of `views`, `view` alone shows trouble, and its tab says so."""
         try:
-            self.soon(lambda: self.verdict() == level and words in self.problems(), f"{level}: {words}")
+            self.soon(lambda: self.verdict() == level and words in self.problems()
+                      and "not answered yet" not in self.problems(), f"{level}: {words}")
         except AssertionError as error:
             self.fail(f"{error}, but {self.verdict()}: {self.problems()}")
         self.assertEqual(self.browser.texts("#verdict") == ["All is well"], level == "well")
@@ -37,7 +38,7 @@ class Verdict(Console, RunCase):
                 dispatchEvent(new Event('hashchange'));
                 if (document.documentElement.scrollWidth > 390) throw Error(view + ' is too wide');
                 return document.querySelector(`#${view}-listings ${wrong}`);
-            })""", VIEWS)
+            })""", views)
         self.assertEqual(troubled, [view] if view else [])
         if view:
             self.assertTrue(self.browser.texts(f"#{view}-tab .{level}"))
@@ -67,7 +68,8 @@ class Verdict(Console, RunCase):
         a.start()
         self.assertEqual(set(a.members()), {"alpha"})
         self.browser.open(self.web(a).url, 390)
-        self.expect("warning", "Offline hosts: beta", "hosts")
+        # Until a host that is alone has given up catching up, it does not know whom to ask for programs.
+        self.expect("warning", "Offline hosts: beta", "hosts", [view for view in VIEWS if view != "programs"])
         self.assertEqual(list(self.rows("offline")), ["beta"])
         self.assertEqual(a.command("forget", "beta").returncode, 0)
         self.assertEqual(self.web(a).state()["offline"], [])
@@ -263,16 +265,26 @@ class Verdict(Console, RunCase):
 
         def member(**keys):
             return {"members": [{**state["members"][1], **keys}]}
+
+        def program(problem):
+            return {"programs": {"unheard": [], "programs": [{"problem": problem, "label": "beta", "pid": 7}]}}
+
+        def unheard(label, status):
+            return {"programs": {"programs": [], "unheard": [{"label": label, "status": status}]}}
         cases = {
-            "well": [member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
+            "well": [program(""), unheard("gone", "offline"),
+                     member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
                      {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
                      {"files": {"files": [{"state": "coming"}]}}, queue(), queue("ok", "filling", "offline"),
                      queue(paused=True, workers=0, oldest_age=3601)],
-            "unknown": [member(state="unknown"), run("rebooting"), run("checking"), queue(counts=None),
+            "unknown": [*(unheard("beta", status) for status in ("silent", "too_old", "error")),
+                        {"unknown": {"programs": "why"}},
+                        member(state="unknown"), run("rebooting"), run("checking"), queue(counts=None),
                         {"groups": [{**group, "waiting": None}]},
                         {"components": [{"state": "unknown"}]}, {"duties": [{"state": "unknown"}]},
                         *({"unknown": {part: "why"}} for part in ("members", "groups", "kept", "runs", "files"))],
-            "warning": [member(state="suspect"), member(auto_leaf=True), member(standing="waiting"),
+            "warning": [program("behind"), program("a_new_word"), member(draining=True),
+                        member(state="suspect"), member(auto_leaf=True), member(standing="waiting"),
                         queue("ok", "offline"), queue(oldest_age=3601), {"groups": [{**group, "hosts": []}]},
                         queue(holders=[{"state": "ok", "problem": "damaged"}]),
                         *map(run, ("skipped", "refused", "too_old", "off", "silent", "lost", "a_new_word")),
@@ -280,7 +292,8 @@ class Verdict(Console, RunCase):
                         {"kept": {"kept": [{**kept, "held_back": True}]}},
                         {"kept": {"kept": [{**kept, "too_old": ["pi"]}]}},
                         *({"files": {"files": [{"state": word}]}} for word in ("stuck", "waiting", "refused"))],
-            "error": [member(state="failed"), {"components": [{"state": "restarting"}]}, queue(full=True)]}
+            "error": [program("failing"), program("dropping"),
+                      member(state="failed"), {"components": [{"state": "restarting"}]}, queue(full=True)]}
         for level, changes in cases.items():
             found = self.browser.run("""return import('./verdict.js').then(({problemsIn, verdictOf}) =>
                 arguments[1].map(change => verdictOf(problemsIn({...arguments[0], ...change})).level))""",

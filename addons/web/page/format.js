@@ -70,6 +70,9 @@ export function span(seconds) {
   return seconds < 172800 ? Math.floor(seconds / 3600) + " h" : Math.floor(seconds / 86400) + " days";
 }
 
+/** @type {(seconds: number) => string} */
+export const milliseconds = (seconds) => (seconds * 1000).toFixed(seconds < 0.01 ? 2 : 0) + " ms";
+
 /**
  * The one date format, as on the command line: 2026-01-05 10:00:00, in local time.
  * @type {(time: string) => string}

@@ -1,7 +1,9 @@
 // What each view lists, and which of its rows are in trouble. The verdict is made from the same statuses, so no
 // view can show trouble that the overview misses. docs/MONITORING.md has these rules as a table.
 
-import { byName, bytes, count, date, make, plural, someOf, span } from "./format.js";
+import { chips, coded, codedFor, dateColumn, numberColumn } from "./columns.js";
+import { byName, bytes, count, make, milliseconds, plural, someOf, span } from "./format.js";
+import { programs, unheard } from "./programs.js";
 
 /** Seconds for which a failed run or job is trouble. After that it is history, which nobody can repair. */
 const kRecent = 3600;
@@ -14,30 +16,6 @@ const kTopicsMax = 256;
 /** The `why` of a service record until its first check has ended. */
 const kNotChecked = "not checked yet";
 
-/** @type {(code: string) => (finding: Finding) => boolean} */
-const coded = (code) => (finding) => finding.code === code;
-
-/**
- * For findings that begin with what they are about, such as "queue resize".
- * @type {(about: string, ...codes: string[]) => (finding: Finding) => boolean}
- */
-const codedFor = (about, ...codes) => ({ code = "", text }) => codes.includes(code) && text.startsWith(about + ": ");
-
-/** @type {(words: string[]) => HTMLElement[]} */
-const chips = (words) => words.map((word) => make("span", { class: "tag" }, word));
-
-/** @type {<Row>(name: string, time: (row: Row) => string | null) => Column<Row>} */
-const dateColumn = (name, time) => ({
-  name, value: (row) => date(time(row) ?? ""),
-  // The text has no milliseconds, and repeats an hour in autumn.
-  order: (row) => Date.parse(time(row) ?? "") || null,
-  show: (row) => (time(row) ? [make("time", {}, date(time(row) ?? ""))] : []),
-});
-
-/** @type {<Row>(name: string, value: (row: Row) => number | null, text: (value: number) => string) => Column<Row>} */
-const numberColumn = (name, value, text) =>
-  ({ name, number: true, value, show: (row) => (value(row) === null ? [] : [text(Number(value(row)))]) });
-
 /** @type {(host: OfflineHost) => string[]} */
 const tagsOf = (host) => Object.entries(host.tags).map(([key, value]) => (value === "" ? key : key + "=" + value));
 
@@ -46,7 +24,7 @@ const members = {
   id: "members", view: "hosts", title: "Hosts",
   rows: (state) => state.members,
   key: (member) => member.id,
-  status({ state: word, label: subject, standing, auto_leaf }) {
+  status({ state: word, label: subject, standing, auto_leaf, draining, self }) {
     if (word === "failed")
       return { level: "error", word, subject, problem: "Failed hosts", isSaidBy: coded("member_failed") };
     if (word === "left") return { level: "plain", word };
@@ -56,6 +34,10 @@ const members = {
     if (standing === "waiting")
       return { level: "warning", word: "not admitted", subject, problem: "Hosts that wait for approval" };
     if (auto_leaf) return { level: "warning", word: "slow link", subject, problem: "Hosts too slow for all messages" };
+    if (draining) {
+      return { level: "warning", word: "draining", subject, problem: "Draining hosts",
+        isSaidBy: (finding) => self && coded("draining")(finding) };
+    }
     return { level: "well", word };
   },
   columns: [
@@ -66,7 +48,7 @@ const members = {
     { name: "Mode", value: (m) => (m.auto_leaf ? "automatic leaf" : m.leaf ? "leaf" : "full") },
     { name: "Version", value: (m) => m.version.replace(/^hearsay /, "") },
     { name: "Address", value: (m) => m.address },
-    numberColumn("Latency", (m) => m.rtt, (rtt) => (rtt * 1000).toFixed(rtt < 0.01 ? 2 : 0) + " ms"),
+    numberColumn("Latency", (m) => m.rtt, milliseconds),
     numberColumn("State age", (m) => m.age, span),
   ],
 };
@@ -157,7 +139,7 @@ const duties = {
 };
 
 /** @type {Listing<Queue>} */
-const queues = {
+export const queues = {
   id: "queues", view: "queues", title: "Durable queues",
   rows: (state) => state.queues,
   key: (queue) => queue.name,
@@ -171,6 +153,8 @@ const queues = {
     if (counts === null) return trouble("unknown", "unknown", "queue_copies", "Queues whose holders have not reported");
     if (counts.waiting > 0 && workers === 0 && !paused)
       return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
+    if (state.findings.some(codedFor("queue " + subject, "queue_failing")))
+      return trouble("error", "failing", "queue_failing", "Queues whose jobs fail again and again");
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
     if (counts.failed > 0) return trouble("warning", "failed jobs", "queue_failed", "Queues with failed jobs");
@@ -182,7 +166,8 @@ const queues = {
     return workers > 0 ? { level: "well", word: "working" } : { level: "plain", word: "idle" };
   },
   columns: [
-    { name: "Queue", value: (q) => q.name },
+    { name: "Queue", value: (q) => q.name,
+      show: (q) => [make("a", { href: "#queue?" + new URLSearchParams({ name: q.name }) }, q.name)] },
     { name: "Topics", value: (q) => q.topics.join(" "), show: (q) => chips(q.topics) },
     { name: "Workers on", value: (q) => q.hosts.map((host) => host.label).join(" "),
       show: (q) => [someOf(q.hosts.map((host) => host.label), 3)] },
@@ -196,7 +181,7 @@ const queues = {
   ],
   empty: () => "There is no durable queue. `hearsay subscribe TOPIC --queue NAME` creates one and works on it.",
   note: (state) => (state.queues.length === 0 ? ""
-    : "`hearsay queue show NAME` lists the jobs, and `hearsay queue retry NAME` runs the failed ones again."),
+    : "The name of a queue leads to its jobs. `hearsay queue retry NAME` runs the failed ones again."),
 };
 
 /** @type {Listing<{queue: string, error: string, jobs: number}>} */
@@ -381,5 +366,6 @@ const files = {
 
 /** @type {Listing<any>[]} */
 export const kListings = [
-  components, offline, members, services, checkers, duties, queues, causes, holders, groups, topics, kept, runs, files,
+  components, offline, members, services, checkers, duties, programs, unheard, queues, causes, holders, groups, topics,
+  kept, runs, files,
 ];

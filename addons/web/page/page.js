@@ -1,19 +1,23 @@
-// Polls /state and shows the view that the URL names, such as #hosts or #hosts?find=db.
+// Polls /state and shows the view that the URL names, such as #hosts, #hosts?find=db or #queue?name=mail.
 
 import { byId, someOf, span, update } from "./format.js";
 import { kListings } from "./listings.js";
 import { changeOf, showOverview, showVerdict } from "./overview.js";
+import { kQueueListings, stateOfQueue } from "./queue.js";
 import { Table } from "./table.js";
 import { problemOf, problemsIn } from "./verdict.js";
 
 const kPause = 2000;     // ms between two requests
 const kPatience = 6000;  // ms for an answer
 const kRateOver = 10;    // seconds that rates are taken over
-const kViews = ["overview", "hosts", "services", "queues", "topics", "runs", "files"];
+const kViews = ["overview", "hosts", "services", "programs", "queues", "queue", "topics", "runs", "files"];
 
-const tables = kListings.map((listing) => new Table(listing));
+const tables = [...kListings, ...kQueueListings].map((listing) => new Table(listing));
 const find = /** @type {HTMLInputElement} */ (byId("find"));
 let view = kViews[0];
+let queue = "";  // whose page is open
+/** @type {Jobs | undefined} */
+let jobs;
 let timer = 0;
 /**
  * The answers of the last seconds, the newest last.
@@ -50,6 +54,9 @@ function tellNews(state) {
   if (news.length > 0) byId("news").textContent = someOf(news.map((one) => one.label + " " + changeOf(one)), 3);
 }
 
+/** The page of a queue has no tab of its own. */
+const tabOf = (/** @type {string} */ name) => byId((name === "queue" ? "queues" : name) + "-tab");
+
 /** Only the visible view is drawn, from the last answer of the daemon. */
 function showView() {
   const state = answers.at(-1);
@@ -57,24 +64,29 @@ function showView() {
   const name = state.network?.name ?? "No network";
   const self = state.members.find((member) => member.self)?.label ?? "this host";
   document.body.classList.remove("blank");
-  document.title = `${byId(view + "-tab").firstChild?.textContent} · ${name} · hearsay`;
+  document.title = `${queue || tabOf(view).firstChild?.textContent} · ${name} · hearsay`;
   update(byId("network"), [name]);
   update(byId("self"), [`seen from ${self}, hearsayd ${state.version}, up ${span(state.uptime)}`]);
   const words = find.value.toLowerCase().split(/\s+/).filter(Boolean);
-  for (const table of tables) if (table.listing.view === view) table.show(state, words);
+  const shown = view === "queue" ? stateOfQueue(state, queue, jobs) : state;
+  for (const table of tables) if (table.listing.view === view) table.show(shown, words);
   if (view === "overview") showOverview(state);
 }
 
 function followUrl() {
   const [name, query] = location.hash.slice(1).split("?");
   view = kViews.includes(name) ? name : kViews[0];
-  find.value = view === "overview" ? "" : new URLSearchParams(query).get("find") ?? "";
+  const keys = new URLSearchParams(query);
+  find.value = view === "overview" ? "" : keys.get("find") ?? "";
+  queue = view === "queue" ? keys.get("name") ?? "" : "";
+  jobs = undefined;
   byId("search").hidden = view === "overview";
   for (const each of kViews) {
     byId(each + "-view").hidden = each !== view;
-    byId(each + "-tab").setAttribute("aria-current", each === view ? "page" : "false");
+    tabOf(each).setAttribute("aria-current", tabOf(each) === tabOf(view) ? "page" : "false");
   }
   showView();
+  if (queue && answers.length > 0) ask();
 }
 
 /**
@@ -99,13 +111,22 @@ function show(state) {
   if (answers.length === 1) requestAnimationFrame(() => setTimeout(() => performance.mark("shown")));
 }
 
+/** @type {(path: string) => Promise<any>} */
+async function get(path) {
+  // @ts-ignore: TypeScript 4.8 does not know AbortSignal.timeout().
+  const reply = await fetch(path, { signal: AbortSignal.timeout(kPatience) });
+  if (!reply.ok) throw new Error(reply.statusText);
+  return reply.json();
+}
+
 async function ask() {
   clearTimeout(timer);
   try {
-    // @ts-ignore: TypeScript 4.8 does not know AbortSignal.timeout().
-    const reply = await fetch("state", { signal: AbortSignal.timeout(kPatience) });
-    if (!reply.ok) throw new Error(reply.statusText);
-    show(await reply.json());
+    const state = await get("state");
+    const asked = queue;
+    const found = asked && state.running ? await get("jobs?" + new URLSearchParams({ queue: asked })) : jobs;
+    if (asked === queue) jobs = found;
+    show(state);
   } catch (error) {
     showHealth("No answer from hearsay-web", [{ level: "unknown", commands: ["systemctl status hearsay-web"],
       text: "hearsay-web does not answer, so this page is out of date" }]);
@@ -123,7 +144,8 @@ document.addEventListener("visibilitychange", () => document.hidden || ask());
 window.addEventListener("resize", () => view === "overview" && showView());
 window.addEventListener("hashchange", followUrl);
 find.addEventListener("input", () => {
-  history.replaceState(null, "", "#" + view + (find.value && "?" + new URLSearchParams({ find: find.value })));
+  const keys = String(new URLSearchParams([["name", queue], ["find", find.value]].filter(([, value]) => value)));
+  history.replaceState(null, "", "#" + view + (keys && "?" + keys));
   showView();
 });
 followUrl();

@@ -6,7 +6,7 @@ interface Finding { code?: string; severity: string; text: string; commands: str
 interface Member {
   id: string; label: string; self: boolean; linked: boolean; leaf: boolean; auto_leaf: boolean;
   state: string; address: string; tags: Record<string, string>; version: string; age: number;
-  rtt: number | null; roles?: string[]; standing?: string;
+  rtt: number | null; roles?: string[]; standing?: string; draining?: boolean;
 }
 
 /** A host that has failed, and is no longer among the members. */
@@ -25,11 +25,30 @@ interface Holder { id: string; label: string; state: string; problem?: string }
 /** `counts` is null while no holder is alive. */
 interface Queue {
   name: string; topics: string[]; full: boolean; workers: number; hosts: { label: string; workers: number }[];
-  holders: Holder[]; oldest_age: number | null; paused?: boolean;
+  holders: Holder[]; oldest_age: number | null; paused?: boolean; running?: number;
   counts: {
     waiting: number; delayed: number; failed: number; bytes: number; done: number; causes: Record<string, number>;
   } | null;
 }
+
+/** An entry of `clients` in docs/API.md, with its host. Texts that it lacks are empty. */
+interface Program {
+  label: string; self: boolean; draining: boolean; kind: string; pid: number; user: string; name: string;
+  topics: string[]; more_topics: number; queue: string; group: string; durable: string;
+  done: number; failed: number; dropped: number; open: number; lag: number; latency: number | null;
+  problem: string; cause: string; cause_age: number | null; ended: boolean;
+}
+
+/** A host whose programs are not known. */
+interface UnheardHost { id: string; label: string; status: string }
+
+interface Job {
+  id: string; topic: string; state: string; attempts: number; created_ms: number; due_ms?: number;
+  host?: string; error?: string; lease?: { host: string; worker: string; since_ms: number };
+}
+
+/** What /jobs says (addons/web/jobs.cc). With `more`, the queue has jobs that were not looked at. */
+interface Jobs { jobs: Job[]; more?: boolean; unknown?: string }
 
 /** The counts are null until one of the group's hosts has told them. */
 interface Group {
@@ -59,6 +78,9 @@ interface State {
   rates: Record<string, number>; findings: Finding[]; members: Member[]; offline: OfflineHost[];
   components: Component[];
   offers: { services: Offer[]; problems: { host: string; label: string; text: string }[] };
+  programs: { programs: Program[]; unheard: UnheardHost[]; count: number };
+  /** Only on the page of a queue: see stateOfQueue(). */
+  jobs?: Jobs;
   duties: Duty[]; topics: Topic[]; queues: Queue[]; groups: Group[];
   kept: { count: number; kept: Kept[]; older?: Kept[] } | null;
   runs: { count: number; runs: Run[] }; links: [number, number][] | null;
@@ -96,7 +118,8 @@ interface Column<Row> {
 interface Listing<Row> {
   id: string; view: string; title: string;
   rows(state: State): Row[];
-  key(row: Row): string;
+  /** `index` is its place in the table. */
+  key(row: Row, index: number): string;
   /** Becomes the second column, and decides the verdict. */
   status?(row: Row, state: State): Status;
   columns: Column<Row>[];

@@ -100,7 +100,7 @@ export class Table {
     const before = this.shown;
     this.shown = new Map();
     for (const row of this.rows.slice(0, kRowsMax)) {
-      const key = this.listing.key(row);
+      const key = this.listing.key(row, this.shown.size);
       const node = before.get(key) ?? make("tr");
       update(node, this.columns.map((column, index) => cellOf(column, row, index === 0)));
       this.shown.set(key, node);

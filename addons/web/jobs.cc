@@ -1,0 +1,59 @@
+#include "addons/web/jobs.h"
+
+#include "client/replies.h"
+
+namespace hearsay::web {
+namespace {
+
+constexpr std::size_t kViewedMax = 16;  // each may hold a connection to the daemon; a guess
+constexpr std::chrono::seconds kJobsPause{2};
+
+// Jobs are handed out by age, so the running ones are among the first of their state.
+std::vector<std::string> requests_for(const std::string& queue) {
+    std::vector<std::string> requests;
+    for (const char* state : {"waiting", "delayed", "failed"})
+        requests.push_back(client::operation_member<api::QueueJobs>() + R"(,"limit":200,"queue":)" +
+                           json_of(queue) + R"(,"state":)" + json_of(state));
+    return requests;
+}
+
+Json no_jobs(const std::string& why) { return {{"jobs", Json::array()}, {"unknown", why}}; }
+
+Json jobs_in(const Inquiry::Replies& replies) {
+    Json rows = Json::array();
+    bool has_more = false;
+    for (const std::string& reply : replies) {
+        if (const auto why = refusal_in(reply)) return no_jobs(*why);
+        const auto listed = client::read_reply<api::QueueJobs>(reply);
+        has_more = has_more || !listed.next.empty();
+        for (const api::QueueJob& job : listed.jobs)
+            if (job.lease || job.attempts > 0 || job.state == "failed")
+                rows.push_back(Json::parse(job.json));
+    }
+    return {{"jobs", std::move(rows)}, {"more", has_more}};
+}
+
+}  // namespace
+
+JobLists::Viewed::Viewed(const std::string& socket, const std::string& queue)
+    : inquiry(socket, requests_for(queue), kJobsPause) {}
+
+void JobLists::note_queues(const std::string& socket, const std::vector<api::Queue>& queues) {
+    socket_ = socket;
+    names_.clear();
+    for (const api::Queue& queue : queues) names_.insert(queue.name);
+    std::erase_if(viewed_, [](const auto& entry) { return entry.second.inquiry.is_abandoned(); });
+}
+
+Json JobLists::json(const std::string& queue) {
+    if (!names_.contains(queue)) return no_jobs("there is no such queue");
+    if (viewed_.size() == kViewedMax && !viewed_.contains(queue))
+        return no_jobs("the pages of too many queues are open; see `hearsay queue show`");
+    Viewed& viewed = viewed_.try_emplace(queue, socket_, queue).first->second;
+    if (const auto replies = viewed.inquiry.look()) viewed.jobs = jobs_in(*replies);
+    return viewed.inquiry.is_current() && !viewed.jobs.is_null()
+               ? viewed.jobs
+               : no_jobs("no holder has answered yet");
+}
+
+}  // namespace hearsay::web

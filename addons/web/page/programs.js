@@ -1,0 +1,76 @@
+// The programs of all hosts, by what they read, answer or work on.
+
+import { coded, numberColumn } from "./columns.js";
+import { count, make, milliseconds, someOf, span } from "./format.js";
+
+const kTopicsShown = 3;
+
+/** @type {Record<string, [Trouble, string]>} */
+const kProblems = {
+  failing: ["error", "Programs that fail their requests or jobs"],
+  dropping: ["error", "Programs that lose messages or requests"],
+  behind: ["warning", "Programs that are behind"],
+};
+
+/** @type {Record<string, string>} */
+const kUnheardWords = { silent: "no answer", too_old: "too old" };
+
+/** @type {(program: Program) => string} */
+const processOf = ({ pid, user }) => `pid ${pid || "unknown"}, ${user}`;
+
+/** @type {(program: Program) => string} */
+function roleOf({ kind, queue, group, durable }) {
+  if (queue || group) return `${kind} of ${queue ? "queue " + queue : "group " + group}`;
+  return durable ? `durable ${kind} ${durable}` : kind;
+}
+
+/** @type {Listing<Program>} */
+export const programs = {
+  id: "programs", view: "programs", title: "Programs by topic",
+  rows: (state) => state.programs.programs,
+  // The channels of one process can be alike in all but their counts.
+  key: (program, index) => [program.label, program.pid, index].join(" "),
+  status({ problem: word, cause, cause_age, ended, name, pid, kind, label, self }) {
+    const why = [ended && word && "ended", cause && `last: ${cause}, ${span(cause_age ?? 0)} ago`]
+      .filter(Boolean).join("; ");
+    if (!word) return ended ? { level: "plain", word: "ended", why } : { level: "well", word: "ok", why };
+    const [level, problem] = kProblems[word] ?? ["warning", "Programs with a problem"];
+    return { level, word, why, problem, subject: `${name || kind} on ${label} (pid ${pid})`,
+      isSaidBy: (finding) => self && coded("program_" + word)(finding) };
+  },
+  columns: [
+    { name: "Topics", value: (p) => p.topics.join(" "),
+      show: (p) => [someOf(p.topics, kTopicsShown, p.topics.length + p.more_topics) || "–"] },
+    { name: "Program", value: (p) => `${p.name} ${processOf(p)}`,
+      show: (p) => (p.name ? [p.name, " ", make("span", { class: "aside process" }, processOf(p))] : [processOf(p)]) },
+    { name: "Host", value: (p) => p.label + (p.draining ? " draining" : ""),
+      show: (p) => (p.draining ? [p.label, " ", make("span", { class: "tag" }, "draining")] : [p.label]) },
+    { name: "Role", value: roleOf },
+    numberColumn("Done", (p) => p.done, count),
+    numberColumn("Failed", (p) => (p.kind === "subscriber" ? null : p.failed), count),
+    numberColumn("Dropped", (p) => (p.kind === "worker" ? null : p.dropped), count),
+    numberColumn("Open", (p) => (p.kind === "subscriber" ? null : p.open), count),
+    numberColumn("Lag", (p) => p.lag || null, span),
+    numberColumn("Latency", (p) => p.latency, (seconds) => (seconds < 10 ? milliseconds : span)(seconds)),
+  ],
+  empty: () => "No program subscribes, answers or works. `hearsay subscribe TOPIC` is one that does.",
+  note: ({ programs: all }) => (all.count === 0 ? ""
+    : (all.count > all.programs.length
+      ? `Only ${all.programs.length} of ${all.count} programs were read, those with a problem first. ` : "") +
+      "Counts begin when a program connects. `hearsay clients` on its host has its last error."),
+};
+
+/** @type {Listing<UnheardHost>} */
+export const unheard = {
+  id: "unheard", view: "programs", title: "Hosts whose programs are unknown",
+  rows: (state) => state.programs.unheard,
+  key: (host) => host.id,
+  status({ label: subject, status }, state) {
+    const word = kUnheardWords[status] ?? status;
+    // That a host is down is for the list of hosts to say.
+    if (!state.members.some((member) => member.label === subject && member.state === "alive"))
+      return { level: "plain", word };
+    return { level: "unknown", word, subject, problem: "Hosts whose programs are unknown" };
+  },
+  columns: [{ name: "Host", value: (h) => h.label }],
+};

@@ -1,0 +1,68 @@
+// The page of one queue. Its rows are no part of the verdict, which has the queue and its workers already.
+
+import { dateColumn, numberColumn } from "./columns.js";
+import { make } from "./format.js";
+import { queues } from "./listings.js";
+import { programs } from "./programs.js";
+
+/** @type {(id: string, title: string, nothing: string, is: (job: Job) => boolean, ...columns: Column<Job>[]) =>
+ *   Listing<Job>} */
+const jobListing = (id, title, nothing, is, ...columns) => ({
+  id, view: "queue", title,
+  rows: (state) => state.jobs?.jobs.filter(is) ?? [],
+  key: (job) => job.id,
+  columns: [
+    { name: "Job", value: (j) => j.id, show: (j) => [make("code", { class: "id" }, j.id)] },
+    { name: "Topic", value: (j) => j.topic },
+    numberColumn("Attempts", (j) => j.attempts, String),
+    ...columns,
+  ],
+  empty: (state) => (state.jobs?.more ? "None among the oldest jobs." : nothing),
+  note: (state) => (state.jobs?.more && state.jobs.jobs.some(is)
+    ? "Only the oldest jobs were read. `hearsay queue show NAME --limit N` lists more." : ""),
+});
+
+/** @type {(name: string, time: (job: Job) => number | undefined) => Column<Job>} */
+const timeColumn = (name, time) =>
+  dateColumn(name, (job) => (time(job) ? new Date(Number(time(job))).toJSON() : null));
+
+/** @type {Column<Job>[]} */
+const failure = [
+  { name: "Failed on", value: (j) => j.host ?? "" },
+  { name: "Last error", value: (j) => j.error ?? "" },
+];
+
+const jobListings = [
+  jobListing("running", "Running jobs", "No job is running.", (job) => Boolean(job.lease),
+    { name: "Host", value: (j) => j.lease?.host ?? "" },
+    { name: "Worker", value: (j) => j.lease?.worker ?? "" },
+    timeColumn("Since", (j) => j.lease?.since_ms)),
+  jobListing("retrying", "Retrying jobs", "No job waits for another attempt.",
+    (job) => !job.lease && job.state !== "failed", ...failure, timeColumn("Next attempt", (j) => j.due_ms)),
+  jobListing("failed", "Failed jobs", "No job has failed for good.", (job) => !job.lease && job.state === "failed",
+    ...failure, timeColumn("Published", (j) => j.created_ms)),
+];
+
+/** @type {Listing<any>[]} */
+export const kQueueListings = [
+  { ...queues, id: "queue", view: "queue", title: "Durable queue", note: undefined,
+    empty: () => "There is no such queue." },
+  ...jobListings,
+  { ...programs, id: "workers", view: "queue", title: "Workers", note: undefined,
+    columns: programs.columns.filter(({ name }) => name !== "Role" && name !== "Dropped"),
+    empty: (state) => (state.queues[0]?.workers ? "Its workers are not listed." : "This queue has no worker.") },
+];
+
+/**
+ * The state as if the network had only this queue and its workers.
+ * @type {(state: State, name: string, jobs?: Jobs) => State}
+ */
+export function stateOfQueue(state, name, jobs = { jobs: [], unknown: "no holder has answered yet" }) {
+  return {
+    ...state, jobs,
+    queues: state.queues.filter((queue) => queue.name === name),
+    programs: { ...state.programs, programs: state.programs.programs.filter((program) => program.queue === name) },
+    unknown: { workers: state.unknown.programs,
+      ...Object.fromEntries(jobListings.map(({ id }) => [id, jobs.unknown ?? ""])) },
+  };
+}
