@@ -77,7 +77,7 @@ class Connector {
     try {
       const own = await Connection.open(this.#context.socket, this.#context.restartWaitMs, signal);
       own.life.signal.addEventListener("abort", () => this.#sockets--);
-      return own;
+      return own.named(this.#context.name);
     } catch (error) {
       this.#sockets--;
       throw error;

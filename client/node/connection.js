@@ -13,6 +13,8 @@ const { HearsayError, refusalOf } = require("./errors");
 const LINE_MAX = 64 << 10;
 const RETRY_PAUSE_MS = 100;
 const NO_PAYLOAD = Buffer.alloc(0);
+// Of the request that names a connection. Nobody waits for its reply, which is `unknown_op` from an old daemon.
+const NAMING_ID = "client.name";
 
 /** One connection. It reads only when asked to, so a slow reader pushes back on the daemon. */
 class Connection {
@@ -46,6 +48,12 @@ class Connection {
     this.buffer = NO_PAYLOAD;
   }
 
+  /** @param {string} [name] of the program, if it has one */
+  named(name) {
+    if (name !== undefined) this.send({ id: NAMING_ID, op: "client.name", name });
+    return this;
+  }
+
   /** @param {Line} request @param {Buffer} payload */
   send(request, payload = NO_PAYLOAD) {
     // The daemon would take the payload of a line that it cannot read for further requests.
@@ -77,7 +85,7 @@ class Connection {
     if (this.buffer.length < next) await this.fill(next);
     const payload = Buffer.from(this.buffer.subarray(end + 1, next)); // a view would pin the whole buffer
     this.buffer = this.buffer.subarray(next);
-    return { line, payload };
+    return line.id === NAMING_ID ? this.read() : { line, payload };
   }
 
   /** @param {number} size that the buffer is to reach */

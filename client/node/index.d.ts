@@ -14,6 +14,11 @@ export interface Abortable {
 export interface ConnectOptions extends Abortable {
   /** The default is $HEARSAY_SOCKET, then the system's socket, then that of `hearsayd --user`. */
   socket?: string;
+  /**
+   * Identifies the program in `hearsay clients` and the web console: 1 to 64 bytes without control characters.
+   * A daemon before 0.5.0 ignores it.
+   */
+  name?: string;
   /** How long connect() waits for a daemon that is not there yet. The default is 0. */
   startWaitMs?: number;
   /** How long a later call waits for one: 30,000. Subscriptions, watches and registrations wait for ever. */

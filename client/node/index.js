@@ -24,8 +24,11 @@ const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
 
 /** @type {import("./index").connect} */
 async function connect(options = {}) {
-  checkOptions(options, "socket", "startWaitMs", "restartWaitMs", "onWarning", "signal");
-  const { socket = usualSocket(), startWaitMs = 0, signal } = options;
+  checkOptions(options, "socket", "name", "startWaitMs", "restartWaitMs", "onWarning", "signal");
+  const { socket = usualSocket(), name, startWaitMs = 0, signal } = options;
+  if (name !== undefined && (!/^[ -~\x80-\ud7ff\ue000-\u{10ffff}]+$/u.test(name) || Buffer.byteLength(name) > 64)) {
+    throw new HearsayError("bad_name", "a program's name has 1 to 64 bytes without control characters");
+  }
   const client = new Client({ ...options, socket }, await Connection.open(socket, startWaitMs, signal));
   await client.call("ping", {}, { signal }).catch(async (error) => {
     await client.close();
@@ -48,10 +51,11 @@ class Client {
   #asker;
 
   /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
-  constructor({ socket, restartWaitMs = 30000, onWarning }, first) {
+  constructor({ socket, name, restartWaitMs = 30000, onWarning }, first) {
     const warn = onWarning ?? ((/** @type {string} */ text) => process.emitWarning(text, "HearsayWarning"));
     const connect = (/** @type {AbortSignal} */ signal) => connector.open(signal);
-    this.#context = { socket, restartWaitMs, warn, closed: this.#closing.signal, connect, lossWarnedAt: -Infinity };
+    const closed = this.#closing.signal;
+    this.#context = { socket, name, restartWaitMs, warn, closed, connect, lossWarnedAt: -Infinity };
     /** @type {Connector} */
     const connector = new Connector(this.#context, () => this.#multiplexer("listening"));
     this.#lanes.control.open = new Multiplexer(first);
@@ -217,8 +221,8 @@ class Client {
 
   /** @param {{open?: Multiplexer}} lane */
   async #open(lane) {
-    const { socket, restartWaitMs, closed } = this.#context;
-    lane.open = new Multiplexer(await Connection.open(socket, restartWaitMs, closed));
+    const { socket, name, restartWaitMs, closed } = this.#context;
+    lane.open = new Multiplexer((await Connection.open(socket, restartWaitMs, closed)).named(name));
     if (closed.aborted) lane.open.close(closed.reason);
     return lane.open;
   }

@@ -12,6 +12,7 @@ const { HearsayError, mayPass, refusalOf } = require("./errors");
  * What a client shares with its streams.
  * @typedef {object} Context
  * @property {string} socket
+ * @property {string} [name] of the program
  * @property {number} restartWaitMs
  * @property {AbortSignal} closed
  * @property {(text: string) => void} warn

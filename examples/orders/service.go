@@ -74,7 +74,7 @@ func reply(w http.ResponseWriter, status int, text string, err error) {
 }
 
 func main() {
-	client, err := hearsay.Connect(context.Background(), nil)
+	client, err := hearsay.Connect(context.Background(), &hearsay.Options{Name: "orders-go"})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -18,7 +18,7 @@ async function ship(job) {
 }
 
 async function main() {
-  const client = await connect();
+  const client = await connect({ name: "orders-node" });
   const responder = await client.answer("price", price);
   await client.queues.create("shipping", "orders/*"); // harmless if it exists
   const worker = await client.queues.work("shipping", ship);

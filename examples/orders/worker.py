@@ -14,6 +14,7 @@ def ship(job: hearsay.Job) -> None:
     print(line, end="", flush=True)
 
 
+hearsay.set_program_name("orders-python")
 with hearsay.jobs(queue="shipping") as jobs:
     signal.signal(signal.SIGTERM, lambda *_: jobs.drain())
     print("python is ready", flush=True)

@@ -28,11 +28,15 @@ type Options struct {
 	RestartWait time.Duration
 	// Logger gets warnings, reconnections and unhandled gaps. The default is log.Default().
 	Logger *log.Logger
+	// Name identifies the program in `hearsay clients` and the web console. It is optional, and has
+	// at most 64 bytes without control characters. A daemon before 0.5.0 ignores it.
+	Name string
 }
 
 // Client talks to one daemon.
 type Client struct {
 	options Options
+	naming  []byte          // the first request of each connection, if there is a name
 	ctx     context.Context // ends with Close
 	close   context.CancelFunc
 	// Backpressure stalls a whole connection, so publishing and asking have their own.
@@ -49,8 +53,13 @@ type lane chan *mux
 
 // Connect returns a client once the daemon has answered.
 func Connect(ctx context.Context, options *Options) (*Client, error) {
+	naming, err := namingRequest(orZero(options).Name)
+	if err != nil {
+		return nil, err
+	}
 	c := &Client{
 		options:    orZero(options),
+		naming:     naming,
 		publishing: make(lane, 1),
 		control:    make(lane, 1),
 		asking:     make(lane, 1),
@@ -231,6 +240,9 @@ func (c *Client) dial(ctx, life context.Context, wait time.Duration) (*conn, err
 	for life.Err() == nil {
 		socket, err := new(net.Dialer).DialContext(ctx, "unix", c.options.Socket)
 		if err == nil {
+			if c.naming != nil {
+				_, _ = socket.Write(c.naming) // the reader meets the same failure
+			}
 			return newConn(life, socket, 64<<10), nil
 		}
 		if ctx.Err() == nil && !time.Now().Before(deadline) {

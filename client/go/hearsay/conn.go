@@ -65,6 +65,23 @@ func isUTF8(value any) bool {
 	return utf8.ValidString(strings.Join(texts, " "))
 }
 
+// namingID is the id of the request that names a connection. Nobody waits for its reply, which is
+// "unknown_op" from an old daemon.
+const namingID = `"client.name"`
+
+// namingRequest returns nil for no name.
+func namingRequest(name string) ([]byte, error) {
+	if name == "" {
+		return nil, nil
+	}
+	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
+	if len(name) > 64 || !utf8.ValidString(name) || strings.IndexFunc(name, isControl) >= 0 {
+		return nil, &Error{"bad_name", "Name has at most 64 bytes of UTF-8 without control characters"}
+	}
+	text, err := json.Marshal(name)
+	return []byte(`{"id":` + namingID + `,"op":"client.name","name":` + string(text) + "}\n"), err
+}
+
 // frame is a reply or an event, with the payload that follows it.
 type frame struct {
 	ID       json.RawMessage // of the request, or of the message
@@ -144,6 +161,9 @@ func (c *conn) read() (*frame, error) {
 	f := &frame{line: line}
 	if err := f.decode(f); err != nil || f.Size < 0 {
 		return nil, fmt.Errorf("hearsay: the socket does not speak the local API: %.80q", line)
+	}
+	if string(f.ID) == namingID {
+		return c.read()
 	}
 	f.payload = make([]byte, f.Size)
 	if _, err := io.ReadFull(c.reader, f.payload); err != nil {

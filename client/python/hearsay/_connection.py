@@ -26,6 +26,23 @@ _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
 # Which process this is; to ask the system for every message would take longer.
 _process = os.getpid()
 
+_NAMING_ID = "client.name"  # of the request that names a connection
+_naming = b""  # that request; empty: this program has no name
+
+
+def set_program_name(name: str | None) -> None:
+    """Names this program in `hearsay clients` and the web console: 1 to 64 bytes without control characters.
+
+    It applies to all connections that this process opens from now on, so call it first. A daemon before 0.5.0
+    ignores it.
+    """
+    global _naming
+    if name is not None and not isinstance(name, str):
+        raise TypeError(f"a program's name is a str, not {type(name).__name__}")
+    if name is not None and (not 0 < len(name.encode()) <= 64 or any(c < " " or c == "\x7f" for c in name)):
+        raise ValueError("a program's name has 1 to 64 bytes without control characters")
+    _naming = b"" if name is None else _line_of({"id": _NAMING_ID, "op": "client.name", "name": name})
+
 
 def _this_process() -> int:
     return _process
@@ -81,6 +98,9 @@ class _Connection:
                              "`hearsay status` says more") from None
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
         _reached.add(path)
+        if naming := _naming:  # nobody waits for its reply, which is `unknown_op` from an old daemon
+            self._items = lambda line, payloads: [] if line.get("id") == _NAMING_ID else items(line, payloads)
+            self.send_some(memoryview(naming))
 
     def __del__(self) -> None:
         # Not in end(): another thread may still wait for this descriptor, and its number be given

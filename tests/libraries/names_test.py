@@ -1,0 +1,156 @@
+"""A program's name in each library: on all its connections, after a restart, and with a daemon that knows none."""
+import contextlib
+import os
+import pathlib
+import socket
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import types
+
+from support import machine
+from support.documents import ROOT
+from support.drivers import Program
+from support.harness import Case
+from support.host import BUILD
+from support.installed import GO_CACHE
+from support.waiting import PATIENCE, eventually
+
+# Each takes its name, if any, as its argument, and prints what comes on t0 and t39. All but C have 40 subscriptions,
+# so that the last ones are channels.
+SOURCES = {
+    "named.py": """
+import sys, hearsay
+hearsay.set_program_name(sys.argv[1] if sys.argv[1:] else None)
+hearsay.Client().status()
+all = [hearsay.subscribe(f"t{number}", reconnect=True) for number in range(40)]
+print("ready", flush=True)
+while True:
+    for each in all:
+        if message := each.receive(0.001):
+            print(message.topic, flush=True)
+""",
+    "named.js": """
+async function main() {
+  const client = await require(process.argv[2]).connect({ name: process.argv[3], onWarning() {} });
+  for (let number = 0; number < 40; number++) {
+    const messages = await client.subscribe(`t${number}`);
+    (async () => { for await (const message of messages) console.log(message.topic); })();
+  }
+  console.log("ready");
+}
+main();
+""",
+    "named.go": """
+package main
+
+import ("context"; "fmt"; "log"; "os"; "hearsay.invalid/hearsay.git/client/go/hearsay")
+
+func main() {
+    ctx := context.Background()
+    client, err := hearsay.Connect(ctx, &hearsay.Options{Name: append(os.Args, "")[1]})
+    if err != nil { log.Fatal(err) }
+    for number := 0; number < 40; number++ {
+        messages, err := client.Subscribe(ctx, []string{fmt.Sprint("t", number)}, nil)
+        if err != nil { log.Fatal(err) }
+        go func() {
+            for {
+                message, err := messages.Next(ctx)
+                if err != nil { log.Fatal(err) }
+                fmt.Println(message.Topic)
+            }
+        }()
+    }
+    fmt.Println("ready")
+    select {}
+}
+""",
+}
+NAME = 'caf\u00e9 "\\" <b>'.ljust(63, "x")  # 64 bytes
+
+
+class OldDaemon(socketserver.ThreadingUnixStreamServer):
+    """Stands before a daemon, and changes `client.name` into an operation that it does not know."""
+    daemon_threads = True
+    namings = 0
+
+    def __init__(self, daemon):
+        self.target, self.path = str(daemon.socket), f"{daemon.socket}.old"
+        super().__init__(self.path, None)
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def finish_request(self, request, _):
+        with socket.socket(socket.AF_UNIX) as behind:
+            behind.connect(self.target)
+            threading.Thread(target=self.copy, args=(behind, request), daemon=True).start()
+            self.copy(request, behind)
+
+    def copy(self, source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                self.namings += data.count(b'"op":"client.name"')
+                sink.sendall(data.replace(b'"op":"client.name"', b'"op":"client.none"'))
+
+
+class Names(Case):
+    @classmethod
+    def setUpClass(cls):
+        folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        for name, text in SOURCES.items():
+            (folder / name).write_text(text)
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", folder / "go", folder / "named.go"], check=True,
+                       cwd=ROOT / "examples/orders", env={**os.environ, "GOCACHE": GO_CACHE, "GOPROXY": "off"})
+        cls.commands = {"python": [sys.executable, folder / "named.py"], "go": [folder / "go"],
+                        "node": ["node", folder / "named.js", ROOT / "client/node"]}
+
+    def start_all(self, path, *name):
+        programs = [Program(self, types.SimpleNamespace(path=str(path)), [*command, *name])
+                    for command in self.commands.values()]
+        for program in programs:
+            program.line = program.process.args
+            self.assertEqual(program.answer(), "ready")
+        return programs
+
+    def assert_served(self, daemon, programs):
+        for topic in ("t0", "t39"):
+            daemon.call("publish", b"", topic=topic)
+            self.assertEqual([program.answer() for program in programs], [topic] * len(programs))
+
+    def test_every_connection_has_the_name_also_after_a_restart(self):
+        a, = self.network_of("alpha")
+        programs = self.start_all(a.socket, NAME)
+        wanted = {(program.process.pid, topic) for program in programs for topic in ("t0", "t39")}
+
+        def listed():
+            return a.call("clients", local=True)["hosts"][0]["clients"]
+        for _ in range(2):
+            eventually(lambda: wanted <= {(one["pid"], topic) for one in listed() for topic in one["topics"]}, "all")
+            self.assertEqual({one.get("name") for one in listed()}, {NAME})
+            self.assert_served(a, programs)
+            a.stop()
+            a.start()
+
+    def test_an_old_daemon_does_no_harm_and_no_name_sends_nothing(self):
+        a, = self.network_of("alpha")
+        old = self.enterContext(OldDaemon(a))
+        self.addCleanup(old.shutdown)
+        self.assert_served(a, self.start_all(old.path))
+        self.assertEqual(old.namings, 0)
+        programs = self.start_all(old.path, NAME)
+        self.assert_served(a, programs)
+        self.assertGreaterEqual(old.namings, len(programs))
+        self.assertEqual([program.log for program in programs], [""] * len(programs))
+
+    def test_a_bad_name_is_an_error_at_once(self):
+        for language, command in self.commands.items():
+            for name in (NAME + "x", "two\nlines", "\x7f"):
+                ran = subprocess.run([*command, name], capture_output=True, text=True, timeout=PATIENCE, env={
+                    **os.environ, "HEARSAY_SOCKET": f"{self.folder}/none", "PYTHONPATH": str(ROOT / "client/python")})
+                self.assertIn("64 bytes", ran.stderr, language)
+                self.assertNotEqual(ran.returncode, 0)
+
+
+if __name__ == "__main__":
+    machine.main("go", "node")
