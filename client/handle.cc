@@ -564,6 +564,7 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
     const auto attempt = [&] {
         opened_at = Clock::now();
         failure = connection.open(path, deadline);
+        send_name();
         if (failure.code == HEARSAY_OK) failure = listen_again(deadline);
         return !is_away(failure.code);
     };
@@ -580,6 +581,10 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
     else
         reconnect.run(attempt, deadline);
     return failure;
+}
+
+void hearsay_client::send_name() {
+    if (!naming.empty() && connection.fd() >= 0 && connection.is_ours()) send(naming);
 }
 
 // Does not wait for the answers: note_answer() sees them.

@@ -86,6 +86,7 @@ struct hearsay_client {
     bool cancels_on_close = false;
     bool is_retryable = false;  // of the last failure or item
     std::string headers;        // the member for all that is sent, with its comma; empty: none
+    std::string naming;         // the request with the name of the program; empty: it has none
     std::string path;
     int timeout_ms = 5000;
     bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
@@ -161,6 +162,8 @@ struct hearsay_client {
     // Of those that have come alone or in batches and were not given out. Returns the last id of
     // each line.
     std::vector<std::string> drop_messages();
+    // Waits for no answer, which is `unknown_op` from an old daemon.
+    void send_name();
     void forget();
 
 private:

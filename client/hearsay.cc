@@ -135,6 +135,21 @@ hearsay_code hearsay_connect(hearsay_client* handle, const char* path) {
 
 void hearsay_set_reconnect(hearsay_client* handle, int on) { handle->reconnects = on != 0; }
 
+hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name) {
+    return guarded(handle, [&] {
+        constexpr std::size_t kNameSizeMax = 64;
+        const std::string_view text = name == nullptr ? "" : name;
+        const auto is_control = [](unsigned char c) { return c < ' ' || c == 0x7f; };
+        if (text.empty() || text.size() > kNameSizeMax || !hearsay::is_utf8(text) ||
+            std::ranges::any_of(text, is_control))
+            return handle->fail(HEARSAY_BAD_ARGUMENT,
+                                "a name has 1 to 64 bytes of UTF-8 without control characters");
+        handle->naming = R"("op":"client.name","name":)" + hearsay::json_of(text);
+        handle->send_name();
+        return HEARSAY_OK;
+    });
+}
+
 void hearsay_close(hearsay_client* handle) {
     handle->is_connected = false;
     handle->connection.close();

@@ -80,6 +80,10 @@ void hearsay_close(hearsay_client* handle);
  * subscribed with hearsay_request() is not remembered. */
 void hearsay_set_reconnect(hearsay_client* handle, int on);
 
+/* Names the program in `hearsay clients` and the web console, on this connection and all later
+ * ones: 1 to 64 bytes of UTF-8 without control characters. A daemon before 0.5.0 ignores it. */
+hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name);
+
 /* The path of the last hearsay_connect(). */
 const char* hearsay_socket_path(const hearsay_client* handle);
 

@@ -40,6 +40,10 @@ public:
     // Waits for a daemon that went away, and goes on: see hearsay_set_reconnect().
     void set_reconnect(bool on = true) { hearsay_set_reconnect(get(), on ? 1 : 0); }
     void set_timeout(int timeout_ms) { hearsay_set_timeout(get(), timeout_ms); }
+    // As `hearsay clients` lists it: see hearsay_set_program_name().
+    void set_program_name(const std::string& name) {
+        check(hearsay_set_program_name(get(), name.c_str()));
+    }
     std::string socket_path() const { return hearsay_socket_path(handle_.get()); }
     int fd() const { return hearsay_fd(handle_.get()); }
 

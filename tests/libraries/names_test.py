@@ -18,7 +18,7 @@ from support.host import BUILD
 from support.installed import GO_CACHE
 from support.waiting import PATIENCE, eventually
 
-# Each takes its name, if any, as its argument, and prints what comes on t0 and t39. All but C have 40 subscriptions,
+# Each takes its name, if any, as its argument, and prints what comes on t0 and t39. All but C++ have 40 subscriptions,
 # so that the last ones are channels.
 SOURCES = {
     "named.py": """
@@ -67,6 +67,24 @@ func main() {
     select {}
 }
 """,
+    "named.cc": """
+#include <hearsay.hpp>
+#include <iostream>
+
+int main(int count, char** words) try {
+    hearsay::client::Client client;
+    client.set_reconnect();
+    if (count > 1) client.set_program_name(words[1]);
+    client.connect();
+    client.subscribe({"t0", "t39"});
+    std::cout << "ready" << std::endl;
+    while (const auto item = client.next())
+        if (item->kind == HEARSAY_MESSAGE) std::cout << item->topic << std::endl;
+} catch (const std::exception& error) {
+    std::cerr << error.what();
+    return 1;
+}
+""",
 }
 NAME = 'caf\u00e9 "\\" <b>'.ljust(63, "x")  # 64 bytes
 
@@ -102,8 +120,11 @@ class Names(Case):
             (folder / name).write_text(text)
         subprocess.run(["go", "build", "-buildvcs=false", "-o", folder / "go", folder / "named.go"], check=True,
                        cwd=ROOT / "examples/orders", env={**os.environ, "GOCACHE": GO_CACHE, "GOPROXY": "off"})
+        library = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
+        subprocess.run(["g++", "-std=c++17", "-o", folder / "c++", f"-I{ROOT}/client", folder / "named.cc", library,
+                        f"-Wl,-rpath,{library.parent}"], check=True)
         cls.commands = {"python": [sys.executable, folder / "named.py"], "go": [folder / "go"],
-                        "node": ["node", folder / "named.js", ROOT / "client/node"]}
+                        "c++": [folder / "c++"], "node": ["node", folder / "named.js", ROOT / "client/node"]}
 
     def start_all(self, path, *name):
         programs = [Program(self, types.SimpleNamespace(path=str(path)), [*command, *name])
@@ -153,4 +174,4 @@ class Names(Case):
 
 
 if __name__ == "__main__":
-    machine.main("go", "node")
+    machine.main("go", "node", "g++")
