@@ -1,5 +1,6 @@
 #include "daemon/api/control.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -135,6 +136,9 @@ void Connection::write_some() {
         backlog.consume(static_cast<std::size_t>(size));
     }
     conversation.trim();
+    // The rest of a program that has gone is read in any case, since its end frees what it holds.
+    pollfd hangup{fd.get(), POLLRDHUP, 0};
+    if (!conversation.has_input_room() && ::poll(&hangup, 1, 0) > 0) conversation.charge_input();
     if (!is_broken) return;
     notice_end();
     conversation.discard_output();

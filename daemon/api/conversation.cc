@@ -80,8 +80,12 @@ Conversation::Conversation(ApiHub& hub, Peer peer)
 
 void Conversation::receive(ByteView bytes) {
     reader_.feed(bytes);
-    input_charge_.set(std::max({input_charge_.size(), input_wanted(), reader_.capacity()}));
+    charge_input();
     advance();
+}
+
+void Conversation::charge_input() {
+    input_charge_.set(std::max({input_charge_.size(), input_wanted(), reader_.capacity()}));
 }
 
 // A buffer doubles as it grows.
@@ -95,8 +99,10 @@ bool Conversation::has_input_room() const {
 }
 
 void Conversation::trim() {
+    output_.backlog().end_writing();
     output_.trim();
-    if (reader_.awaited() > 0) return;
+    // One that waits for memory must not keep that of its last payload.
+    if (reader_.awaited() > 0 && has_input_room()) return;
     reader_.trim(output_.memory().has_room(0, MemoryNeed::spare));
     input_charge_.set(reader_.capacity());
 }

@@ -56,6 +56,10 @@ public:
     bool has_served_all() const { return is_ended_ && !has_stopped_; }
 
     bool is_waiting_for_room() const;
+    // Whether its user has memory for the payload that it waits for.
+    bool has_input_room() const;
+    // Takes that memory, also if there is no room.
+    void charge_input();
 
     const Caller& caller() const { return caller_; }
     ApiChannels& channels() { return channels_; }
@@ -73,7 +77,6 @@ private:
     }
     bool is_full() const;
     std::size_t input_wanted() const;
-    bool has_input_room() const;
     bool is_blocked() const;
     // A payload is in hand.
     bool is_busy() const;

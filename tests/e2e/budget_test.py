@@ -3,6 +3,7 @@
 The daemon reads the limit from a cgroup directory in a mount namespace of its own. The kernel does not enforce it, so
 the cases compare the daemon's peak memory with it. HEARSAY_SEED repeats the random mix.
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -220,6 +221,64 @@ class Budget(JobsCase):
                 serve(step)
         self.assertIn("api_memory", self.findings())
         self.assert_within(LIMIT)
+
+
+class OneUser(JobsCase):
+    """All programs have the same user, and the budget of a daemon that is limited to 32 MB."""
+
+    def setUp(self):
+        super().setUp()
+        self.host, = self.network_of("a", config='memory = "12MiB"\n[discovery]\nbeacon = false\n')
+
+    def connect(self, op, **keys):
+        api = self.enterContext(self.host.api())
+        api.call(op, **keys)
+        return api
+
+    def test_leaks_do_not_stop_its_programs_that_keep_up(self):
+        watcher, responder = self.connect("get", keys=["k"], watch=True), self.connect("answer", topics=["q"])
+        readers = [self.connect("subscribe", topics=["jobs/*"], **keys)
+                   for keys in ({}, {"name": "n"}, {"group": "g"}, {"queue": "work"})]
+        for _ in range(60):
+            self.connect("subscribe", topics=["t"])
+        publish(self.host, range(6000), size=1000, topic="t")
+        self.assertGreater(self.host.call("status")["api"]["lagged"], 0)
+        self.host.call("set", key="k", value="v")
+        self.assertEqual(watcher.next_event("value")[0]["value"], "v")
+        publish(self.host, [1], size=100_000)
+        self.assertEqual([int(reader.next_event("message")[1]) for reader in readers], [1] * 4)
+        asker = self.connect("ping")
+        for _ in range(4):
+            asker.call("ask", b"", topic="q", timeout=PATIENCE)
+        for _ in range(4):
+            responder.call("reply", bytes(200_000), question=responder.next_event("question")[0]["question"])
+        self.assertEqual([asker.next_event("answer")[0]["status"] for _ in range(4)], ["ok"] * 4)
+
+    def test_publishers_of_large_payloads_take_turns(self):
+        def run(_):
+            with self.host.api() as api:
+                return api.ask(bytes(1_500_000), op="publish", topic="t", sizes=[500_000, 1_000_000])["accepted"]
+        with concurrent.futures.ThreadPoolExecutor(24) as pool:
+            self.assertEqual(sum(pool.map(run, range(48))), 96)
+
+    def test_the_end_of_a_program_that_waits_for_memory_is_noticed(self):
+        stuck = [self.connect("set", key=f"k{number}", value="v", while_connected=True) for number in range(8)]
+        for api in stuck:
+            api.sock.sendall(b'{"op":"publish","topic":"t","size":1000000}\n' + bytes(100_000))
+        eventually(lambda: "api_memory" in str(self.host.call("status")["findings"]), "the last to wait")
+        stuck[-1].close()
+        eventually(lambda: not self.host.call("get", keys=["k7"])["values"], "its value to go")
+
+    def test_messages_do_not_keep_an_answer_out(self):
+        responder, reader = self.connect("answer", topics=["q"]), self.connect("subscribe", topics=["t"])
+        reader.call("ask", b"", topic="q", timeout=600)
+        publish(self.host, range(70), size=50_000, topic="t")
+        responder.call("reply", bytes(1000), question=responder.next_event("question")[0]["question"])
+        for number in range(200):
+            if reader.read()[0]["event"] == "answer":
+                return
+            publish(self.host, [number], size=50_000, topic="t")
+        self.fail("no answer came")
 
 
 if __name__ == "__main__":

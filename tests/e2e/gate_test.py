@@ -40,6 +40,11 @@ TABLE = {
     "log":      "nn    nn    nn    nn    nn     nn    nn    nn",
     "metric":   "nn    nn    nn    nn    nn     nn    nn    nn",
 }
+# The row "error" holds for each of these.
+ERROR_SOURCES = {"error": ("queue.jobs", {"queue": "error"}), "queues": ("queues", {}), "status": ("status", {}),
+                 "doctor": ("doctor", {}), "state": ("get", {"keys": ["hearsay/queue/error/state"]}),
+                 "clients": ("clients", {"errors": True, "local": True})}
+TABLE.update(dict.fromkeys(ERROR_SOURCES, TABLE["error"]))
 ROUTED = '[flood]\nrouted = ["t/routed"]\n'
 
 
@@ -128,7 +133,7 @@ class Gate(GateCase):
             eventually(lambda h=host: [one["holders"][0]["state"] for one in h.call("queues")["queues"]] == ["ok"] * 3,
                        "the queues")
         self.markers = {way: new_marker() for way in TABLE}
-        self.markers.update(dict.fromkeys(("console", "log", "metric"), self.markers["error"]))
+        self.markers.update(dict.fromkeys(("console", "log", "metric", *ERROR_SOURCES), self.markers["error"]))
         self.taps = {"live": self.listen("subscribe", topics=["t/live"])}
         for way in ("durable", "kept", "routed"):
             call_as(USER, self.receiver, "subscribe", topics=[f"t/{way}"], name=way)
@@ -209,9 +214,8 @@ class Gate(GateCase):
         seen["value"] = self.read("get")
         seen["listing"] = b"".join(self.read("queue.jobs", queue="listing", message=job["id"])
                                    for job in self.admin.call("queue.jobs", queue="listing")["jobs"])
-        seen["error"] = b"".join([self.read("queues"), self.read("queue.jobs", queue="error"), self.read("status"),
-                                  self.read("doctor"), self.read("clients", errors=True, local=True),
-                                  self.read("get", keys=["hearsay/queue/error/state"])])
+        for name, (op, keys) in ERROR_SOURCES.items():
+            seen[name] = self.read(op, **keys)
         seen["console"], seen["metric"] = (self.web.get(path)[1].encode() for path in ("/state", "/metrics"))
         seen["log"] = "".join(host.log for host in self.daemons).encode()
         return {way for way, data in seen.items() if places_with(self.markers[way], {way: data})}
@@ -266,6 +270,14 @@ class Groups(GateCase):
             self.restart(a)
         reader = self.worker(a, group="g", topics=["*"])
         eventually(lambda: len(reader.done) == 102, "a worker that may read them to get them all")
+
+    def test_a_reload_hides_nothing_from_a_worker_that_is_away(self):
+        a, = self.network_of("a")
+        a.call("subscribe", topics=["*"], group="g")
+        self.connect(a).call("subscribe", topics=["*"], group="g")
+        self.configure(a, table_for(OTHER))
+        publish(a, range(5), topic="t/pay", lifetime=600)
+        eventually(lambda: a.call("groups")["groups"][0]["waiting"] == 5, "the jobs of root's pattern")
 
 
 class FormerHosts(GateCase):

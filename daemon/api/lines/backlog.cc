@@ -7,7 +7,10 @@
 namespace hearsay::host {
 namespace {
 
-// A reader with no more than this waiting counts as one that keeps up.
+// So much may wait for a connection whatever its user holds, so that leaks do not stop failover.
+constexpr std::size_t kAssuredBytes = std::size_t{32} << 10;
+// A reader keeps up if it has taken all of the last turn, and this one has brought no more than
+// this.
 constexpr std::size_t kPromptBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kSharedEntrySize = 48;
 
@@ -20,8 +23,10 @@ bool ApiBacklog::has_room(std::size_t planned, std::size_t added) const {
 }
 
 bool ApiBacklog::has_memory(std::size_t planned, std::size_t added) const {
-    const bool keeps_up =
-        (carrier_ == nullptr ? load() : carrier_->load()) + planned <= kPromptBytesMax;
+    const ApiBacklog& shared = carrier_ == nullptr ? *this : *carrier_;
+    const std::size_t queued = shared.load() + planned;
+    if (queued + added <= kAssuredBytes) return true;
+    const bool keeps_up = !shared.is_behind_ && queued <= kPromptBytesMax;
     return memory().has_room(added, keeps_up ? MemoryNeed::prompt : MemoryNeed::backlog);
 }
 
@@ -44,7 +49,9 @@ bool ApiBacklog::add_message(std::string_view line, ByteView payload) {
 void ApiBacklog::add_reply(std::string_view line, ByteView payload) {
     const std::size_t added = line.size() + payload.size();
     if (added == 0) return;
-    if (shared_.empty() && own_.size() + added <= kOwnBytesMax)
+    const std::size_t own = own_.size() + added;
+    if (shared_.empty() && (own <= kAssuredBytes / 2 ||
+                            (own <= kOwnBytesMax && memory().has_room(0, MemoryNeed::spare))))
         own_.append(line).append(text_of(payload));
     else
         shared_.push_back(share_text(line, text_of(payload), memory()));
@@ -97,6 +104,7 @@ std::size_t ApiBacklog::pending(std::span<std::string_view> parts) const {
 
 void ApiBacklog::consume(std::size_t count) {
     size_ -= count;
+    consumed_ += count;
     written_ += count;
     if (written_ >= own_.size()) {
         written_ -= own_.size();
@@ -127,7 +135,7 @@ void ApiBacklog::pass_on() {
 
 void ApiBacklog::add_notices() {
     // Without memory the next message would be missed too, and each would leave a notice.
-    if (is_lagging() && is_half_free() && (is_idle() || has_memory(0, kOwnBytesMax))) end_lag();
+    if (is_lagging() && is_half_free() && has_memory(0, kAssuredBytes)) end_lag();
     if (unreported_loss_) add_loss(0);
 }
 

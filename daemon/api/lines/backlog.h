@@ -56,6 +56,9 @@ public:
     bool empty() const { return size_ == 0; }
     // So many bytes have been written. May append the notice.
     void consume(std::size_t count);
+    // The socket has taken all that it will in this turn.
+    void end_writing() { is_behind_ = !empty(); }
+    std::uint64_t consumed() const { return consumed_; }
 
     // With what its channels have gathered.
     std::size_t load() const { return size() + reserved_; }
@@ -84,7 +87,6 @@ public:
 private:
     bool fits(std::size_t planned, std::size_t added) const;
     bool is_half_free() const;
-    bool is_idle() const { return (carrier_ == nullptr ? load() : carrier_->load()) == 0; }
     void end_lag();
     void recount();
 
@@ -97,6 +99,8 @@ private:
     std::list<std::shared_ptr<const SharedText>> shared_;  // behind own_
     std::size_t written_ = 0;                              // of the first part
     std::size_t size_ = 0;
+    std::uint64_t consumed_ = 0;
+    bool is_behind_ = false;
     MemoryCharge charge_;  // for own_, and the entries of shared_
     std::uint64_t missed_messages_ = 0;
     std::uint64_t missed_events_ = 0;

@@ -52,8 +52,8 @@ void ApiReader::feed(ByteView bytes) {
 }
 
 void ApiReader::trim(bool keeps_usual) {
-    if (buffered() > 0 || (keeps_usual && buffer_.capacity() <= kBufferKept)) return;
-    buffer_ = Bytes();
+    if (buffer_.capacity() <= std::max(4 * buffered(), keeps_usual ? kBufferKept : 0)) return;
+    buffer_ = Bytes(buffer_.begin() + static_cast<std::ptrdiff_t>(begin_), buffer_.end());
     begin_ = 0;
 }
 

@@ -47,7 +47,7 @@ public:
     std::size_t capacity() const { return buffer_.capacity(); }
     // The size of the payload that next() waits for; zero: it waits for none.
     std::size_t awaited() const;
-    // Gives back a buffer that is empty. One of the usual size stays if `keeps_usual`.
+    // Gives back the buffer if it is mostly empty. One of the usual size stays if `keeps_usual`.
     void trim(bool keeps_usual);
 
 private:

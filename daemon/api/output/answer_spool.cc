@@ -66,9 +66,9 @@ private:
 };
 
 bool AnswerSpool::add(std::string_view line, ByteView payload, bool is_notice) {
-    if (!is_notice && !output_.memory().has_room(line.size() + payload.size(), MemoryNeed::backlog))
+    if (!is_notice && !output_.memory().has_room(line.size() + payload.size(), MemoryNeed::prompt))
         return false;
-    if (waiting_.empty() || waiting_.back()->size() >= kSpoolBlockSize) {
+    if (waiting_.size() <= (is_writing_ ? 1U : 0U) || waiting_.back()->size() >= kSpoolBlockSize) {
         waiting_.push_back(std::make_shared<std::string>());
         charge_.set(charge_.size() + waiting_.back()->capacity());
     }
@@ -87,27 +87,34 @@ void AnswerSpool::take_first() {
 }
 
 // Messages fill a backlog only up to its limit, so they cannot keep answers out.
+// Without memory to spare, the program reads one block before it gets the next.
 bool AnswerSpool::can_deliver() const {
-    const std::size_t load = output_.backlog().load();
-    if (has_lost_answers_ || load > output_.backlog().limit() ||
-        (load > 0 && !output_.memory().has_room(kSpoolBlockSize, MemoryNeed::spare)))
+    const ApiBacklog& backlog = output_.backlog();
+    if (has_lost_answers_ || backlog.load() > backlog.limit() ||
+        (backlog.consumed() < delivered_until_ && !output_.memory().has_room(0, MemoryNeed::spare)))
         return false;
     return stored_.empty() ? !waiting_.empty() && !is_writing_ : !is_reading_;
 }
 
+void AnswerSpool::deliver(std::string_view block) {
+    ApiBacklog& backlog = output_.backlog();
+    backlog.add_reply(block);
+    delivered_until_ = backlog.consumed() + backlog.size();
+}
+
 void AnswerSpool::serve() {
     while (can_deliver() && stored_.empty()) {
-        output_.backlog().add_reply(*waiting_.front());
+        deliver(*waiting_.front());
         take_first();
     }
     if (can_deliver()) read_block();
     const bool is_due = charge_.size() > kSpoolWritesFrom ||
-                        (waiting_.size() > 1 && !output_.memory().has_room(0, MemoryNeed::spare));
+                        (!waiting_.empty() && !output_.memory().has_room(0, MemoryNeed::spare));
     if (is_due && disk_.run_aside && !is_writing_ && !has_write_failed_) write_block();
     if (empty()) close_file();
 }
 
-// The block is full, as another follows it, so add() leaves it alone meanwhile.
+// add() leaves the block alone meanwhile.
 void AnswerSpool::write_block() {
     if (!file_) file_ = std::make_shared<File>(disk_.folder);
     const auto finish = [this, alive = output_.lifetime()](bool is_written) {
@@ -132,7 +139,7 @@ void AnswerSpool::read_block() {
         is_reading_ = false;
         has_lost_answers_ = !block;
         stored_.pop_front();
-        if (block) output_.backlog().add_reply(text_of(*block));
+        if (block) deliver(text_of(*block));
         output_.wake();
     };
     is_reading_ = disk_.run_aside([finish, file = file_, size = stored_.front()]() mutable {

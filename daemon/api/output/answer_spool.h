@@ -45,6 +45,7 @@ private:
     class File;
 
     void take_first();
+    void deliver(std::string_view block);
     void write_block();
     void read_block();
     void close_file();
@@ -56,6 +57,7 @@ private:
     std::list<std::size_t> stored_;                    // the sizes of those in the file
     std::list<std::shared_ptr<std::string>> waiting_;  // the later ones
     MemoryCharge charge_;                              // for their capacity
+    std::uint64_t delivered_until_ = 0;  // the end of the last block, as ApiBacklog::consumed()
     bool is_writing_ = false;  // the first of waiting_
     bool is_reading_ = false;  // the first of stored_
     bool has_write_failed_ = false;

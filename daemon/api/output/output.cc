@@ -26,7 +26,8 @@ void Output::wake() {
 
 // One message may be for thousands of channels, so together they get more than `queued_max`.
 bool Output::has_room(std::size_t queued_max) const {
-    if (!backlog_.has_memory(batch_.bytes(), 0)) return false;
+    // The size of the next message is unknown, so it does not count as a small one.
+    if (!backlog_.has_memory(batch_.bytes(), ApiBacklog::kOwnBytesMax)) return false;
     if (carrier_ == nullptr)
         return queued() < std::min<std::uint64_t>(queued_max, backlog_.limit() / 2);
     const ApiBacklog& shared = carrier_->backlog_;

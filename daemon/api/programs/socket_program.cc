@@ -41,8 +41,12 @@ ProgramAccount SocketProgram::account() const {
     const Peer& peer = output_.caller().peer();
     std::string key = std::to_string(peer.uid) + ' ' + std::to_string(peer.gid);
     for (const gid_t group : peer.groups) key += ' ' + std::to_string(group);
-    return {std::move(key), [caller = output_.caller()](ApiRight right, std::string_view topic) {
+    return {std::move(key),
+            [caller = output_.caller()](ApiRight right, std::string_view topic) {
                 return caller.may(right, topic);
+            },
+            [caller = output_.caller()](std::string_view pattern) {
+                return caller.hidden_within(ApiRight::read, pattern);
             }};
 }
 
@@ -114,7 +118,8 @@ bool SocketProgram::hand_outcome(std::string_view line, ByteView payload) {
     const std::size_t size = line.size() + payload.size();
     // When memory is short, answers go to the disk before they fill the backlog.
     const bool may_spool = !spool_.empty() || may(ApiRight::crowd, "");
-    const bool prefers_spool = may_spool && output_.backlog().load() > Output::kUnreadMax &&
+    const bool prefers_spool = may_spool && !is_notice &&
+                               output_.backlog().load() > Output::kUnreadMax &&
                                !memory().has_room(size, MemoryNeed::spare);
     if (spool_.empty() && !prefers_spool && output_.hand(line, payload, kAnswerRoom)) return true;
     if (may_spool) return spool_.add(line, payload, is_notice);

@@ -52,9 +52,6 @@ public:
     }
     ProgramAccount account() const override;
     MemoryAccount memory() const override { return output_.memory(); }
-    std::vector<std::string> hidden_within(std::string_view pattern) const override {
-        return output_.caller().hidden_within(ApiRight::read, pattern);
-    }
 
     std::size_t queued() const override { return output_.queued(); }
     bool has_room() const override { return output_.has_room(kQueuedMax); }

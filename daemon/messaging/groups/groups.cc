@@ -178,13 +178,7 @@ void QueueGroups::handle_event(const gossip::Event& event) {
 }
 
 void QueueGroups::handle_reload() {
-    for (auto& [name, group] : groups_) {
-        const auto workers = workers_.in(group.member());
-        for (const WorkerConnection* const worker : workers)
-            group.forget_hidden(worker->topics.texts());
-        for (const WorkerConnection* const worker : workers)
-            group.add_patterns(worker->topics.texts(), worker->program(), now());
-    }
+    for (auto& [name, group] : groups_) group.handle_reload(now());
     is_changed_ = true;
 }
 

@@ -22,8 +22,6 @@ public:
             std::erase_if(entry->second,
                           [&](const auto& one) { return std::ranges::count(hidden, one) == 0; });
     }
-    void forget(const std::string& pattern) { by_pattern_.erase(pattern); }
-    bool knows(const std::string& pattern) const { return by_pattern_.contains(pattern); }
 
     const Patterns& of(const std::string& pattern) const {
         static const Patterns kNone;

@@ -33,9 +33,10 @@ LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, Wall
 bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, const Program& worker,
                               Now now) {
     const std::size_t count = patterns_.size();
+    const ProgramAccount account = worker.account();
     for (const std::string& pattern : patterns) {
         if (used_at_.insert_or_assign(pattern, now.wall).second) patterns_.push_back(pattern);
-        hidden_.add(pattern, worker.hidden_within(pattern));
+        givers_[pattern].try_emplace(account.key, account.hidden_within);
     }
     track_patterns(now);
     return patterns_.size() != count;
@@ -46,6 +47,10 @@ void LocalGroup::track_patterns(Now now) {
     all.insert(patterns_.begin(), patterns_.end());
     const bool has_more = !std::ranges::includes(tracked_, all);
     tracked_.assign(all.begin(), all.end());
+    hidden_ = {};
+    for (const auto& [pattern, givers] : givers_)
+        for (const auto& [key, hidden_within] : givers)
+            hidden_.add(pattern, hidden_within(pattern));
     HiddenTopics hidden = announced_hidden_;
     for (const std::string& pattern : patterns_) hidden.add(pattern, hidden_.of(pattern));
     if (reader_.leave_out(hidden) || has_more) reader_.rewind(tracked_, began_, now);
@@ -59,7 +64,7 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
         return false;
     return std::erase_if(patterns_, [&](const std::string& pattern) {
                const std::chrono::milliseconds unused(now.ms - std::min(used_at_[pattern], now).ms);
-               if (unused > keep) hidden_.forget(pattern);
+               if (unused > keep) givers_.erase(pattern);
                return unused > keep && used_at_.erase(pattern) > 0;
            }) > 0;
 }
@@ -123,8 +128,8 @@ void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     announced_patterns_ = roster.topics;
     announced_hidden_ = roster.hidden;
     // After a restart only this host's own value remembers what its patterns leave out.
-    for (const auto& [pattern, hidden] : roster.hidden.entries())
-        if (used_at_.contains(pattern) && !hidden_.knows(pattern)) hidden_.add(pattern, hidden);
+    for (const std::string& pattern : std::exchange(restored_patterns_, {}))
+        givers_[pattern][""] = [hidden = roster.hidden.of(pattern)](auto) { return hidden; };
     track_patterns(now);
     if (member_.follow(rosters, others, now)) return;
     value_.forget();
@@ -295,6 +300,7 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
         patterns_.emplace_back(text_of(reader.bytes(reader.u8())));
         used_at_[patterns_.back()] = WallTime{reader.u64()};
     }
+    restored_patterns_ = patterns_;
     track_patterns(now);
     reader_.note_restored();
     if (!group_.restore(reader, now)) return false;

@@ -30,10 +30,8 @@ public:
 
     // Returns whether any is new here.
     bool add_patterns(const std::vector<std::string>& patterns, const Program& worker, Now now);
-    // Rights have changed, so the next add_patterns() decides anew what these leave out.
-    void forget_hidden(const std::vector<std::string>& patterns) {
-        for (const std::string& pattern : patterns) hidden_.forget(pattern);
-    }
+    // Local rights have changed.
+    void handle_reload(Now now) { track_patterns(now); }
     // Forgets patterns that have not been among these for too long. Returns whether it has.
     bool keep_patterns(const std::set<std::string>& in_use, WallTime now);
     // Those of this host's own workers.
@@ -100,7 +98,9 @@ private:
 
     std::vector<std::string> patterns_;
     std::map<std::string, WallTime> used_at_;  // of each of them
-    HiddenTopics hidden_;                      // likewise
+    // By pattern and account, who has given it. Those before a restart count as one, without a key.
+    std::map<std::string, std::map<std::string, ProgramAccount::HiddenWithin>> givers_;
+    HiddenTopics hidden_;  // from all of them
     Now made_at_;
     std::set<std::string> announced_patterns_;  // by any host of the group
     HiddenTopics announced_hidden_;
@@ -121,6 +121,7 @@ private:
     bool has_predecessor_ = false;
     bool has_unread_ = false;
     bool has_new_rules_ = false;
+    std::vector<std::string> restored_patterns_;  // until the first follow()
 };
 
 // Copies the counts to where programs see them.

@@ -81,6 +81,9 @@ struct GroupName {
 struct ProgramAccount {
     std::string key;  // equal for programs that have the same rights
     std::function<bool(ApiRight, std::string_view topic)> may;
+    // Patterns of the topics within this one that tables reserve for other users.
+    using HiddenWithin = std::function<std::vector<std::string>(std::string_view pattern)>;
+    HiddenWithin hidden_within = [](std::string_view) { return std::vector<std::string>(); };
 };
 
 // Whoever waits for the answers to a request: a program, or the daemon itself.
@@ -111,10 +114,6 @@ public:
     // Whether it is hearsay's own service for this topic.
     virtual bool is_service(std::string_view topic) const = 0;
     virtual ProgramAccount account() const = 0;
-    // Patterns of the topics within this one that tables reserve for other users.
-    virtual std::vector<std::string> hidden_within(std::string_view /*pattern*/) const {
-        return {};
-    }
 
     // Bytes that it has yet to read.
     virtual std::size_t queued() const = 0;

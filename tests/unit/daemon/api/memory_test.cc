@@ -102,6 +102,7 @@ TEST_CASE(
     const Bytes payload(100'000);
     for (int i = 0; i < 200; ++i) {
         stuck.add_message(std::to_string(i), payload);
+        stuck.end_writing();
         CHECK(prompt.add_message(std::to_string(i), payload));
         prompt.consume(prompt.size());
     }
@@ -114,7 +115,7 @@ TEST_CASE(
 TEST_CASE_METHOD(Fixture, "a subscriber that had nothing queued is told what it lost for memory") {
     ask(R"({"op":"subscribe","topics":["t"]})");
     MemoryCharge all(hub.memory().account_of(kAnn), static_cast<std::size_t>(hub.memory().limit()));
-    hub.handle_delivery(delivery("t", "lost"));
+    hub.handle_delivery(delivery("t", std::string(100'000, 'x')));
     all.set(0);
     conversation.flush();
     CHECK(reply() == Json{{"event", "lagged"}, {"messages", 1}, {"events", 0}});
