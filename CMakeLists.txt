@@ -64,7 +64,7 @@ target_compile_options(hearsay_options INTERFACE
   $<$<BOOL:${HEARSAY_WERROR}>:-Werror>)
 if(CMAKE_SIZEOF_VOID_P EQUAL 4)
   # Files beyond 2 GiB, dates beyond 2038. Debian 12's libraries have a shorter time_t: hand none, and no
-  # timeval or stat, to any but the C library (docs/decisions/0046).
+  # timeval or stat, to any but the C library (docs/decisions/building.md#64-bit-time).
   target_compile_definitions(hearsay_options INTERFACE _FILE_OFFSET_BITS=64 _TIME_BITS=64)
   target_compile_options(hearsay_options INTERFACE -Wno-psabi)  # notes on what g++ 7 has changed
   # Numbers of 64 bits serve as sizes where they are bounded, as those of Random::below().

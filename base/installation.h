@@ -11,7 +11,7 @@
 
 // hearsay is the system's, in /etc, /var/lib and /run, or one user's (`--user`), in the folders
 // that the XDG Base Directory Specification gives for these. The libraries of other languages look
-// for the socket in the same way. docs/decisions/0047 has the reasons.
+// for the socket in the same way. docs/decisions/building.md#without-root has the reasons.
 namespace hearsay {
 
 struct Installation {

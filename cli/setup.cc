@@ -1,4 +1,5 @@
-// `setup`: takes a host from the installed package to a working member (docs/decisions/0058).
+// `setup`: takes a host from the installed package to a working member
+// (docs/decisions/building.md#setup).
 #include <unistd.h>
 
 #include <algorithm>

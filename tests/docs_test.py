@@ -133,13 +133,17 @@ def check_page_names():
 
 
 def check_decisions():
-    records = sorted((ROOT / "docs/decisions").glob("[0-9]*.md"))
-    numbers = [int(record.name[:4]) for record in records]
-    for record, number in zip(records, numbers):
-        if numbers.count(number) > 1:
-            yield f"docs/decisions/{record.name}: another record has this number"
-        if not re.match(rf"# 0*{number}\b", read(record)):
-            yield f"docs/decisions/{record.name}: the title lacks the number {number}"
+    """The index names every design note, and comments name only sections that exist."""
+    linked = local_links("docs/decisions/README.md")
+    for note in sorted((ROOT / "docs/decisions").glob("[a-z]*.md")):
+        if note.name not in linked:
+            yield f"docs/decisions/README.md: the table lacks {note.name}"
+    for path, text in sources().items():
+        if str(path).startswith("tests/compat/released/"):
+            continue
+        for note, anchor in re.findall(r"(docs/decisions/[a-z-]+\.md)#([\w-]+)", text):
+            if not (ROOT / note).exists() or anchor not in anchors(read(note)):
+                yield f"{path}: there is no {note}#{anchor}"
 
 
 def check_man_references():

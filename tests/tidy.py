@@ -135,7 +135,7 @@ BANNED_IN_CORE = re.compile(
     r"::now\(\)|random_device|\bthrow\b|\bgetenv\b|#include <sys/"
     r"|#include <(thread|mutex|atomic|fstream|iostream|random)>"
     r"|std::(thread|mutex|atomic)\b"
-    # One owner each, but for records, which never change (docs/decisions/0014).
+    # One owner each, but for records, which never change (docs/decisions/core.md#shared-records).
     r"|std::shared_ptr\b(?!<const (gossip::)?Record>)"
 )
 BANNED_IN_MESSAGING = re.compile(r'::now\(\)|#include <(thread|mutex|fstream|random)>|#include "api/json/')

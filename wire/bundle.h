@@ -6,7 +6,7 @@
 #include "wire/codec.h"
 
 // A bundle: consecutive chunks of one batch with one header and one Merkle range proof. It is cut
-// into fragments that fill datagrams of any size (docs/decisions/0063).
+// into fragments that fill datagrams of any size (docs/decisions/broadcast.md#bundles).
 //
 //     head_size u16 | chunk_count u8 | proof_count u8 | zero[4] | head[head_size]
 //     | hash[32] x proof_count | (first_message u32 | lead u16 | size u16 | bytes) x chunk_count

@@ -31,8 +31,8 @@ enum class Kind : std::uint16_t {
 // flooded.
 inline constexpr std::uint16_t kFlagQuiet = 1;
 
-// Of a message or letter: its body names a topic for each message (docs/decisions/0071). The topic
-// in its header is that of the first.
+// Of a message or letter: its body names a topic for each message
+// (docs/decisions/broadcast.md#mixed-batches). The topic in its header is that of the first.
 inline constexpr std::uint16_t kFlagMixed = 2;
 // Likewise: it repeats messages of a mixed batch for hosts that cannot read those.
 inline constexpr std::uint16_t kFlagCopy = 4;

@@ -14,7 +14,7 @@
 
 namespace hearsay::host {
 
-// The state of hearsay's other programs on this host (docs/decisions/0053).
+// The state of hearsay's other programs on this host (docs/decisions/services.md#health).
 class Components {
 public:
     // Three reports may be lost to a restart of either side.

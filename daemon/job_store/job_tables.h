@@ -3,7 +3,7 @@
 #include "daemon/job_store/sqlite.h"
 #include "daemon/messaging/queues/job_store.h"
 
-// The tables of a queue's database, and how damage in them is found (docs/decisions/0098).
+// The tables of a queue's database, and how damage in them is found (docs/decisions/queues.md).
 //
 // SQLite does not notice damage within a value. So a body has a checksum, and each row that can end
 // a job, here or on another host, has a second copy in an index. SQLite maintains those copies also

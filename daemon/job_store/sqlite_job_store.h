@@ -7,8 +7,8 @@
 
 namespace hearsay::host {
 
-// A queue's jobs in SQLite; docs/decisions/0090 has the reasons. Every method throws SqliteError.
-// After that the object is to be destroyed, which rolls its transaction back.
+// A queue's jobs in SQLite; docs/decisions/queues.md#sqlite has the reasons. Every method throws
+// SqliteError. After that the object is to be destroyed, which rolls its transaction back.
 class SqliteJobStore : public JobStore {
 public:
     // One step of anything looks at so many rows, which takes some tens of milliseconds at most.

@@ -39,7 +39,7 @@ public:
         queues_.leave();
     }
 
-    // It takes effect with the next serve(). See docs/decisions/0100.
+    // It takes effect with the next serve(). See docs/decisions/services.md#draining.
     void set_draining(bool is_draining) {
         dispatch_.is_draining = is_draining;
         questions_.set_draining(is_draining);

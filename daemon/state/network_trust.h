@@ -6,7 +6,7 @@ namespace hearsay::host {
 
 // Whether the roles and names of the present network count for what root has granted on this host.
 // Whoever makes a network decides who has its roles, so a grant holds only for the network that it
-// was made in, or one that root has chosen since (docs/decisions/0051).
+// was made in, or one that root has chosen since (docs/decisions/access-control.md#bound-grants).
 struct NetworkTrust {
     bool is_pinned = false;  // a service has granted something
     // The account that has changed the network or its keeper, though it may not move grants.

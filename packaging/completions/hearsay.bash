@@ -196,7 +196,7 @@ _hearsay()
                 join) choices="--seed --token-file --json" ;;
                 token) choices="--new --role --expires --passing --json" ;;
                 ban | unban | accept | role)
-                    choices="--yes --remove $(hearsay complete hosts "${socket[@]}" 2>/dev/null)"
+                    choices="--yes --remove --name $(hearsay complete hosts "${socket[@]}" 2>/dev/null)"
                     ;;
                 allow) choices="--everyone $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
                 restrict) choices="--remove $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;

@@ -278,6 +278,7 @@ for verb in ban unban accept role
     complete -c hearsay -n "__hearsay_verb_is network $verb" -a '(__hearsay_ask hosts)'
 end
 complete -c hearsay -n '__hearsay_verb_is network ban' -l yes -d 'Also this host'
+complete -c hearsay -n '__hearsay_verb_is network accept' -l name -x -d 'Of a host that is not listed'
 complete -c hearsay -n '__hearsay_verb_is network role' -l remove -d 'Revoke the role'
 complete -c hearsay -n '__hearsay_verb_is network allow' -a '(__hearsay_ask topics)'
 complete -c hearsay -n '__hearsay_verb_is network allow' -l everyone -d 'Remove the restriction'

@@ -171,6 +171,11 @@ void write_tables(Page& page, const api::Status& status) {
                 "Messages and events that slow local readers lost.", true},
                {status.local_use.missed, "api_missed",
                 "Messages that were gone when a local reader came back.", true}});
+    if (status.local_use.memory_limit == 0) return;
+    write_figures(
+        page,
+        {{status.local_use.memory, "api_memory_bytes", "What the daemon holds for local programs."},
+         {status.local_use.memory_limit, "api_memory_limit_bytes", "The budget for that."}});
 }
 
 void write_delivery(Page& page, const api::Delivery& delivery) {
@@ -253,10 +258,12 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
     sample_counts(&api::QueueCounts::failed);
     page.gauge("queue_bytes", "Size of all these jobs.");
     sample_counts(&api::QueueCounts::bytes);
-    // Not `counts.done`, which falls when another holder reports.
+    // Not `counts.done`, which falls when another holder reports. An older daemon has only that.
     page.counter("queue_done_jobs", "Jobs that were done on any host since this daemon's start.");
     for (const api::Queue& queue : queues)
-        if (queue.done_total) page.sample(*queue.done_total, {{"queue", queue.name}});
+        if (queue.done_total || queue.counts)
+            page.sample(queue.done_total ? *queue.done_total : queue.counts->done,
+                        {{"queue", queue.name}});
     page.gauge("queue_oldest_job_seconds", "For how long the oldest waiting job is due; else 0.");
     for (const api::Queue& queue : queues)
         if (queue.counts)

@@ -11,8 +11,8 @@ from support.waiting import eventually
 
 # Runs until the test opens the gate.
 GATED = 'n=$(cat); echo "begin $n" >> $OUT; until [ -e $OUT.gate ]; do sleep 0.1; done; echo "end $n" >> $OUT'
-# A loop is named only if each run takes under a second (docs/decisions/0033). Beside other tests, a `hearsay publish`
-# that is built with a sanitizer takes longer than that to start and end.
+# A loop is named only if each run takes under a second (docs/decisions/execution.md#handlers). Beside other tests, a
+# `hearsay publish` that is built with a sanitizer takes longer than that to start and end.
 PUBLISH = shlex.join([sys.executable, "-I", "-S", "-c", r"""
 import socket, sys
 api = socket.socket(socket.AF_UNIX)

@@ -33,7 +33,7 @@ AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"
 DEFAULTS = {
     "status": {"network.id": "", "kept": None, "waiting": None, "waiting.slowed": "", "delivery": None,
                "needs_recovery_line": False, "kept_by": [], "components": None, "findings": None,
-               "groups": [], "queues": [], "sync": None},
+               "groups": [], "queues": [], "sync": None, "api.memory": 0, "api.memory_limit": 0},
     "members": {"members[].keeps_messages": True, "members[].leaf": False, "members[].opens_sealed": False,
                 "complete": None},
     "get": {"complete": None},

@@ -1,5 +1,5 @@
 # What HEARSAY_QUICK does: the same programs for less of the compiler's time. Headers of others are read
-# once, and what only talks to people is not optimised (docs/decisions/0038). Included when all targets exist.
+# once, and what only talks to people is not optimised (docs/decisions/building.md). Included when all targets exist.
 
 set(CORE_HEADERS <algorithm> <array> <chrono> <deque> <functional> <map> <memory> <optional> <set>
   <span> <string> <unordered_map> <variant> <vector>)

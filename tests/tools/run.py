@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds and runs the tests that CMake knows, so that no core waits (docs/decisions/0038).
+"""Builds and runs the tests that CMake knows, so that no core waits (docs/decisions/building.md#test-runs).
 
 First the programs are built. Then the tests of real daemons, which mostly wait, run side by side, and what
 they leave of the processors compiles and runs the others.

@@ -2,7 +2,8 @@
 """with_clang.py CLANG GCC COMMAND...: runs a compile command with CLANG in place of GCC.
 
 CMake has one C++ compiler for a build, so this is the compiler launcher of the targets that use the other.
-clang is only there to save time (docs/decisions/0038). It gives no warnings, and g++ gets what it cannot compile.
+clang is only there to save time (docs/decisions/building.md#compile-time). It gives no warnings, and g++ gets what it
+cannot compile.
 """
 import hashlib
 import os

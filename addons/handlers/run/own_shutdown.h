@@ -8,7 +8,7 @@
 #include "os/process/descendants.h"
 
 // Whether a command that a shutdown cuts off has asked for it. systemd does not say who has, so
-// this goes by what the command is doing: docs/decisions/0069-where-runs-and-files-meet.md.
+// this goes by what the command is doing: docs/decisions/execution.md#shutdowns.
 namespace hearsay::handlers {
 
 // One of its processes is `reboot` or the like, or a `sleep` behind that. `words` are those that

@@ -13,7 +13,7 @@ namespace hearsay::host {
 // They cannot be refused or asked for again, and the open requests of one connection may bring
 // gigabytes. So the oldest go to a file, as in the response buffering of nginx. The file has no
 // name and is encrypted with a key of its own, since answers may have come sealed.
-// docs/decisions/0086.
+// docs/decisions/requests.md#unread-replies.
 class AnswerSpool {
 public:
     using Finish = std::function<void()>;

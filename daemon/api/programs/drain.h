@@ -7,7 +7,7 @@
 
 namespace hearsay::host {
 
-// Whether this host is draining, and what it waits for (docs/decisions/0100). The state is a
+// Whether this host is draining, and what it waits for (docs/decisions/services.md). The state is a
 // persistent tag, which can also change by `tags.set` or a reload, so this follows the tag.
 class HostDrain {
 public:

@@ -7,8 +7,8 @@
 
 namespace hearsay::host {
 
-// The programs of this host, and how each does its work (docs/decisions/0100). Commands, findings
-// and metrics all read this.
+// The programs of this host, and how each does its work (docs/decisions/services.md#programs).
+// Commands, findings and metrics all read this.
 //
 // It is put together when somebody asks, from the counts that each SocketProgram keeps. All that it
 // stores itself is the programs that have ended in trouble, at most kEndedMax.

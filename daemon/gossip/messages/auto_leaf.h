@@ -8,8 +8,8 @@
 namespace hearsay::gossip {
 
 // A host that holds publishers back with messages that nobody reads here becomes a leaf, whose
-// filter follows its readers (docs/decisions/0070). Unlike a configured leaf it is still waited
-// for, with what it wants.
+// filter follows its readers (docs/decisions/routing.md#automatic-leaves). Unlike a configured leaf
+// it is still waited for, with what it wants.
 //
 // It becomes a leaf when all of these hold:
 //   - Neighbours have called it too slow (QueueWatch) in kSlowSeconds seconds, or one more.

@@ -111,7 +111,7 @@ private:
 // wheel. A look touches one line of a table of 11 bytes an entry, and no uid. So contains() takes
 // an unknown uid for a held one with odds of 2^-61 at 2^18 entries: at 10,000 batches a second,
 // once in millions of years. An insider who makes a uid for that purpose does not know the hash
-// key and has odds of 2^-64 for each pair. (docs/decisions/0004-dedup-table.md)
+// key and has odds of 2^-64 for each pair. (docs/decisions/broadcast.md#duplicates)
 //
 // Memory grows with use to about 33 bytes for each of entries_max entries (more while few share
 // a second: see ExpiryWheel), and is kept afterwards. Growing the table stops the caller for

@@ -9,7 +9,7 @@ namespace hearsay::gossip {
 // Questions, answers and reminders for a few named hosts go to those alone, on direct links. Nobody
 // reads them later, so they need no number and no store. The flood carries them if a recipient is
 // of an older release or cannot be reached, and those that a broken link has left unacknowledged.
-// docs/decisions/0086.
+// docs/decisions/requests.md#direct-links.
 class DirectLetters {
 public:
     static constexpr std::size_t kRecipientsMax = 8;

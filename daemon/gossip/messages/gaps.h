@@ -4,8 +4,9 @@
 
 namespace hearsay::gossip {
 
-// Every hole of a stream (Progress) is filled or reported (docs/decisions/0048). This is the one
-// place that notices loss, whatever has caused it: a full queue or store, a refusal, a partition.
+// Every hole of a stream (Progress) is filled or reported (docs/decisions/delivery.md#gaps). This
+// is the one place that notices loss, whatever has caused it: a full queue or store, a refusal, a
+// partition.
 //
 // A hole that flooding and Repair have not filled after kInquireAfter is looked into: all
 // neighbours are asked for a listing, page by page and again each kPassPause. What one of them

@@ -8,7 +8,7 @@
 namespace hearsay::gossip {
 
 // The batches that stand in the ordered log behind a later one of their publisher, since the log
-// only grows at its end (docs/decisions/0094).
+// only grows at its end (docs/decisions/delivery.md#waiting).
 //
 // One that was fetched for a reader who looks back is read ahead: before the batch that has
 // overtaken it, by every reader that has not passed that yet. One for which the host has stopped

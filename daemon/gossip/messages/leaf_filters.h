@@ -10,9 +10,9 @@
 
 namespace hearsay::gossip {
 
-// The link between a leaf and a hub (docs/decisions/0049). The leaf tells its filter. The hub
-// sends it only what passes, and lists which numbers those were and which were filtered out, so
-// that the leaf can tell a loss from a message that was not for it.
+// The link between a leaf and a hub (docs/decisions/routing.md#leaves). The leaf tells its filter.
+// The hub sends it only what passes, and lists which numbers those were and which were filtered
+// out, so that the leaf can tell a loss from a message that was not for it.
 //
 // Both hubs push batches of one chunk, so an alarm survives the loss of either without a delay.
 // Longer ones come from the primary hub alone; the other lists them.

@@ -11,7 +11,7 @@
 
 namespace hearsay::gossip {
 
-// Which topics may share a batch, and with it a signature (docs/decisions/0071).
+// Which topics may share a batch, and with it a signature (docs/decisions/broadcast.md).
 //
 // Only those that every host treats alike: they need the same roles, and the same leaves want them.
 // A leaf that gets a batch of which it wants a part tells the publisher its patterns.

@@ -4,7 +4,8 @@
 
 namespace hearsay::gossip {
 
-// In which order neighbours get the first chunk of a very large message (docs/decisions/0073).
+// In which order neighbours get the first chunk of a very large message
+// (docs/decisions/broadcast.md#offers).
 //
 // A node fetches the rest from whoever brought that chunk first (Fetch). If it were flooded, that
 // would be the publisher for all its neighbours, and its cable would carry as many copies. So a

@@ -8,7 +8,8 @@
 namespace hearsay::gossip {
 
 // The batches that this host had delivered before a clean stop, and gets back from its neighbours:
-// who holds them, which are asked for next, and whether a reader waits (docs/decisions/0094).
+// who holds them, which are asked for next, and whether a reader waits
+// (docs/decisions/delivery.md#waiting).
 //
 // What readers lack comes first, each reader's in the order of reading. The rest only restores this
 // host's copies. It is asked for in a small window, so that no reader queues behind it, and only

@@ -8,7 +8,8 @@ namespace hearsay::gossip {
 // After a power cut, a host does not know which flooded questions it has run. It holds the
 // questions of each stream until their publisher has named the stream's start: the first number
 // that it signed after this host's record began. No former process can have seen that number or a
-// higher one. Only durations are compared, so wrong clocks do not matter (docs/decisions/0093).
+// higher one. Only durations are compared, so wrong clocks do not matter
+// (docs/decisions/requests.md#crashes).
 //
 // A query travels back the way that a question came, and its reply retraces it. So it costs less
 // than an answer to the question, once for each stream, and relays keep no state.

@@ -7,7 +7,7 @@
 namespace hearsay::gossip {
 
 // How long this host, as a publisher, waits for slow hosts, and when it stops waiting for one
-// (docs/decisions/0048). It learns of them from Congestion.
+// (docs/decisions/links.md#slow-links). It learns of them from Congestion.
 //
 // A notice holds publishing until that queue is short again. Then publishing goes on at twice the
 // rate that the link carried, doubling each second: at full speed it would queue many seconds'

@@ -7,7 +7,7 @@
 namespace hearsay::gossip {
 
 // How long a round trip takes with only other traffic in the bottleneck's queue. TCP does not yield
-// to delay, so DelayWindow would leave it nearly all of the link (docs/decisions/0043).
+// to delay, so DelayWindow would leave it nearly all of the link (docs/decisions/links.md).
 //
 // It is measured in a pause, as in BBR's ProbeRTT: the link lets its own packets drain and times
 // the next. All links of all hosts pause at the same moments of the wall clock, so those behind one

@@ -105,7 +105,7 @@ public:
     BundleReceiver& bundles_received() { return bundles_received_; }
     bool is_inbound_lossy() const { return preferred().is_inbound_lossy(); }
     // It has lasted, is wide enough, and loses nothing. Lone messages then go without the copies,
-    // acks and announcements that would only speed up a repair (docs/decisions/0072).
+    // acks and announcements that would only speed up a repair (docs/decisions/links.md).
     bool is_clean(Instant now) const;
     void handle_ack(Channel& channel, const wire::Ack& ack, Instant now);
     void handle_heartbeat(const wire::Heartbeat& heartbeat, Now now);

@@ -7,8 +7,8 @@
 
 namespace hearsay::gossip {
 
-// Routing between sites (flood.site_tag, docs/decisions/0049). Every host works out the same plan
-// from the member list:
+// Routing between sites (flood.site_tag, docs/decisions/routing.md#sites). Every host works out the
+// same plan from the member list:
 //   - The kGateways full hosts with the lowest keys in a site are its gateways. Each keeps a link,
 //     a trunk, to the gateway of the same rank in every other site. A site's messages are pushed
 //     to other sites on trunks only, so kGateways copies reach each.

@@ -6,8 +6,8 @@
 
 namespace hearsay::gossip {
 
-// What all hosts know about routes (docs/decisions/0091): who lives, who reads what, and which
-// routes there are. The last two are values on the Board.
+// What all hosts know about routes (docs/decisions/routing.md#routes): who lives, who reads what,
+// and which routes there are. The last two are values on the Board.
 //
 // A host says what it reads only while some host asks for that. So a network without routed topics
 // has no such values, and this does nothing.

@@ -9,7 +9,7 @@
 // Each role is decided by itself: a *change* is what one keeping host has last done about one role
 // of one host. A role is had if it was given in knowledge of every time it was taken. Beside the
 // changes stands the *list* of all roles of the host, the only thing that release 25bfaef reads and
-// writes: it says what no change speaks of. docs/decisions/0027-roles-one-by-one.md.
+// writes: it says what no change speaks of. docs/decisions/access-control.md#roles.
 namespace hearsay::gossip {
 
 // With which the subjects of a host's list and of all its changes begin.

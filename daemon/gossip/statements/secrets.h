@@ -10,7 +10,7 @@ namespace hearsay::gossip {
 // asks its neighbours, and is answered only if it belongs and holds the same decisions: so each
 // host that gets a secret knows of every ban that the keeper knew. Once the host has stored them,
 // its presence shows a mark of its secrets, by which the keeper sees when the next step cuts off
-// nobody. docs/decisions/0028-secrets-go-from-neighbour-to-neighbour.md.
+// nobody. docs/decisions/access-control.md#secret-rotation.
 class Secrets {
 public:
     static constexpr Duration kLookAgain = std::chrono::milliseconds(250);

@@ -9,7 +9,7 @@
 
 namespace hearsay::gossip {
 
-// Knows whether this host has caught up, and keeps Core::sync (docs/decisions/0092).
+// Knows whether this host has caught up, and keeps Core::sync (docs/decisions/membership.md).
 //
 // For each catalog a host has a level, which it tells its neighbours, and which only rises:
 //   1. Having read the catalog of a neighbour at kCurrent, it is at kCurrent.

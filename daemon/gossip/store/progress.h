@@ -21,7 +21,7 @@ struct StreamKey {
 // are holes, which Gaps looks into.
 //
 // A host joins when a neighbour first tells it of streams. It is owed every number, unless a
-// neighbour has dated that before the join (docs/decisions/0093).
+// neighbour has dated that before the join (docs/decisions/delivery.md#checkpoints).
 //
 // Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
 // is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.

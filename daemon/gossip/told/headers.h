@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "daemon/gossip/told/refusal.h"
 
-// Names and values that travel with a payload (docs/decisions/0076). Only the API looks into them;
-// everywhere else they are bytes, and empty if there are none:
+// Names and values that travel with a payload (docs/decisions/broadcast.md#headers). Only the API
+// looks into them; everywhere else they are bytes, and empty if there are none:
 //
 //     repeat(name_size u8 | name | value_size u16 | value)
 namespace hearsay::gossip {

@@ -7,7 +7,7 @@
 
 namespace hearsay::host {
 
-// One host's part in a queue group (docs/decisions/0075). It has no socket and reads no clock.
+// One host's part in a queue group (docs/decisions/queues.md). It has no socket and reads no clock.
 //
 // Each host finds the jobs in its own store, and claims as many as its workers have room for. One
 // host, the coordinator, grants each job to the first that claims it. It needs only the ids for

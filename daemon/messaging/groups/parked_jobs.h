@@ -13,7 +13,7 @@ struct SavedLease {
 };
 
 // The jobs that this host's workers had when the daemon ended, until they are held again. To other
-// hosts and to databases each is a delayed job meanwhile (docs/decisions/0096).
+// hosts and to databases each is a delayed job meanwhile (docs/decisions/queues.md#leases).
 class ParkedJobs {
 public:
     // However long the daemon was away, its workers have this time to connect again.

@@ -5,7 +5,7 @@
 #include "api/names.h"
 #include "daemon/gossip/told/snapshot.h"
 
-// A host says by a tag that it is draining (docs/decisions/0100).
+// A host says by a tag that it is draining (docs/decisions/services.md#draining).
 namespace hearsay::host {
 
 inline bool has_draining_tag(const std::vector<config::Tag>& tags) {

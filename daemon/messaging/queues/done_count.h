@@ -10,7 +10,7 @@
 namespace hearsay::host {
 
 // The jobs of a queue that were done since this daemon started, for monitoring. Each holder has
-// another count, which can also fall. This one never does: docs/decisions/0100.
+// another count, which can also fall. This one never does: docs/decisions/services.md#programs.
 class DoneCount {
 public:
     // With the count of each present holder; nullopt if that is not known now.

@@ -6,9 +6,9 @@
 
 namespace hearsay::host {
 
-// The durable queues of the network (docs/decisions/0090). Every host keeps their records, so that
-// it knows a job when it is published, also if it starts cut off. Records travel in values. A host
-// that knows of no queue does nothing here.
+// The durable queues of the network (docs/decisions/queues.md#durable-queues). Every host keeps
+// their records, so that it knows a job when it is published, also if it starts cut off. Records
+// travel in values. A host that knows of no queue does nothing here.
 class DurableQueues final : public Persistent {
 public:
     static constexpr std::size_t kCountMax = 64;

@@ -8,7 +8,7 @@ namespace hearsay::host {
 
 // Questions for one responder of many: `ask` with "one". Each attempt is an ordinary question to
 // one host, the one with the least load from here. Another attempt follows only if no program can
-// have started on the question, or if the asker allows it. docs/decisions/0077.
+// have started on the question, or if the asker allows it. docs/decisions/requests.md#one-reply.
 class OneReplyQuestions {
 public:
     // Of one question. It matters where many hosts run a release that announces nothing.

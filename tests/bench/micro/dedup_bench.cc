@@ -1,6 +1,6 @@
 // DedupCache against std::unordered_set with the same keyed hash, at 2^18 entries. The set gets
 // help it would not have in a daemon: it never expires anything, except where evicting is what
-// is measured. (docs/decisions/0004-dedup-table.md)
+// is measured. (docs/decisions/broadcast.md#duplicates)
 #include <benchmark/benchmark.h>
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "daemon/gossip/neighbour/link.h"
 #include "tests/sim/bandwidth/scenario.h"
 
-// What hosts leave out while links lose nothing (docs/decisions/0072 and 0073), and that it costs
-// little when that ends.
+// What hosts leave out while links lose nothing (docs/decisions/links.md#clean-links), and that it
+// costs little when that ends.
 namespace hearsay::sim {
 namespace {
 

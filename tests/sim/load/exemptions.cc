@@ -13,7 +13,7 @@ struct ExemptionRow {
     Check check;
     Exemption exemption;
     const char* name;
-    // In percent of the check's cases. Decision 95 says how they are chosen.
+    // In percent of the check's cases. docs/decisions/building.md says how they are chosen.
     double covered_max;
     double used_max;
     // A page of docs/ and words from it, which tests/sim/exemptions_test.py looks up. Or "harm",
@@ -22,7 +22,7 @@ struct ExemptionRow {
     const char* ground;
 };
 
-// A new row or a higher share changes a promise, and needs a decision record.
+// A new row or a higher share changes a promise, and needs its reason in a design note.
 // clang-format off
 constexpr ExemptionRow kExemptions[]{
     {Check::delivery, Exemption::restricted, "restricted", 15, 14, "API.md",

@@ -7,6 +7,7 @@
 #include "crypto/ed25519.h"
 #include "crypto/random.h"
 #include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/api/pending.h"
 
 namespace hearsay::host {
 

@@ -3,6 +3,7 @@
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/api/pending.h"
 
 namespace hearsay::host {
 namespace {
