@@ -16,6 +16,13 @@ std::uint32_t age_to_ask(Instant time, Instant now) {
     return static_cast<std::uint32_t>(whole_ms(std::max(now - time, Duration{})));
 }
 
+bool have_overlap(std::span<const std::string> patterns, std::span<const std::string> topics) {
+    return std::ranges::any_of(topics, [&](const std::string& topic) {
+        return std::ranges::any_of(
+            patterns, [&](const std::string& own) { return config::globs_overlap(own, topic); });
+    });
+}
+
 std::uint64_t digest_settled(const StreamWindow& window, wire::NumberRange numbers) {
     const std::uint64_t last = std::min(numbers.last, window.top());
     if (last < numbers.first) return 0;
@@ -62,35 +69,45 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
     // Also a round that another reader has caused may bring what this one wants.
     for (const StreamKey& key : active_) {
         Search& search = searches_.at(key);
-        const auto is_read = [&](const std::string& topic) {
-            return std::ranges::any_of(patterns, [&](const std::string& own) {
-                return config::globs_overlap(own, topic);
-            });
-        };
-        if (std::ranges::none_of(table_.routes().at(key).says.topics, is_read)) continue;
+        if (!have_overlap(patterns, search.topics)) continue;
         if (!search.looks_back_since) ++looking_back_;
         search.looks_back_since = search.looks_back_since.value_or(now);
         if (start.in_order && !std::exchange(search.holds_order, true))
             deliveries_.order().pause(key.publisher);
     }
-    return is_more && demand.resumed_since < now && may_have_passed_unknown(began, now);
+    return is_more && demand.resumed_since < now && may_have_passed_over(patterns, began, now);
 }
 
-// Whether a route has had batches since then of which nothing says any more what they were about.
-// Just after a start its statement may be on its way, so they become holes instead.
-bool RouteFetcher::may_have_passed_unknown(Instant since, Instant now) {
+// The numbers of a route keep its topics when its statement has gone, as flooded ones keep theirs.
+void RouteFetcher::describe_ended(const StreamKey& key, const Search& search, std::uint64_t last) {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr || search.topics.empty()) return;
+    StreamTopics::Part part;
+    part.described.add({search.first, std::min(last, entry->head)});
+    for (const std::string& topic : search.topics) part.classes.push_back({topic, part.described});
+    progress_.topics_of(key)->merge(part);
+    progress_.note_milestone(key, {entry->head, entry->grown_at});
+}
+
+// Whether a route that has ended may have had batches for these patterns after that time. Just
+// after a start its statement may be on its way, so they become holes instead.
+bool RouteFetcher::may_have_passed_over(std::span<const std::string> patterns, Instant since,
+                                        Instant now) {
     bool has_found = false;
     for (const auto* each = progress_.changed_after(0); each != nullptr;
          each = progress_.changed_after(each->second.changed)) {
         const auto& [key, entry] = *each;
         if (wire::route_of(key.epoch) == 0 || entry.grown_at < since || is_own(key)) continue;
         const auto route = table_.routes().find(key);
-        if (route != table_.routes().end())
-            has_found |= route->second.says.first > 1 && route->second.known_since > since;
-        else if (progress_.was_joining(now))
+        const bool is_stated = route != table_.routes().end();
+        if (!is_stated && progress_.was_joining(now)) {
             reopen(key, 1, true, now);
-        else
-            has_found = true;
+        } else if (!is_stated || route->second.known_since > since) {
+            RangeSet ended;
+            ended.add({entry.last_before(since + Duration(1)).number + 1,
+                       is_stated ? route->second.says.first - 1 : entry.head});
+            has_found |= have_overlap(patterns, entry.topics.patterns_of(ended));
+        }
     }
     return has_found;
 }
@@ -105,13 +122,9 @@ bool RouteFetcher::may_live(const StreamKey& key, const Route& route, Instant no
 }
 
 Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instant now) const {
-    const auto passes_filter = [&](const std::string& topic) {
-        return std::ranges::any_of(
-            filter_, [&](const std::string& own) { return config::globs_overlap(own, topic); });
-    };
     Demand demand;
     if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
-        std::ranges::any_of(route.says.topics, passes_filter))
+        have_overlap(filter_, route.says.topics))
         demand = wants_.demand_for(route.says.topics);
     // A reader that has been there from the start is owed what this host is. The members date that.
     if (demand.resumed_since == Instant::max())
@@ -149,9 +162,12 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
         stop_looking_back(key, search);
         active_.erase(key);
         progress_.set_unwanted_from(key, UINT64_MAX, now);
-        if (route == table_.routes().end()) return void(searches_.erase(key));
+        const bool is_stated = route != table_.routes().end();
+        describe_ended(key, search, is_stated ? route->second.says.first - 1 : UINT64_MAX);
+        if (!is_stated) return void(searches_.erase(key));
         search = {.first = route->second.says.first};
     }
+    search.topics = route->second.says.topics;
     const Demand before = std::exchange(search.demand, demand_for(key, route->second, now));
     const bool is_resumed = search.demand.resumed_since < before.resumed_since;
     search.lifetime = std::chrono::milliseconds(route->second.says.lifetime_ms);

@@ -80,6 +80,7 @@ private:
         Demand demand{};
         std::uint64_t first = 0;  // RouteStatement::first
         Duration lifetime{};      // likewise
+        std::vector<std::string> topics{};  // likewise
         std::uint64_t members_digest = 0;
         // The numbers up to each of these are: older than oldest(); than owed_since; not to be
         // had from a member; expired; not to be had from any host.
@@ -111,7 +112,8 @@ private:
     void widen(const StreamKey& key, Search& search, bool takes_back_excuses, Instant now);
     void follow_hosts(const StreamKey& key, Search& search, const Route& route, Instant now);
     bool may_live(const StreamKey& key, const Route& route, Instant now) const;
-    bool may_have_passed_unknown(Instant since, Instant now);
+    void describe_ended(const StreamKey& key, const Search& search, std::uint64_t last);
+    bool may_have_passed_over(std::span<const std::string> patterns, Instant since, Instant now);
     void reopen(const StreamKey& key, std::uint64_t first, bool takes_back_excuses, Instant now);
     bool is_own(const StreamKey& key) const {
         return key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch;

@@ -68,12 +68,14 @@ bool Router::is_read_by_others(const Route& route, std::string_view pattern) con
 // ---- choosing a route ---------------------------------------------------------------------------
 
 // The first topic stands alone. Each further one brings its whole first level, as far as no other
-// host reads that, since every change of the topics takes a new route.
-bool Router::cover(Route& route, const std::string& topic) const {
+// host reads that, since every change of the topics takes a new route. Names without levels
+// are cut to their common beginning. Not so those of a few queues: a reader of another topic that
+// is away would be told of a gap in a network that has never asked for routes.
+bool Router::cover(Route& route, const std::string& topic, bool has_jobs) const {
     std::vector<std::string>& topics = route.says.topics;
     if (matches_one_of(topics, topic)) return true;
     std::size_t size = topics.empty() ? topic.size() : first_level_of(topic).size();
-    if (!topics.empty() && size == topic.size()) {
+    if (topics.size() >= (has_jobs ? kNamedJobTopicsMax : 1) && size == topic.size()) {
         size = 0;
         for (const std::string& known : topics)
             size = std::max(size, static_cast<std::size_t>(std::ranges::mismatch(topic, known).in1 -
@@ -189,7 +191,8 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     // With the topics of the one before, so that they can be mixed again.
     const auto covers = [&](std::vector<std::string> topics) {
         route->says.topics = std::move(topics);
-        return all_topics(draft, [&](const std::string& topic) { return cover(*route, topic); });
+        return all_topics(
+            draft, [&](const std::string& topic) { return cover(*route, topic, draft.has_jobs); });
     };
     if (!(latest != nullptr && covers(latest->says.topics)) && !covers({})) return 0;
     const std::uint64_t number = wire::route_of(route->epoch);

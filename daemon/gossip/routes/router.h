@@ -26,6 +26,8 @@ public:
     static constexpr std::size_t kMembersPerSiteMax = 2;
     // So many hosts are tried as holders, beyond those that are needed.
     static constexpr std::size_t kSpareCandidates = 3;
+    // So many topics of jobs that have no levels are named one by one. Each takes a new route.
+    static constexpr std::size_t kNamedJobTopicsMax = 8;
 
     Router(Core& core, const Membership& membership, Board& board, Mixing& mixing,
            Inventory& inventory, RouteTable& table, RouteCarrier& carrier, RouteServer& server)
@@ -73,7 +75,7 @@ private:
     std::optional<Hosts> readers_of(const Draft& draft) const;
     bool is_read_by_others(const Route& route, std::string_view pattern) const;
     // False: its statement has no room for that topic.
-    bool cover(Route& route, const std::string& topic) const;
+    bool cover(Route& route, const std::string& topic, bool has_jobs) const;
     bool choose_holders(Route& route, Instant now);
     bool is_narrow(const Route& route) const;
     std::optional<Route> new_route(const Draft& draft, Hosts readers, WallTime now) const;

@@ -207,7 +207,7 @@ void Progress::note_requests(const StreamKey& key, wire::NumberRange range) {
 }
 
 StreamTopics* Progress::topics_of(const StreamKey& key) {
-    const auto found = wire::route_of(key.epoch) == 0 ? entries_.find(key) : entries_.end();
+    const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second.topics;
 }
 

@@ -72,7 +72,7 @@ public:
         // Numbers that are known to hold a request, a reply or a reminder; the highest ranges.
         // Their senders learn of a loss in their own way, and for subscribers it is none.
         RangeSet requests{};
-        StreamTopics topics{};  // of a flooded stream
+        StreamTopics topics{};
         // The head as it was at each of the last calls of note_greeting(), ascending.
         std::vector<Milestone> greeted_heads{};
         // The numbers up to here were heard of within kJoinTime. That is a reason to ask for their
@@ -124,7 +124,7 @@ public:
     // That number has left the store, or a neighbour has dated it.
     void note_milestone(const StreamKey& key, Milestone milestone);
     void note_requests(const StreamKey& key, wire::NumberRange range);
-    // Null: the stream is unknown or routed.
+    // Null: the stream is unknown.
     StreamTopics* topics_of(const StreamKey& key);
     void account(const StreamKey& key, wire::NumberRange range);
     void account_filtered(const StreamKey& key, wire::NumberRange range);

@@ -8,8 +8,8 @@ namespace {
 
 using ReaderKind = ReaderHistory::Kind;
 
-Options with_routes() {
-    Options options = ethernet(7, base_seed());
+Options with_routes(std::size_t count = 7) {
+    Options options = ethernet(count, base_seed());
     options.config.flood.routed = {"*"};
     return options;
 }
@@ -237,6 +237,50 @@ TEST_CASE("at a stop a message without a copy goes before the spare copies of ot
     network.stop_and_wait(0);
     network.run_for(10s);
     CHECK(reader.seen.size() == 1);
+}
+
+void set_stopped(Hosts& hosts, SimulatedProgram& program, bool is_stopped) {
+    program.is_stopped = is_stopped;
+    hosts.wake(program.host());
+}
+
+TEST_CASE("a route that has ended is a gap only for the readers of its topics",
+          "[sim][programs][routes]") {
+    enum Absence { of_reader, of_reader_while_stream_is_reused, of_host };
+    const Absence absence = GENERATE(of_reader, of_reader_while_stream_is_reused, of_host);
+    const std::string missed = GENERATE("metrics/cpu", "orders");
+    CAPTURE(absence, missed);
+    Hosts hosts(with_routes(4));
+    Network& network = hosts.network();
+    hosts.publish({0, "probe", 10s});
+    network.run_for(1s);
+    const std::size_t host = host_without(hosts, 0);
+    const ReaderKind kind = absence == of_host ? ReaderKind::durable : ReaderKind::resuming;
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{kind, host, {"orders"}});
+    network.run_for(1s);
+    hosts.publish({0, "orders", 10s});
+    network.run_for(1s);
+    REQUIRE(program.reader().seen.size() == 1);
+    absence == of_host ? network.stop_and_wait(host) : set_stopped(hosts, program, true);
+    network.run_for(2min);
+    hosts.publish({0, missed, 10s});
+    network.run_for(1s);
+    // The route of the jobs names their topics, though nobody reads any other just now.
+    for (const std::string queue : {"emails", "ocr"}) {
+        gossip::PublishTicket ticket = 0;
+        const gossip::PublishOptions options{.lifetime = 10s, .is_job = true};
+        REQUIRE_FALSE(hosts.daemon(0)->publish(queue, bytes_of("0 " + queue), options, ticket));
+        network.settle(0);
+        network.run_for(1s);
+    }
+    network.run_for(25min);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    if (absence == of_reader_while_stream_is_reused)
+        for (const char* const topic : {"a", "b", "c"}) hosts.publish({0, topic, 10s});
+    network.run_for(1s);
+    absence == of_host ? network.restart(host) : set_stopped(hosts, program, false);
+    network.run_for(30s);
+    CHECK(program.reader().gaps.empty() == (missed != "orders"));
 }
 
 }  // namespace
