@@ -81,7 +81,8 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
     deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);
     deliverer.question_gate = &start_queries;
     gaps.route_search = std::bind_front(&RouteFetcher::search_of, &route_fetcher);
-    gate.slow_member = std::bind_front(&RouteCarrier::slow_member, &route_carrier);
+    gate.slow_members = std::bind_front(&RouteCarrier::slow_members, &route_carrier);
+    gate.is_routed_to = std::bind_front(&Router::sends_to, &router);
     gate.route_group_of = std::bind_front(&Router::group_of, &router);
 }
 

@@ -60,7 +60,8 @@ void PublishQueue::make_due(Waiting& waiting) {
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
                         bool is_alone, ByteView headers, bool is_job) {
-    INSIST(has_room(payload.size() + headers.size()));
+    const std::size_t size = payload.size() + headers.size();
+    INSIST(has_room(size) || has_reserve(size, program));
     if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
         ordered_ = kAllButDaemon;
     Waiting& waiting =
@@ -79,19 +80,20 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
     byte_count_ += waiting.batch.size() - before;
 }
 
-Instant PublishQueue::due_at(Duration delay) const {
-    if (is_due(waiting_.front()) || !last_left_) return {};
+Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {
+    if (is_due(waiting) || !last_left_) return {};
     return *last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_);
 }
 
 void PublishQueue::note_lateness(Duration delay, Instant now) {
-    const Instant due = std::max(due_at(delay), waiting_.front().batch.created.monotonic);
+    const Waiting& next = waiting_.front();
+    const Instant due = std::max(due_at(next, delay), next.batch.created.monotonic);
     stretch_ = now - due > delay / 4 ? std::min(stretch_ * kStretchGrowth, kStretchMax)
                                      : std::max(stretch_ * kStretchDecay, 1.0);
 }
 
 std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const GroupOf& group_of) {
-    if (waiting_.empty() || due_at(delay) > now) return std::nullopt;
+    if (waiting_.empty() || due_at(waiting_.front(), delay) > now) return std::nullopt;
     // The delay is over for all that wait, however many batches they are.
     if (!is_due(waiting_.front())) {
         note_lateness(delay, now);
@@ -131,7 +133,7 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
     const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
     std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
     std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
-    std::uint64_t held = 0;                  // nor anything of their programs
+    std::uint64_t held = held_;              // nor anything of their programs
     std::size_t looks = kLookedMax;
     for (Place next = waiting_.begin();
          next != waiting_.end() && looks > 0 && (programs_ & ~held) != 0;) {
@@ -154,11 +156,10 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
 
 // The first that fits and has no batch of its topic or its programs before it.
 template <typename Fits>
-PublishQueue::Place PublishQueue::first_free(const Fits& fits) {
+PublishQueue::Place PublishQueue::first_free(const Fits& fits, std::size_t looks) {
     std::uint64_t before = 0;
-    std::size_t left = kLookedMax;
     for (Place place = waiting_.begin();
-         place != waiting_.end() && left-- > 0 && (programs_ & ~before) != 0; ++place) {
+         place != waiting_.end() && looks-- > 0 && (programs_ & ~before) != 0; ++place) {
         const auto has_its_topic = [&](const Waiting& other) {
             return other.batch.topic == place->batch.topic;
         };
@@ -179,6 +180,28 @@ void PublishQueue::pass_turn() {
         make_due(*next);
         waiting_.splice(waiting_.begin(), waiting_, next);
     }
+}
+
+void PublishQueue::hold_programs(const std::function<bool(const Draft&)>& has_to_wait) {
+    std::size_t looks = kLookedMax;
+    std::uint64_t seen = 0;  // the first batch of each program is always looked at
+    for (auto one = waiting_.begin(); one != waiting_.end() && (programs_ & ~held_) != 0; ++one) {
+        if ((one->programs & ~(looks > 0 ? held_ : seen)) == 0) continue;
+        looks -= looks > 0 ? 1 : 0;
+        seen |= one->programs;
+        if (has_to_wait(one->batch)) held_ |= one->programs;
+    }
+}
+
+Instant PublishQueue::overtake_held(Duration delay, Instant now) {
+    const Place next =
+        first_free([&](const Waiting& one) { return (one.programs & held_) == 0; }, SIZE_MAX);
+    if (next == waiting_.end()) return Instant::max();
+    if (next == waiting_.begin()) return now;
+    if (const Instant due = due_at(*next, delay); due > now) return due;
+    close(*next);  // or a held program could add a message to it
+    waiting_.splice(waiting_.begin(), waiting_, next);
+    return now;
 }
 
 std::optional<Draft> PublishQueue::take_short(const BusyTopics& busy, Instant now) {
@@ -224,7 +247,7 @@ std::vector<WaitingSnapshot::Topic> PublishQueue::topics(Instant now) const {
 
 std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
     if (waiting_.empty()) return std::nullopt;
-    return due_at(delay);
+    return due_at(waiting_.front(), delay);
 }
 
 }  // namespace hearsay::gossip

@@ -39,11 +39,14 @@ namespace hearsay::gossip {
 // of its store. Those have a budget. A program that has used it up keeps only the order of each
 // topic, lifetime and letter, until a quarter of the budget is back.
 //
-// Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
+// Bounds: kMessagesMax messages and kBytesMax bytes wait, and an eighth more with has_reserve().
+// The caller answers "busy" beyond.
 class PublishQueue {
 public:
     static constexpr std::size_t kMessagesMax = 16'384;
     static constexpr std::size_t kBytesMax = 16 << 20;
+    // A program that is not held seldom has more than a full batch and the next one waiting.
+    static constexpr std::size_t kReserveBatchesMax = 3;
     static constexpr std::size_t kChunksMax = wire::kFloodedChunksMax;
     // Bytes of payloads. A batch with more is worth a signature of its own.
     static constexpr std::size_t kMixedMax = 16'384;
@@ -74,13 +77,25 @@ public:
     bool has_room(std::size_t payload_size) const {
         return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
     }
+    // Room for the other programs, when one that is held has filled the queue.
+    bool has_reserve(std::size_t payload_size, std::uint8_t program) const {
+        return count_of_[program] < kReserveBatchesMax && message_count_ < kMessagesMax / 8 * 9 &&
+               byte_count_ + payload_size <= kBytesMax / 8 * 9;
+    }
     // `is_alone`: no later message joins its batch.
-    // Precondition: has_room(), and a topic and payload within the protocol's limits.
+    // Precondition: room or reserve, and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
               bool is_alone = false, ByteView headers = {}, bool is_job = false);
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
+    // Holds the programs that have such a batch waiting. All their batches wait, or they could no
+    // longer be mixed and the program would lose its order.
+    void hold_programs(const std::function<bool(const Draft&)>& has_to_wait);
+    void release_programs() { held_ = 0; }
+    bool holds_programs() const { return held_ != 0; }
+    // Makes a batch of another program the next one. Returns when to call again if none is due.
+    Instant overtake_held(Duration delay, Instant now);
     // Out of turn: a short one, of a topic that is not busy.
     std::optional<Draft> take_short(const BusyTopics& busy, Instant now);
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
@@ -122,7 +137,7 @@ private:
     void close(Waiting& waiting);
     void make_due(Waiting& waiting);
     template <typename Fits>
-    Place first_free(const Fits& fits);
+    Place first_free(const Fits& fits, std::size_t looks = kLookedMax);
     void charge(const Draft& batch, std::uint64_t programs, Instant now);
     void pass_turn();
     Draft remove(Place place, Instant now);
@@ -130,7 +145,7 @@ private:
     bool is_due(const Waiting& waiting) const {
         return waiting.is_due || waiting.number <= due_to_;
     }
-    Instant due_at(Duration delay) const;
+    Instant due_at(const Waiting& waiting, Duration delay) const;
     void note_lateness(Duration delay, Instant now);
 
     std::list<Waiting> waiting_;  // in the order they were begun, but for the first
@@ -149,6 +164,7 @@ private:
     TokenBucket separations_{kSeparationRate, kSeparationsMax};
     std::uint64_t orders_given_up_ = 0;
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
+    std::uint64_t held_ = 0;    // programs: see hold_programs()
     std::uint64_t batch_size_ = UINT64_MAX;
     std::optional<Instant> last_left_;
     double stretch_ = 1;  // of the delay

@@ -154,7 +154,10 @@ Duration PublishGate::debt() const {
 
 bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                        const PublishOptions& options, PublishTicket ticket, Now now) {
-    if (!queue_.has_room(payload.size() + options.headers.size())) return false;
+    const std::size_t size = payload.size() + options.headers.size();
+    if (!queue_.has_room(size) &&
+        !(slow_at_ > now.monotonic - kCrowdedFor && queue_.has_reserve(size, options.program)))
+        return false;
     if (debt() > kDebtMax &&
         (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
@@ -170,11 +173,32 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     if (owed_ > 0) return Hold{rate, now + debt()};
     if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
     if (const auto host = throttle_.waits_for(now)) return Hold{link, now + kLookPause, host};
-    if (const auto host = slow_member ? slow_member(now) : std::nullopt)
-        return Hold{link, now + kLookPause, host, true};
+    if (const auto hold = find_hold_of_routes(now)) return hold;
     if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
     if (!backpressure_.may_publish(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
     return std::nullopt;
+}
+
+// Other programs could keep two links full in turn, so that a batch for both would never leave. So
+// the first batch also leaves whenever each of the slow hosts has had room once.
+std::optional<PublishGate::Hold> PublishGate::find_hold_of_routes(Instant now) {
+    if (slow_members) slow_ = slow_members(now);
+    if (!slow_.empty()) slow_at_ = now;
+    queue_.release_programs();
+    const auto has_room = [&](const auto& host) { return std::ranges::count(slow_, host) == 0; };
+    const bool is_round_over = std::erase_if(awaited_, has_room) > 0 && awaited_.empty();
+    if (slow_.empty() || is_round_over) return std::nullopt;
+    if (awaited_.empty()) awaited_ = slow_;
+    std::optional<crypto::NodeId> first;
+    queue_.hold_programs([&](const Draft& draft) {
+        const auto host =
+            std::ranges::find_if(slow_, [&](const auto& one) { return is_routed_to(draft, one); });
+        if (host != slow_.end() && !first) first = *host;
+        return host != slow_.end();
+    });
+    const Instant due = queue_.overtake_held(core_.config.flood.batch_delay, now);
+    if (due <= now) return std::nullopt;
+    return Hold{WaitingSnapshot::Reason::link, std::min(due, now + kLookPause), first, true};
 }
 
 std::optional<Draft> PublishGate::take(Instant now) {
@@ -234,7 +258,7 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
 }
 
 void PublishGate::note_turn(const Draft& batch, Instant now) {
-    passes_ = 0;
+    if (!queue_.holds_programs()) passes_ = 0;
     // Large messages leave room by themselves: Fetch.
     pace_.note_published(batch.size(), now, batch.size() >= PublishQueue::room_for(batch.topic));
     throttle_.note_published(batch.size(), now);
@@ -250,7 +274,7 @@ void PublishGate::note_turn(const Draft& batch, Instant now) {
 }
 
 void PublishGate::handle_links_flushed(Instant now) {
-    if (hold_ && hold_->is_for_route && !slow_member(now)) hold_->look_at = now;
+    if (hold_ && hold_->is_for_route && slow_members(now) != slow_) hold_->look_at = now;
     if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && !hold_->slow_host &&
         backpressure_.has_room(now, queue_.is_flooded()))
         hold_->look_at = now;

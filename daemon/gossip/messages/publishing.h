@@ -108,6 +108,8 @@ private:
 // While something is held, short batches of other topics pass all the same: an alarm beside a flood
 // of logs. They are paid for too, and only kPassesMax pass for each batch that leaves in its turn.
 //
+// A slow member of a route holds only the programs that have something for it.
+//
 // Copies for older hosts (Mixing) take turns with new batches. That of a new batch with headers
 // follows it at once, whatever holds the others, so that those hosts see each topic in order.
 class PublishGate {
@@ -125,9 +127,10 @@ public:
     static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
 
-    // Of the routes: the host whose link has no room, and a number that is the same for drafts that
-    // would go to the same hosts.
-    std::function<std::optional<crypto::NodeId>(Instant now)> slow_member;
+    // Of the routes: the hosts whose links have no room, whether a draft would go to one of those,
+    // and a number that is the same for drafts that would go to the same hosts.
+    std::function<std::vector<crypto::NodeId>(Instant now)> slow_members;
+    std::function<bool(const Draft&, const crypto::NodeId&)> is_routed_to;
     std::function<std::uint64_t(const Draft&)> route_group_of;
 
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
@@ -162,6 +165,7 @@ private:
     void pay(Instant now);
     Duration debt() const;
     std::optional<Hold> find_hold(Instant now);
+    std::optional<Hold> find_hold_of_routes(Instant now);
 
     Core& core_;
     PublishQueue queue_;
@@ -172,6 +176,9 @@ private:
     Mixing& mixing_;
     std::optional<Hold> hold_;
     std::optional<Instant> held_at_;
+    std::vector<crypto::NodeId> slow_;     // slow_members() at the last look
+    std::vector<crypto::NodeId> awaited_;  // those that have had no room since this round began
+    Instant slow_at_ = Instant::min();     // when there last were any
     std::optional<Instant> passed_at_;
     BusyTopics busy_;  // by what has left in its turn
     bool is_turn_of_copy_ = false;

@@ -58,7 +58,8 @@ bool RouteCarrier::push(StoredBatch& batch, const crypto::NodeId& host, Purpose 
     letter.until = batch.deadline;
     letter.routed = {batch.uid, is_live, is_urgent};
     links_.send(host, std::move(letter));
-    if (is_live && is_full(link)) members_[host].is_reader |= purpose == Purpose::reader;
+    if (is_live && is_full(link))
+        (purpose == Purpose::reader ? members_[host].is_reader : members_[host].is_holder) = true;
     return true;
 }
 
@@ -173,20 +174,29 @@ void RouteCarrier::judge_rate(const crypto::NodeId& host, Member& member, const 
         member.bytes += (acked - member.acked) * wire::kSegmentSize;
     }
     member.acked = acked;
-    if (member.full_for < (member.is_reader ? kReaderRateTime : kHolderRateTime)) return;
-    const std::uint64_t rate =
-        std::exchange(member.bytes, 0) * 1000 / whole_ms(std::exchange(member.full_for, {}));
-    member.is_outrun = rate < DeliverySnapshot::kRateMin;
+    if (member.full_for < kHolderRateTime) return;
+    const std::uint64_t rate = member.bytes * 1000 / whole_ms(member.full_for);
     std::erase_if(shunned_, [&](const auto& one) { return one.second <= now; });
-    if (!member.is_reader && rate < kHolderRateMin && shunned_.size() < kShunnedMax)
+    if (member.is_holder && rate < kHolderRateMin && shunned_.size() < kShunnedMax) {
         shunned_[host] = now + kShunnedFor;
+        member.is_holder = false;
+    }
+    if (member.is_reader && member.full_for < kReaderRateTime) return;
+    member.is_outrun = rate < DeliverySnapshot::kRateMin;
+    member.bytes = 0;
+    member.full_for = {};
 }
 
-std::optional<crypto::NodeId> RouteCarrier::slow_member(Instant now) {
-    std::optional<crypto::NodeId> slow;
+bool RouteCarrier::is_holder(const crypto::NodeId& host) const {
+    const auto member = members_.find(host);
+    return waiting_.contains(host) || (member != members_.end() && member->second.is_holder);
+}
+
+std::vector<crypto::NodeId> RouteCarrier::slow_members(Instant now) {
+    std::vector<crypto::NodeId> slow;
     for (const auto& [host, batches] : waiting_)
         if (batches.size() > kDialBacklogMax && batches.back().purpose <= Purpose::holder)
-            slow = host;
+            slow.push_back(host);
     for (auto next = members_.begin(); next != members_.end();) {
         auto& [host, member] = *next++;
         const DirectLink* const link = links_.find(host);
@@ -200,7 +210,8 @@ std::optional<crypto::NodeId> RouteCarrier::slow_member(Instant now) {
         }
         member.was_full = is_full(*link);
         const bool has_stalled = link->is_stalled(now) && link->sender().backlog() < kBacklogMax;
-        if (member.was_full && !has_stalled && is_waited_for(host, member, now)) slow = host;
+        if (member.was_full && !has_stalled && is_waited_for(host, member, now))
+            slow.push_back(host);
     }
     return slow;
 }

@@ -10,7 +10,7 @@ namespace hearsay::gossip {
 // link, or it breaks, the batch is put on the flood, and so is all that lives when a host of an
 // older release appears.
 //
-// A publisher waits for the links to its members as it waits for its neighbours, but not for one
+// A batch waits for the links to its members as the flood waits for neighbours, but not for one
 // that has stalled, is a configured leaf or is too slow. What then finds no room on a link is left
 // out, and that host asks for it. Short batches of quiet topics pass a full queue.
 class RouteCarrier {
@@ -62,8 +62,10 @@ public:
     std::set<crypto::Uid> under_way(const crypto::NodeId& host) const;
     // Without a host it is for all.
     void send_letter(const RouteLetter& letter, const crypto::NodeId* host, Now now);
-    // The host for which the publisher has to wait.
-    std::optional<crypto::NodeId> slow_member(Instant now);
+    // The hosts for which batches have to wait.
+    std::vector<crypto::NodeId> slow_members(Instant now);
+    // Of one of those: whether it also gets spare copies.
+    bool is_holder(const crypto::NodeId& host) const;
     // Before a clean stop, a host that is no member gets what would be left on too few. It always
     // gets the publisher's, since all members may be stopping together.
     void hand_over(Instant now);
@@ -84,6 +86,7 @@ private:
     // A member whose link has been full.
     struct Member {
         bool is_reader = false;
+        bool is_holder = false;  // of another route, if it is both
         bool is_outrun = false;
         bool was_full = false;  // at the last look
         Instant looked_at{};

@@ -58,6 +58,14 @@ std::uint64_t Router::group_of(const Draft& draft) const {
     return group;
 }
 
+bool Router::sends_to(const Draft& draft, const crypto::NodeId& host) const {
+    const auto readers =
+        is_for_subscribers(draft) && is_routed(draft) ? readers_of(draft) : std::nullopt;
+    if (!readers) return false;
+    const bool has_holders = 1 + readers->size() < RouteStatement::copies_for(draft.lifetime_ms);
+    return std::ranges::binary_search(*readers, host) || (has_holders && carrier_.is_holder(host));
+}
+
 bool Router::is_read_by_others(const Route& route, std::string_view pattern) const {
     return std::ranges::any_of(table_.hosts(), [&](const RouteTable::Host& host) {
         return host.interest != nullptr && !std::ranges::binary_search(route.readers, host.id) &&

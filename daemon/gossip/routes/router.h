@@ -46,6 +46,8 @@ public:
     void send(StoredBatch& batch, Instant now);
     // See PublishGate::route_group_of.
     std::uint64_t group_of(const Draft& draft) const;
+    // Whether a route would take the draft to that one of RouteCarrier::slow_members().
+    bool sends_to(const Draft& draft, const crypto::NodeId& host) const;
 
     void handle_timeout(Now now);
     RoutingSnapshot snapshot(Now now) const;

@@ -283,5 +283,75 @@ TEST_CASE("a route that has ended is a gap only for the readers of its topics",
     CHECK(program.reader().gaps.empty() == (missed != "orders"));
 }
 
+const ReaderHistory& add_reader(Hosts& hosts, std::size_t host, const std::string& pattern) {
+    return hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::plain, host, {pattern}}).reader();
+}
+
+// Offers 1,000 messages of 1 kB a second on that connection, and as many for each further post.
+void publish_fast(Hosts& hosts, const std::vector<Hosts::Post>& posts, Duration duration) {
+    for (auto left = duration / 10ms; left > 0; --left) {
+        for (Hosts::Post post : posts)
+            for (int i = 0; i < 10; ++i) {
+                post.size = std::max<std::size_t>(post.size, 1000);
+                hosts.publish(post);
+            }
+        hosts.network().run_for(10ms);
+    }
+}
+
+// How many messages of that topic, of those published from then on, were there within the time.
+std::size_t count_prompt(Hosts& hosts, const std::string& topic, std::size_t host, Instant from,
+                         Duration within = 100ms) {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(hosts.history().messages, [&](const MessageHistory& message) {
+            return message.topic == topic && message.published >= from &&
+                   message.arrival_at(host) <= message.published + within;
+        }));
+}
+
+TEST_CASE("a slow reader slows only the connections that publish its topics",
+          "[sim][programs][routes]") {
+    const Duration lifetime = GENERATE(60s, 600s);  // with the second, routes have a holder
+    CAPTURE(lifetime / 1s);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "probe", 10s});
+    network.run_for(1s);
+    // The slow host is also the publisher's first choice of a holder.
+    const std::size_t slow = hosts.history().messages.front().delivered.rbegin()->first;
+    const std::size_t fast = host_without(hosts, 0);
+    const ReaderHistory& slow_reader = add_reader(hosts, slow, "logs");
+    add_reader(hosts, fast, "orders");
+    network.bottlenecks().set_access(slow, {2 * kMbit});
+    network.run_for(1s);
+    // The logs fill the publisher's queue.
+    const std::vector<Hosts::Post> posts{{0, "logs", 60s, 1, {}, 8000}, {0, "orders", lifetime, 2}};
+    publish_fast(hosts, posts, 3s);
+    const Instant from = network.time();
+    publish_fast(hosts, posts, 3s);
+    CHECK(count_prompt(hosts, "orders", fast, from) == 3000);
+    // The publisher still waits for the slow host, so the first logs are all that it has accepted.
+    const auto accepted = std::ranges::count_if(hosts.history().messages, [](const auto& message) {
+        return message.topic == "logs" && message.is_accepted;
+    });
+    CHECK(slow_reader.seen.size() > 100);
+    CHECK(static_cast<std::size_t>(accepted) < slow_reader.seen.size() + 50);
+}
+
+TEST_CASE("a topic for two slow readers gets its turn beside the topics of each",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    add_reader(hosts, 1, "*1*");
+    const ReaderHistory& reader = add_reader(hosts, 2, "*2*");
+    network.bottlenecks().set_access(1, {2 * kMbit});
+    network.bottlenecks().set_access(2, {3 * kMbit});
+    network.run_for(1s);
+    publish_fast(hosts, {{0, "1", 60s, 1}, {0, "2", 60s, 2}, {0, "12", 60s, 3}}, 2s);
+    network.run_for(4s);
+    CHECK(count_prompt(hosts, "12", 2, Instant::min(), 6s) > 250);
+    CHECK(reader.gaps.empty());
+}
+
 }  // namespace
 }  // namespace hearsay::sim
