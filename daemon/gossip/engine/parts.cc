@@ -79,6 +79,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
     deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);
+    deliverer.note_arrival = std::bind_front(&Wants::note_arrival, &wants);
     deliverer.question_gate = &start_queries;
     gaps.route_search = std::bind_front(&RouteFetcher::search_of, &route_fetcher);
     gate.slow_members = std::bind_front(&RouteCarrier::slow_members, &route_carrier);

@@ -44,6 +44,8 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
         return;
     }
     const std::optional<Letter>& letter = content_.letter;
+    if (note_arrival && !batch.is_history && batch.header.publisher != core_.self_id)
+        note_arrival(batch.topic, batch.byte_count, now);
     if (letter && !is_for_us(*letter)) return deliveries_.note_skipped();
     Delivery first = delivery_of(batch);
     if (letter) first.letter = &core_.outbox.hold(*letter);

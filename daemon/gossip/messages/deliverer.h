@@ -30,6 +30,8 @@ class Deliverer {
 public:
     // Is given the letters that are about routes, which no program gets.
     std::function<void(const crypto::NodeId& sender, ByteView payload)> take_route_letter;
+    // Is told of each new batch of another host. A mixed one counts for its first topic.
+    std::function<void(std::string_view topic, std::size_t bytes, Instant now)> note_arrival;
     QuestionGate* question_gate = nullptr;
 
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,

@@ -65,6 +65,20 @@ bool Wants::add(const std::string& pattern, const Demand& demand, Instant now) {
     return true;
 }
 
+void Wants::note_arrival(std::string_view topic, std::size_t bytes, Instant now) {
+    const auto is_matched_by = [&](bool is_read) {
+        return std::ranges::any_of(wants_, [&](const auto& one) {
+            return one.second.is_read == is_read && config::glob_matches(one.first, topic);
+        });
+    };
+    if (!is_matched_by(false) || is_matched_by(true) ||
+        unread_.take(static_cast<double>(bytes), now))
+        return;
+    for (auto& [pattern, want] : wants_)
+        if (config::glob_matches(pattern, topic)) want.until = now;
+    expire(now);
+}
+
 // A wider and newer pattern may stand for a reader that is still there, as readers are summed up.
 bool Wants::is_needed(const std::string& pattern, const Want& want) const {
     return std::ranges::any_of(wants_, [&](const auto& other) {

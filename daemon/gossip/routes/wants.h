@@ -7,6 +7,8 @@
 #include <string>
 
 #include "base/time.h"
+#include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/told/snapshot.h"
 
 namespace hearsay::gossip {
 
@@ -29,13 +31,17 @@ struct Demand {
 };
 
 // The patterns that programs on this host read, and since when. A pattern stays for kLinger after
-// its last reader, so a program that restarts changes no route.
+// its last reader, so a program that restarts changes no route. It ends as soon as so much comes
+// for it that a publisher could have to wait, so a reader that has gone slows nobody.
 //
 // Bound: more than kCountMax patterns are replaced by wider ones, and at most as many linger.
 // The last kCountMax that have ended are remembered.
 class Wants {
 public:
     static constexpr Duration kLinger = std::chrono::minutes(1);
+    // No publisher waits for a link that is slower, or has less queued: see RouteCarrier.
+    static constexpr double kUnreadRate = DeliverySnapshot::kRateMin;
+    static constexpr double kUnreadBurst = 64 << 10;
     static constexpr std::size_t kCountMax = 256;
 
     // `since`: from when on those are wanted that are new. Instant::min(): they are from before the
@@ -44,6 +50,8 @@ public:
                      Instant now);
     // False: all of that was wanted already.
     bool add(const std::string& pattern, const Demand& demand, Instant now);
+    // A new batch of another host has come.
+    void note_arrival(std::string_view topic, std::size_t bytes, Instant now);
     void expire(Instant now);
 
     // Of topics that match any of these patterns.
@@ -74,6 +82,7 @@ private:
 
     std::map<std::string, Want> wants_;
     std::deque<Ended> ended_;
+    TokenBucket unread_{kUnreadRate, kUnreadBurst};  // bytes that only lingering patterns match
     std::uint64_t version_ = 0;
 };
 

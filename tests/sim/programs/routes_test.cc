@@ -353,5 +353,33 @@ TEST_CASE("a topic for two slow readers gets its turn beside the topics of each"
     CHECK(reader.gaps.empty());
 }
 
+TEST_CASE("a slow host slows nothing once its reader has ended", "[sim][programs][routes]") {
+    // With four hosts the slow one makes it a flood, as the route would spare nobody.
+    const std::size_t count = GENERATE(4U, 7U);
+    CAPTURE(count);
+    Hosts hosts(with_routes(count));
+    Network& network = hosts.network();
+    for (const std::size_t host : {1U, 2U}) add_reader(hosts, host, "jobs");
+    network.bottlenecks().set_access(3, {2 * kMbit});
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, 3, {"*"}});
+    network.run_for(1s);
+    hosts.publish({0, "jobs", 60s});
+    network.run_for(1s);
+    REQUIRE(program.reader().seen.size() == 1);
+    set_stopped(hosts, program, true);
+    // After the flood has waited for a host, the publisher takes some seconds to reach its rate.
+    publish_fast(hosts, {{0, "jobs", 60s}}, count == 4 ? 10s : 1500ms);
+    const Instant from = network.time();
+    publish_fast(hosts, {{0, "jobs", 60s}}, 1s);
+    CHECK(count_prompt(hosts, "jobs", 1, from) == 1000);
+    CHECK(hosts.history().messages.back().is_routed);
+    // It has lost nothing by that.
+    network.bottlenecks().set_access(3, {});
+    set_stopped(hosts, program, false);
+    network.run_for(10s);
+    CHECK(program.reader().seen.size() == hosts.history().messages.size());
+    CHECK(program.reader().gaps.empty());
+}
+
 }  // namespace
 }  // namespace hearsay::sim
