@@ -25,10 +25,10 @@ void RouteAdvisor::note_flooded(const Draft& draft, Instant now) {
     ++family.batches;
     family.messages += draft.sizes.size();
     family.bytes += draft.size();
-    if (!table_.knows_all_interests() || family.samples == kSamplesMax) return;
+    if (!table_.knows_readers() || family.samples == kSamplesMax) return;
     ++family.samples;
     const auto readers = std::ranges::count_if(table_.hosts(), [&](const RouteTable::Host& host) {
-        return host.interest->reads(topic, !draft.letter.empty());
+        return host.reads(topic, !draft.letter.empty());
     });
     family.readers = std::max(family.readers, static_cast<std::size_t>(readers));
 }

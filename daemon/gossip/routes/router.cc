@@ -35,13 +35,13 @@ bool Router::is_routed(const Draft& draft) const {
            }));
 }
 
-// nullopt: too many, or not all hosts have said.
+// nullopt: too many, or they are not known yet.
 std::optional<Router::Hosts> Router::readers_of(const Draft& draft) const {
-    if (!table_.knows_all_interests()) return std::nullopt;
+    if (!table_.knows_readers()) return std::nullopt;
     Hosts readers;
     for (const RouteTable::Host& host : table_.hosts()) {
         if (all_topics(draft, [&](const std::string& topic) {
-                return !host.interest->reads(topic, !draft.letter.empty());
+                return !host.reads(topic, !draft.letter.empty());
             }))
             continue;
         if (readers.size() == RouteStatement::kMembersMax) return std::nullopt;
@@ -68,8 +68,8 @@ bool Router::sends_to(const Draft& draft, const crypto::NodeId& host) const {
 
 bool Router::is_read_by_others(const Route& route, std::string_view pattern) const {
     return std::ranges::any_of(table_.hosts(), [&](const RouteTable::Host& host) {
-        return host.interest != nullptr && !std::ranges::binary_search(route.readers, host.id) &&
-               host.interest->reads(pattern, route.is_addressed());
+        return !std::ranges::binary_search(route.readers, host.id) &&
+               host.reads(pattern, route.is_addressed());
     });
 }
 
@@ -102,8 +102,8 @@ bool Router::choose_holders(Route& route, Instant now) {
     const std::size_t needed = route.copies - std::min(route.copies, 1 + route.readers.size());
     const auto is_fit = [&](const crypto::NodeId& id) {
         const RouteTable::Host* const host = table_.find(id);
-        return host != nullptr && !host->is_leaf && !carrier_.is_shunned(id, now) &&
-               carrier_.reaches(id, now);
+        return host != nullptr && host->interest != nullptr && !host->is_leaf &&
+               !carrier_.is_shunned(id, now) && carrier_.reaches(id, now);
     };
     std::erase_if(route.holders, std::not_fn(is_fit));
     if (route.holders.size() == needed) return true;
@@ -262,9 +262,9 @@ void Router::handle_timeout(Now now) {
             !std::exchange(route.is_resting, false) && now.wall.ms < route.used_until_ms;
         for (const RouteTable::Host& host : table_.hosts()) {
             const auto is_read = [&, &route = route](const std::string& pattern) {
-                return host.interest->reads(pattern, route.is_addressed());
+                return host.reads(pattern, route.is_addressed());
             };
-            if (host.interest == nullptr || std::ranges::binary_search(route.readers, host.id) ||
+            if (std::ranges::binary_search(route.readers, host.id) ||
                 std::ranges::none_of(route.says.topics, is_read))
                 continue;
             route.is_resting = true;

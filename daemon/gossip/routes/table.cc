@@ -47,10 +47,12 @@ void RouteTable::look_at_hosts(bool has_new_interest, Instant now) {
     ++version_;
     hosts_.clear();
     old_hosts_.clear();
+    do_all_know_routes_ = true;
     for (const auto& [id, member] : membership_.all()) {
         if (!lives(member)) continue;
         const bool is_old = member.spoken != nullptr && !member.has_feature(kFeatureRoutes);
         if (is_old) old_hosts_.push_back(id);
+        do_all_know_routes_ &= member.has_feature(kFeatureRoutes);
         const auto interest = is_old ? interests_.end() : interests_.find(id);
         const bool is_leaf = member.has_flag(wire::kFlagLeaf);
         hosts_.push_back({id, member.epoch, is_leaf,
@@ -59,23 +61,32 @@ void RouteTable::look_at_hosts(bool has_new_interest, Instant now) {
     }
     std::ranges::sort(hosts_, {}, &Host::id);
     std::ranges::sort(old_hosts_);
-    knows_all_interests_ = std::ranges::count(hosts_, nullptr, &Host::interest) == 0;
+    have_all_answered_ = std::ranges::count(hosts_, nullptr, &Host::interest) == 0;
     is_asked_ = std::ranges::any_of(
         hosts_, [](const Host& host) { return host.interest != nullptr && host.interest->asks; });
 }
 
-// They depend on the publisher alone, so that its routes share links.
+void RouteTable::await_answers(Instant now) {
+    const bool is_asking = asks(now) && old_hosts_.empty() && !hosts_.empty();
+    const Instant due = have_all_answered_ ? now : now + kAnswerWait;
+    answers_due_ = is_asking ? std::min(answers_due_, due) : Instant::max();
+    knows_readers_ = have_all_answered_ || (do_all_know_routes_ && now >= answers_due_);
+}
+
+// They depend on the publisher alone, so that its routes share links. A host without an interest
+// comes last: if its clock is wrong, it acknowledges batches and then refuses them.
 std::vector<crypto::NodeId> RouteTable::holders_for(const crypto::NodeId& publisher) const {
     const auto& sites = core_.sites.site_of;
     const auto home = sites.find(publisher);
-    std::vector<std::tuple<bool, std::uint64_t, crypto::NodeId>> ranked;
+    std::vector<std::tuple<bool, bool, std::uint64_t, crypto::NodeId>> ranked;
     const auto add = [&](const crypto::NodeId& id) {
         const auto site = sites.find(id);
         const bool is_far =
             home != sites.end() && (site == sites.end() || site->second != home->second);
         if (id != publisher)
             ranked.emplace_back(
-                is_far, scrambled(scrambled(first_bytes_of(publisher)) + first_bytes_of(id)), id);
+                !interests_.contains(id), is_far,
+                scrambled(scrambled(first_bytes_of(publisher)) + first_bytes_of(id)), id);
     };
     if (!core_.is_leaf()) add(core_.self_id);
     for (const Host& host : hosts_)
@@ -230,6 +241,7 @@ void RouteTable::handle_timeout(Now now) {
         look_at_ = now.monotonic + kLookPause;
         look_at_hosts(has_new_interest, now.monotonic);
     }
+    await_answers(now.monotonic);
     announce(now);
 }
 

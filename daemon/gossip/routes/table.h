@@ -24,6 +24,8 @@ public:
     // A statement ends so long before its value. It is the default of flood.clock_skew_max.
     static constexpr Duration kClockError = std::chrono::minutes(5);
     static constexpr double kAnnounceRate = 10;
+    // For the interests, when a host begins to ask. One whose clock is wrong can set no value.
+    static constexpr Duration kAnswerWait = std::chrono::seconds(2);
 
     // A living host other than this one.
     struct Host {
@@ -31,7 +33,11 @@ public:
         std::uint64_t epoch = 0;
         bool is_leaf = false;
         bool is_waited_for = false;          // it is no configured leaf
-        const Interest* interest = nullptr;  // null: it has not said, so it may read anything
+        const Interest* interest = nullptr;  // null: it has not said, and fetches what it reads
+
+        bool reads(std::string_view pattern, bool is_addressed) const {
+            return interest != nullptr && interest->reads(pattern, is_addressed);
+        }
     };
     struct Route {
         RouteStatement says;
@@ -58,7 +64,9 @@ public:
     // By id. The pointers in them are good until the next handle_timeout().
     const std::vector<Host>& hosts() const { return hosts_; }
     const Host* find(const crypto::NodeId& id) const;
-    bool knows_all_interests() const { return knows_all_interests_; }
+    // All hosts know of routes, and have said what they read or have had the time for it. One that
+    // joins after that is not waited for.
+    bool knows_readers() const { return knows_readers_; }
     // Living ones that know nothing of routes.
     const std::vector<crypto::NodeId>& old_hosts() const { return old_hosts_; }
     // The first rises when hosts come or go, and the second also when their interest changes.
@@ -85,6 +93,7 @@ private:
     bool is_over(std::uint64_t until_ms, WallTime now) const;
     void read_route(const StreamKey& key, const Value* value, Now now);
     void look_at_hosts(bool has_new_interest, Instant now);
+    void await_answers(Instant now);
     Interest own_interest(Now now) const;
     void announce(Now now);
 
@@ -99,7 +108,10 @@ private:
     std::map<crypto::NodeId, Interest> interests_;
     std::vector<Host> hosts_;
     std::vector<crypto::NodeId> old_hosts_;
-    bool knows_all_interests_ = false;
+    bool do_all_know_routes_ = false;
+    bool have_all_answered_ = false;
+    Instant answers_due_ = Instant::max();
+    bool knows_readers_ = false;
     std::uint64_t hosts_digest_ = 0;
     std::uint64_t hosts_version_ = 0;
     std::uint64_t version_ = 0;

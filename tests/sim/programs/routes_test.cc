@@ -381,5 +381,37 @@ TEST_CASE("a slow host slows nothing once its reader has ended", "[sim][programs
     CHECK(program.reader().gaps.empty());
 }
 
+TEST_CASE("a host whose clock is wrong stops no route, and holds no copy",
+          "[sim][programs][routes]") {
+    const std::int64_t ahead_ms = GENERATE(-3'600'000, 3'600'000);
+    const bool joins_before_routes = GENERATE(false, true);
+    CAPTURE(ahead_ms, joins_before_routes);
+    constexpr std::size_t kSkewed = 6;
+    Hosts hosts(ethernet(kSkewed + 1, base_seed()));
+    Network& network = hosts.network();
+    network.stop_and_wait(kSkewed);
+    network.set_clock_offset(kSkewed, ahead_ms);
+    const auto begin_routing = [&] {
+        for (std::size_t host = 0; host < kSkewed; ++host)
+            network.configure(host, with_routes().config);
+    };
+    joins_before_routes ? network.restart(kSkewed) : begin_routing();
+    network.run_for(5s);
+    const ReaderHistory& reader = add_reader(hosts, 0, "orders");
+    if (joins_before_routes) begin_routing();
+    network.run_for(3s);
+    if (!joins_before_routes) network.restart(kSkewed);
+    // Each publisher ranks the holders in another order.
+    for (std::size_t i = 0; i < 100; ++i) {
+        hosts.publish({1 + i % (kSkewed - 1), "orders", 600s});
+        network.run_for(100ms);
+    }
+    REQUIRE(network.state_of(kSkewed, 1) == gossip::MemberState::alive);
+    CHECK(reader.seen.size() == 100);
+    CHECK(std::ranges::count_if(hosts.history().messages, [](const MessageHistory& message) {
+              return message.is_routed && message.delivered.size() == 3;
+          }) == 100);
+}
+
 }  // namespace
 }  // namespace hearsay::sim
