@@ -17,6 +17,8 @@ constexpr Duration kReaderRateTime = 10s;
 constexpr Duration kHolderRateTime = 2s;
 // With more batches waiting for a dial, the publisher waits too.
 constexpr std::size_t kDialBacklogMax = 16;
+// If so many other hosts cannot be reached either, it is the publisher that is cut off.
+constexpr std::size_t kSpareTriesMax = 3;
 
 }  // namespace
 
@@ -25,7 +27,10 @@ constexpr std::size_t kDialBacklogMax = 16;
 bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
                         Instant now) {
     holds_routed_ |= batch.is_routed;
-    if (purpose <= Purpose::holder) busy_.note(batch.topic, batch.header.body_size, now);
+    if (purpose <= Purpose::holder) {
+        busy_.note(batch.topic, batch.header.body_size, now);
+        unacked_.try_emplace(stream_of(batch.header), batch.header.seq);
+    }
     using enum DirectLetters::Way;
     const auto way = waiting_.contains(host) ? not_yet : way_to(host, now);
     if (way == direct) return push(batch, host, purpose, now);
@@ -101,6 +106,43 @@ void RouteCarrier::send_letter(const RouteLetter& letter, const crypto::NodeId* 
         options.recipients = {host, 1};
     }
     letters_.push("", encode_route_letter(letter), kRouteLetterLifetimeMs, options, 0, now);
+}
+
+bool RouteCarrier::is_stalled(const crypto::NodeId& host, Instant now) const {
+    const DirectLink* const link = links_.find(host);
+    return link != nullptr && link->is_stalled(now);
+}
+
+// A link that is merely full is no reason: the copies would take the room of the originals.
+std::optional<std::uint64_t> RouteCarrier::copy_unacked(const StreamKey& key, std::uint64_t first,
+                                                        Instant now) {
+    const Stream* const stream = parts_.streams.find(key);
+    if (stream == nullptr) return std::nullopt;
+    const auto is_unacked = [&](const auto& slot) {
+        const StoredBatch& batch = parts_.store.at(slot.second);
+        return batch.is_routed && !batch.is_passed_on();
+    };
+    auto slot = std::find_if(stream->slots.lower_bound(first), stream->slots.end(), is_unacked);
+    if (slot == stream->slots.end()) return std::nullopt;
+    first = slot->first;
+    const auto route = table_.routes().find(key);
+    if (route == table_.routes().end()) return first;
+    const auto members = table_.members_of(key, route->second);
+    const auto stalls = [&](const crypto::NodeId& host) { return is_stalled(host, now); };
+    if (!std::ranges::all_of(members, stalls, &RouteTable::Host::id)) return first;
+    std::size_t tries = kSpareTriesMax;
+    for (const crypto::NodeId& host : table_.holders_for(key.publisher)) {
+        if (std::ranges::count(members, host, &RouteTable::Host::id) > 0) continue;
+        if (tries-- == 0) break;
+        if (is_shunned(host, now) || stalls(host) || !reaches(host, now)) continue;
+        const std::set<crypto::Uid> sent = under_way(host);
+        for (; slot != stream->slots.end(); ++slot)
+            if (StoredBatch& batch = parts_.store.at(slot->second);
+                is_unacked(*slot) && !sent.contains(batch.uid))
+                send(batch, host, Purpose::spare, now);
+        break;
+    }
+    return first;
 }
 
 // What a stop would leave on too few hosts, by the host that is to get it.
@@ -284,12 +326,18 @@ void RouteCarrier::handle_timeout(Instant now) {
         if (StoredBatch* const batch = parts_.store.find(uid))
             fall_back(*batch, Purpose::reader, now);
     if (!waiting_.empty()) send_waiting(now);
+    if (now >= unacked_look_at_) {
+        unacked_look_at_ = now + kUnackedPause;
+        for (const auto& [key, first] : std::exchange(unacked_, {}))
+            if (const auto left = copy_unacked(key, first, now)) unacked_[key] = *left;
+    }
     look_at_ = now + DirectLetters::kRoomPause;
     if (!table_.old_hosts().empty() && std::exchange(holds_routed_, false)) flood_all(now);
 }
 
 std::optional<Instant> RouteCarrier::next_deadline() const {
-    return waiting_.empty() ? std::nullopt : std::optional(look_at_);
+    const auto dial = waiting_.empty() ? std::nullopt : std::optional(look_at_);
+    return !unacked_.empty() && links_.is_sending() ? earliest(unacked_look_at_, dial) : dial;
 }
 
 }  // namespace hearsay::gossip

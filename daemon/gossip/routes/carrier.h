@@ -10,6 +10,9 @@ namespace hearsay::gossip {
 // link, or it breaks, the batch is put on the flood, and so is all that lives when a host of an
 // older release appears.
 //
+// A copy counts once it is acknowledged. While the links to all members of a route stall, another
+// host gets what none of them has acknowledged. Readers find it there if the publisher crashes.
+//
 // A batch waits for the links to its members as the flood waits for neighbours, but not for one
 // that has stalled, is a configured leaf or is too slow. What then finds no room on a link is left
 // out, and that host asks for it. Short batches of quiet topics pass a full queue.
@@ -19,6 +22,7 @@ public:
     static constexpr Duration kDialPatience = std::chrono::milliseconds(200);
     // During the hand-over at a stop, when no flood takes a batch that finds no link.
     static constexpr Duration kLastDialPatience = std::chrono::seconds(1);
+    static constexpr Duration kUnackedPause = std::chrono::milliseconds(20);  // between two looks
     static constexpr std::size_t kWaitingMax = 16'384;  // batches, for the dial of one host
     // A publisher waits once a link has one window queued, and at least this.
     static constexpr std::size_t kBacklogMin = std::size_t{64} << 10;
@@ -39,7 +43,7 @@ public:
         reader,   // it has just been published
         holder,   // likewise
         fetched,  // the host has asked for it
-        spare,    // this host stops. It is not worth a flood
+        spare,    // this host stops, or the members stall. It is not worth a flood
     };
 
     RouteCarrier(Core& core, MessageParts parts, Intake& intake, DirectLinks& links,
@@ -108,6 +112,10 @@ private:
         return letters_.way_to(host, has_handed_over_ ? kLastDialPatience : kDialPatience, now);
     }
     std::map<crypto::NodeId, std::vector<Spare>> spares(Instant now) const;
+    bool is_stalled(const crypto::NodeId& host, Instant now) const;
+    // Returns the lowest number from that one on that no host has acknowledged.
+    std::optional<std::uint64_t> copy_unacked(const StreamKey& key, std::uint64_t first,
+                                              Instant now);
     bool push(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose, Instant now);
     bool is_waited_for(const crypto::NodeId& host, const Member& member, Instant now) const;
     void fall_back(StoredBatch& batch, Purpose purpose, Instant now);
@@ -128,6 +136,8 @@ private:
     const RouteTable& table_;
     std::map<crypto::NodeId, std::vector<Waiting>> waiting_;
     Instant look_at_{};
+    std::map<StreamKey, std::uint64_t> unacked_;  // of own routes: no lower number is
+    Instant unacked_look_at_{};
     std::map<crypto::NodeId, Member> members_;
     BusyTopics busy_;
     std::map<crypto::NodeId, Instant> shunned_;  // until when

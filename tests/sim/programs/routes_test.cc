@@ -413,5 +413,33 @@ TEST_CASE("a host whose clock is wrong stops no route, and holds no copy",
           }) == 100);
 }
 
+TEST_CASE("what no reader has acknowledged outlasts a crash of its publisher",
+          "[sim][programs][routes]") {
+    const std::size_t readers = GENERATE(1U, 2U);
+    const Duration lifetime = GENERATE(60s, 600s);
+    CAPTURE(readers, lifetime / 1s);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    const ReaderHistory& reader = add_reader(hosts, 1, "orders");
+    if (readers == 2) add_reader(hosts, 2, "orders");
+    network.run_for(1s);
+    const auto publish = [&](int count) {
+        for (int i = 0; i < count; ++i) {
+            hosts.publish({0, "orders", lifetime});
+            network.run_for(50ms);
+        }
+    };
+    publish(20);
+    for (const auto& [host, when] : hosts.history().messages.back().delivered)
+        if (host != 0) network.fabric().set_group(host, 1);
+    publish(16);
+    network.kill(0);
+    network.heal();
+    network.run_for(30s);
+    CHECK(hosts.history().messages.back().is_routed);
+    CHECK(reader.seen.size() == 36);
+    CHECK(reader.gaps.empty());
+}
+
 }  // namespace
 }  // namespace hearsay::sim
