@@ -58,6 +58,15 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
     const Mark previous =
         own != marks_.end() && own->second.back().seq < place.seq ? own->second.back() : Mark{};
     const bool is_set_back = place.created_ms < previous.created_ms;
+    // So is what stands before a batch that it follows.
+    std::uint64_t earlier_to = previous.number;
+    for (const Followed& one : place.follows) {
+        const auto marks = marks_.find({key.publisher, one.epoch});
+        if (marks == marks_.end()) continue;
+        const auto later = std::ranges::upper_bound(marks->second, one.seq, {}, &Mark::seq);
+        if (later != marks->second.begin())
+            earlier_to = std::max(earlier_to, std::prev(later)->number);
+    }
     std::uint64_t first = UINT64_MAX;
     for (auto other = marks_.lower_bound({key.publisher, 0});
          other != marks_.end() && other->first.publisher == key.publisher; ++other) {
@@ -65,7 +74,7 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
             const BatchPlace marked{.seq = mark.seq, .created_ms = mark.created_ms};
             const Placed one{key.epoch, &place};
             const Placed two{other->first.epoch, &marked};
-            return mark.number < previous.number || (is_set_back && says_it_follows(one, two)) ||
+            return mark.number < earlier_to || (is_set_back && says_it_follows(one, two)) ||
                    !is_signed_before(one, two);
         };
         const std::vector<Mark>& marks = other->second;

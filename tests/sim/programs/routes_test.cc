@@ -441,5 +441,29 @@ TEST_CASE("what no reader has acknowledged outlasts a crash of its publisher",
     CHECK(reader.gaps.empty());
 }
 
+TEST_CASE("a new route is in order after its publisher's clock was set back",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    add_reader(hosts, 1, "orders");
+    network.run_for(1s);
+    // Each takes another route, and the third names only the second.
+    hosts.publish({0, "orders", 600s});
+    network.run_for(12s);
+    hosts.publish({0, "orders", 60s});
+    network.run_for(1s);
+    network.set_clock_offset(0, -20'000);
+    hosts.publish({0, "orders", 600s, 1, 1});
+    network.run_for(2s);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, 1, {"orders"}, true, 60s})
+            .reader();
+    network.run_for(2s);
+    CHECK(reader.receipts.size() == 3);
+    CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
+    CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
+}
+
 }  // namespace
 }  // namespace hearsay::sim
