@@ -63,9 +63,10 @@ std::uint64_t PublisherOrder::spared_to(const StreamKey& key) const {
 
 // Whether this host has not been waiting for that batch. Nobody waits for a route that is not read
 // here, however young its spare copies are. What is owed is waited for as in the flood, however
-// old.
+// old. A publisher is spared none of its own: after a crash they come back like its flooded ones.
 bool PublisherOrder::was_spared(const StreamKey& key, const Place& place) const {
     if (wire::route_of(key.epoch) == 0) return place.seq <= spared_to(key);
+    if (key.publisher == core_.self_id) return false;
     const Progress::Entry* const progress = streams_.progress().find(key);
     return paused_.contains(key.publisher) || late_.is_overtaken(key, place) ||
            (place.is_history && (progress == nullptr || !progress->is_owed(place.seq)));

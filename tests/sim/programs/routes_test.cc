@@ -465,5 +465,43 @@ TEST_CASE("a new route is in order after its publisher's clock was set back",
     CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
 }
 
+// Its power fails, and it starts before its network.
+void boot_offline(Network& network, std::size_t host) {
+    network.kill(host, Stop::power_cut);
+    network.fabric().set_group(host, 1);
+    network.run_for(1s);
+    network.restart(host);
+}
+
+void plug_in(Network& network, std::size_t host) {
+    network.heal();
+    network.connect(host, network.node(6).at);
+    network.run_for(15s);
+}
+
+TEST_CASE("a crashed publisher gets its routed and flooded messages back in their order",
+          "[sim][programs][routes]") {
+    Options options = with_routes();
+    options.config.flood.routed = {"routed"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    for (const char* const topic : {"flooded", "routed", "flooded"}) {
+        hosts.publish({0, topic, 600s});
+        network.run_for(1s);
+    }
+    REQUIRE(hosts.history().messages[1].is_routed);
+    boot_offline(network, 0);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, 0, {"*ed"}, true, 60s})
+            .reader();
+    network.run_for(1s);
+    hosts.publish({0, "flooded", 600s});
+    network.run_for(1s);
+    plug_in(network, 0);
+    REQUIRE(reader.seen.size() == 4);
+    CHECK(reader.seen.at(0).place < reader.seen.at(1).place);
+    CHECK(reader.seen.at(1).place < reader.seen.at(2).place);
+}
+
 }  // namespace
 }  // namespace hearsay::sim
