@@ -59,14 +59,13 @@ class ResumedPlace {
 public:
     ResumedPlace(const NamedReader::Saved& saved, Now now) : began_(saved.began), now_(now) {
         for (const auto& [name, stream] : saved.streams)
-            if (!stream.finished.all().empty())
-                finished_to_[name] = stream.finished.all().back().last;
+            if (!stream.finished.all().empty()) last_finished_[name] = stream.finished.all().back();
     }
 
     bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
-        const auto finished = finished_to_.find({message.publisher, message.epoch});
-        if (wire::route_of(message.epoch) != 0 && finished != finished_to_.end() &&
-            message.seq > finished->second)
+        const auto finished = last_finished_.find({message.publisher, message.epoch});
+        if (wire::route_of(message.epoch) != 0 && finished != last_finished_.end() &&
+            message.seq > finished->second.last)
             return true;
         const Instant created = message.created > now_.wall
                                     ? Instant::max()
@@ -74,17 +73,27 @@ public:
         return message.created >= began_ && topics.match(message.topic, created);
     }
 
-    // After a crash only the reader's own record says what it has had.
+    // After a crash only the reader's own record says what it has had. Numbers do not compare
+    // across routes, but what expires over a longest lifetime after this message was made is later.
     bool has_finished_later(const gossip::Delivery& message) const {
         if (!message.may_repeat || message.kept_number != 0) return false;
-        const auto finished = finished_to_.find({message.publisher, message.epoch});
-        return finished != finished_to_.end() && finished->second > message.seq;
+        for (auto each = last_finished_.lower_bound({message.publisher, 0});
+             each != last_finished_.end() && each->first.publisher == message.publisher; ++each) {
+            const std::uint64_t epoch = each->first.epoch;
+            const bool is_across_routes = wire::run_of(epoch) == wire::run_of(message.epoch) &&
+                                          wire::route_of(epoch) != wire::route_of(message.epoch);
+            if (epoch == message.epoch && each->second.last > message.seq) return true;
+            if (is_across_routes &&
+                each->second.ends_ms > message.created.ms + wire::kLifetimeMsMax)
+                return true;
+        }
+        return false;
     }
 
 private:
     WallTime began_;
     Now now_;
-    std::map<NamedReader::StreamName, std::uint64_t> finished_to_;
+    std::map<NamedReader::StreamName, NumberRanges::Range> last_finished_;
 };
 
 std::optional<ApiError> Follower::begin(const FollowOptions& options) {

@@ -503,5 +503,29 @@ TEST_CASE("a crashed publisher gets its routed and flooded messages back in thei
     CHECK(reader.seen.at(1).place < reader.seen.at(2).place);
 }
 
+// A name that began without a network is dated by the clock, so it gets older messages here.
+TEST_CASE("after a crash, a message behind a later one of another route is flagged",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 1h});
+    network.run_for(10s);
+    const std::size_t host = host_without(hosts, 0);
+    boot_offline(network, host);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}, true})
+            .reader();
+    network.run_for(1s);
+    plug_in(network, host);
+    hosts.publish({0, "orders", 1h});
+    network.run_for(5s);
+    REQUIRE(reader.receipts.size() == 1);
+    network.set_clock_offset(host, 100'000);
+    boot_offline(network, host);
+    plug_in(network, host);
+    REQUIRE(reader.receipts.size() == 2);
+    CHECK(reader.receipts.back().is_out_of_order);
+}
+
 }  // namespace
 }  // namespace hearsay::sim
