@@ -321,6 +321,15 @@ hearsay_queue_options worker_options(const SubscribeOptions& options) {
             config::is_forever(wait) ? HEARSAY_FOREVER : lease_argument("--cut-off-wait", wait)};
 }
 
+// A worker whose host cannot tell yet whether the queue exists has no connection. It must not end
+// with success if its time runs out like that, as the name may be mistyped.
+void await_queue(Client& client, const SubscribeOptions& options) {
+    const auto end = end_of_timeout(options);
+    if (end && client.fd() < 0 && client.get()->await_joined(end) != HEARSAY_OK)
+        throw Stop{kExitRefused, "the queue " + printable(*options.queue) +
+                                     " was not found within " + printable(options.timeout)};
+}
+
 void add_group_options(CLI::App& verb, SubscribeOptions& options) {
     const auto add_kind = [&](const char* name, auto& value, const char* help) {
         return verb.add_option(name, value, help)
@@ -418,6 +427,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
             else
                 client.subscribe(topics, how);
         });
+        if (chosen.queue) await_queue(visit.client(), chosen);
         if (const std::string text = platform::uncovered_text(visit.client()); !text.empty())
             std::fprintf(stderr, "hearsay: %s\n", text.c_str());
         listen(visit, chosen, globals);

@@ -108,6 +108,15 @@ class Exec(Commands, JobsCase, HandlersCase):
             self.assertEqual(result.returncode, code, words)
             self.assertIn(text, result.stderr)
 
+    def test_a_queue_that_is_not_found_in_time_is_an_error(self):
+        host, other = self.queue_network("a", "b")
+        other.stop()
+        self.restart(host)  # it waits for the other, and so cannot tell
+        for more in ((), ("--exec", "true")):
+            result = host.command("subscribe", "--queue", "wrok", "--timeout", "300ms", *more)
+            self.assertEqual(result.returncode, 1, result)
+            self.assertIn('did you mean "work"', result.stderr)
+
 
 class Handlers(Commands, JobsCase, HandlersCase):
     call_timeout = 1

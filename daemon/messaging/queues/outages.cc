@@ -82,6 +82,15 @@ std::optional<std::uint64_t> Outages::last_batch_before(const api::QueueRecord& 
         else if (rosters.member(told.host)->age < kNoticedWithin)
             last = std::min(last, std::max(for_newcomers, queue.last_batch_at(told.host)));
     }
+    // Another holder of the old queue has what was stored in contact with it, and may have seen
+    // that deleted. If it holds the new one, it decides on those jobs. Only holders that are listed
+    // before this host count, so no two rely on each other.
+    for (const std::string& name : successor.holders) {
+        if (name == holder_name(rosters.snapshot.self)) break;
+        const auto found = last_batches_.find(last_batches_.contains(name) ? name : std::string());
+        if (found != last_batches_.end() && std::ranges::count(queue.record().holders, name) > 0)
+            last = std::max(last, found->second);
+    }
     return last == kNever ? std::nullopt : std::optional(last);
 }
 

@@ -25,8 +25,8 @@ public:
     bool follow(const LocalQueue& queue, const Rosters& rosters, gossip::SyncStage values,
                 Instant now);
 
-    // The last batch that was stored in contact with all hosts that show `successor`. nullopt: all
-    // were.
+    // The last batch that was stored in contact with all hosts that show `successor`, or with a
+    // holder of both queues. nullopt: all were.
     std::optional<std::uint64_t> last_batch_before(const api::QueueRecord& successor,
                                                    const LocalQueue& queue,
                                                    const Rosters& rosters) const;

@@ -232,6 +232,30 @@ TEST_CASE("a queue that is made again keeps no job from before an outage", "[sim
         CHECK(queue.hosts.stored(host).jobs() == 0);
 }
 
+TEST_CASE("the holder that returns last brings back no job of a deleted queue", "[sim][holders]") {
+    HeldQueue queue(3);
+    const std::size_t turn = GENERATE(0U, 1U, 2U);
+    const std::size_t step = GENERATE(1U, 2U);
+    CAPTURE(turn, step);
+    const std::size_t first = queue.holders[turn];
+    const std::size_t last = queue.holders[(turn + step) % 3];
+    const std::size_t creator = queue.holders[(turn + 2 * step) % 3];
+    queue.network.run_for(10s);
+    queue.network.kill(first);
+    queue.network.run_for(10s);
+    queue.publish(last, 3);
+    queue.network.run_for(10s);
+    queue.network.kill(last);
+    queue.network.run_for(10s);
+    REQUIRE(!queue.hosts.queues(creator).remove(QueueHosts::kQueue));
+    queue.hosts.create(creator);
+    for (const std::size_t host : {first, last}) {
+        queue.network.restart(host);
+        queue.network.run_for(15s);
+    }
+    for (const std::size_t host : queue.holders) CHECK(queue.hosts.stored(host).jobs() == 0);
+}
+
 TEST_CASE("holders that an ACL bars together hand their jobs over", "[sim][holders]") {
     const std::size_t allowed = GENERATE(1U, 3U);
     const bool is_named = GENERATE(false, true);
