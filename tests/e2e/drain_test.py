@@ -5,6 +5,7 @@ import threading
 from support import machine
 from support.api import Refused
 from support.background import Background
+from support.handlers import Handlers
 from support.jobs import JobsCase, publish, queue_on
 from support.waiting import PATIENCE, eventually
 
@@ -179,6 +180,29 @@ class Drain(JobsCase):
             self.assertEqual(host.command("once", f"only-{host.name}", "--", "echo", "ran").stdout, "ran\n")
             self.drain(host, "--undo")
             await_known(host, hosts, False)
+
+    def test_a_handler_for_one_host_runs_elsewhere_if_it_can(self):
+        hosts = self.network_of("a", "b")
+        services = [Handlers(host) for host in hosts]
+        for service in services:
+            self.addCleanup(service.stop)
+            service.write("note", "cat >>$OUT", "once = true")
+            service.start()
+
+        def who_runs(word):
+            hosts[0].call("publish", f"{word}\n".encode(), topic="t")
+            eventually(lambda: any(word in one.lines() for one in services), "it to run", 30)
+            return [one.daemon for one in services if word in one.lines()]
+
+        who_runs("first")
+        # The same host always wins the lot, so each is drained in turn.
+        for host, other in (hosts, hosts[::-1]):
+            self.drain(host)
+            self.assertEqual(who_runs(host.name), [other])
+            self.drain(host, "--undo")
+        for host in hosts:
+            self.drain(host)
+        self.assertEqual(len(who_runs("last")), 1)
 
     def test_a_host_without_room_for_the_tag_says_so(self):
         a = self.daemon("a").start()

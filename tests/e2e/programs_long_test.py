@@ -1,10 +1,14 @@
-"""`hearsay clients` among 100 hosts, of which one has 1,000 programs. It prints how long each list takes."""
+"""`hearsay clients` among 100 hosts, of which one has 1,000 programs, and a subscriber that is a minute behind.
+
+It prints how long each list takes.
+"""
 import json
 import resource
 import time
 
 from support import machine
 from support.harness import Case
+from support.jobs import publish
 from support.waiting import SLACK, eventually
 
 HOSTS, PROGRAMS = 100, 1000
@@ -36,6 +40,26 @@ class ManyPrograms(Case):
             listed = json.loads(done.stdout)["hosts"]
             self.assertEqual({host["label"]: (host["status"], len(host["clients"])) for host in listed},
                              {host.name: ("ok", PROGRAMS if host is busy else 1) for host in hosts})
+
+
+class Behind(Case):
+    def test_a_subscriber_is_named_after_a_minute_and_until_it_has_read(self):
+        a, _ = self.network_of("a", "b")
+        (stopped := self.enterContext(a.api())).call("subscribe", topics=["news"])
+        began = time.monotonic()
+        publish(a, range(500), size=2000, topic="news")
+
+        def codes():
+            return [each["code"] for each in a.call("status")["findings"]]
+
+        eventually(lambda: time.sleep(1) or "program_behind" in codes(), "the finding", 90)
+        self.assertGreater(time.monotonic() - began, 60)
+        checks = [a.command("check", *words) for words in ([], ["--programs"])]
+        self.assertEqual([one.returncode for one in checks], [0, 1], checks)
+        self.assertRegex(a.command("clients", "--problems").stdout, r"subscriber +news +500 +0 +0 .*behind, .* unread")
+        for _ in range(500):
+            stopped.next_event("message")
+        self.assertNotIn("program_behind", codes())
 
 
 if __name__ == "__main__":
