@@ -1,6 +1,7 @@
 """`hearsay drain`: a host leaves its work to others, and says when it may be switched off."""
 import json
 import threading
+import time
 
 from support import machine
 from support.api import Refused
@@ -145,6 +146,59 @@ class Drain(JobsCase):
         a.kill()
         self.assert_done([self.worker(b)], range(3))
         self.assertEqual(b.call("kept")["count"], 1)
+
+    def test_a_host_that_has_just_died_is_no_successor(self):
+        a, b = self.network_of("a", "b")
+        self.responder(a, b)
+        self.responder(b, a)
+        self.drain(a)
+        a.call("publish", b"", topic="note", lifetime=86400)
+        b.kill()
+        time.sleep(0.1)  # for its last packet
+        self.drain(a, "--timeout", "2s", code=1)
+        eventually(lambda: waits(a) == ["successor", "only_here"], "the loss to be noticed")
+
+    def test_it_waits_while_only_it_knows_that_jobs_are_done(self):
+        a, b = self.queue_network("a", "b")
+        publish(a, range(3))
+        self.await_count([b], waiting=3)
+        b.stop()
+        self.assert_done([here := self.worker(a)], range(3))
+        self.stop_when_confirmed(here)
+        self.assertIn("another host that can hold the queue work", self.drain(a, "--timeout", "2s", code=1))
+        b.start()
+        self.drain(a)
+        a.stop()
+        self.await_count([b], waiting=0, done=3)
+
+    def test_two_draining_holders_do_not_rely_on_each_other(self):
+        a, b = self.queue_network("a", "b")
+        self.drain(a)
+        self.assertIn("another host that can hold the queue work", self.drain(b, "--timeout", "2s", code=1))
+        self.drain(b, "--force")
+
+    def test_it_does_the_jobs_of_a_group_that_no_other_worker_takes(self):
+        a, b = self.network_of("a", "b")
+        here = self.worker(a, group="mail")
+        self.worker(b, group="mail", topics=["other/*"])
+        self.assertIn("another host that can work in the group mail", self.drain(a, "--timeout", "2s", code=1))
+        publish(b, [0])
+        self.assert_done([here], [0])
+        self.worker(b, group="mail")
+        self.drain(a)
+        publish(b, [1], to=["a"])
+        self.assert_done([here], [0, 1])
+
+    def test_force_waits_for_the_running_job_of_the_only_worker(self):
+        a, b = self.network_of("a", "b")
+        may_end = threading.Event()
+        self.addCleanup(may_end.set)
+        here = self.worker(a, lambda _: may_end.wait(10 * PATIENCE), group="mail", timeout=600)
+        publish(b, [0])
+        eventually(lambda: here.starts, "the job to start")
+        self.assertIn("1 running job of the group mail", self.drain(a, "--force", "--timeout", "2s", code=1))
+        may_end.set()
+        self.drain(a, "--force")
 
     def test_a_duty_is_handed_over_and_comes_back_to_its_preferred_host(self):
         a, b = self.network_of("a", "b")

@@ -25,6 +25,7 @@ std::optional<ApiError> HostDrain::set(bool is_on) {
     Tags persistent = node_.persistent_tags();
     const Tags& configured = node_.config().node.tags;
     if (is_on) {
+        asked_at_ = now_().monotonic;
         const api::Texts tag{std::string(api::kDrainingTag) + "=true"};
         auto error = set_tags(tags, tag);
         if (!error) error = persist_tags(persistent, configured, tag);
@@ -55,15 +56,27 @@ std::optional<api::Drain> HostDrain::describe(const Caller& caller) {
     if (!has_draining_tag(node_.tags())) return std::nullopt;
     const gossip::Snapshot snapshot = node_.snapshot();
     Waits waits;
-    if (!since_ || now_().monotonic < *since_ + kQuietFor || is_catching_up(node_.sync().overall()))
+    if (!since_ || now_().monotonic < *since_ + kQuietFor ||
+        is_catching_up(node_.sync().overall()) || !has_heard_from_others(snapshot))
         waits.push_back({"sync", "the other hosts to learn that this one is draining"});
     add_requests(waits);
     add_jobs(waits);
+    add_queues(snapshot, waits);
     add_duties(snapshot, waits);
     add_messages(snapshot, waits);
     if (caller.is_restricted())
         for (api::DrainWait& wait : waits) wait.text.clear();
     return api::Drain{std::move(waits)};
+}
+
+// A host that has just died or been cut off is still listed as alive, and would pass for a
+// successor. Within seconds a silent link is dropped, and a suspicion is settled.
+bool HostDrain::has_heard_from_others(const gossip::Snapshot& snapshot) const {
+    const Duration asked_ago = now_().monotonic - std::max(asked_at_, since_.value_or(asked_at_));
+    const auto is_heard = [&](const gossip::LinkSnapshot& link) { return link.idle <= asked_ago; };
+    return std::ranges::all_of(snapshot.links, is_heard) &&
+           std::ranges::count(snapshot.members, gossip::MemberState::suspect,
+                              &gossip::MemberSnapshot::state) == 0;
 }
 
 // Requests for all hosts keep coming, so only those from before the drain count. Those of runs do
@@ -88,22 +101,41 @@ void HostDrain::add_requests(Waits& waits) const {
         waits.push_back(successor_wait("take the requests that still come here"));
 }
 
+// Workers without a successor keep getting jobs, so only those from before the drain count.
 void HostDrain::add_jobs(Waits& waits) {
+    const Instant began = since_.value_or(now_().monotonic);
     QueueGroups& groups = messaging_.groups();
-    for (const auto& [group, count] : messaging_.workers().count_by_group()) {
-        if (!group.is_queue && !groups.has_successor(group.name))
-            waits.push_back(successor_wait("work in the " + group.text()));
-        else if (count > 0)
-            waits.push_back({"jobs", counted(count, "running job") + " of the " + group.text()});
+    for (const auto& [group, open] : messaging_.workers().jobs_by_group()) {
+        const bool goes_on = !group.is_queue && !groups.has_successor(group.name);
+        if (open.count > 0 && (!goes_on || open.since.value_or(began) <= began))
+            waits.push_back(
+                {"jobs", counted(open.count, "running job") + " of the " + group.text()});
+        if (goes_on) waits.push_back(successor_wait("work in the " + group.text()));
     }
     // They live in memory for a limited time, so this ends by itself.
     if (const std::string lone = groups.warn_of_leaving(); !lone.empty())
         waits.push_back({"successor", "the jobs of " + lone, true});
-    for (const api::Queue& queue : messaging_.queues().list().queues)
+}
+
+// Without another holder the backlog is out of reach. And only this one knows which jobs were done
+// while the others were away, so those would run again.
+void HostDrain::add_queues(const gossip::Snapshot& snapshot, Waits& waits) {
+    const auto is_successor = [&](const api::QueueHolder& holder) {
+        return holder.state == "ok" &&
+               std::ranges::any_of(snapshot.members, [&](const gossip::MemberSnapshot& host) {
+                   return can_take_over(host) && crypto::to_text(host.id) == holder.id;
+               });
+    };
+    const std::string self = crypto::to_text(snapshot.self);
+    for (const api::Queue& queue : messaging_.queues().list().queues) {
         if (queue.only_here > 0)
             waits.push_back({"only_here", "another host to store " +
                                               counted(queue.only_here, "job") + " of the queue " +
                                               queue.name});
+        else if (std::ranges::count(queue.holders, self, &api::QueueHolder::id) > 0 &&
+                 std::ranges::none_of(queue.holders, is_successor))
+            waits.push_back(successor_wait("hold the queue " + queue.name));
+    }
 }
 
 // docs/API.md, "Services and duties", has these values. `hold` gives way by itself.

@@ -28,8 +28,10 @@ public:
 private:
     using Waits = std::vector<api::DrainWait>;
 
+    bool has_heard_from_others(const gossip::Snapshot& snapshot) const;
     void add_requests(Waits& waits) const;
     void add_jobs(Waits& waits);
+    void add_queues(const gossip::Snapshot& snapshot, Waits& waits);
     void add_duties(const gossip::Snapshot& snapshot, Waits& waits) const;
     void add_messages(const gossip::Snapshot& snapshot, Waits& waits) const;
 
@@ -37,6 +39,7 @@ private:
     Messaging& messaging_;
     const ApiClock& now_;
     std::optional<Instant> since_;
+    Instant asked_at_{};  // when an operator has last asked for the drain
 };
 
 }  // namespace hearsay::host

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "config/text/glob.h"
 #include "daemon/messaging/hosts/draining.h"
 
 namespace hearsay::host {
@@ -233,11 +234,25 @@ void QueueGroups::follow_rosters() {
     with_successor_.clear();
     for (auto& [name, group] : groups_) {
         group.follow(rosters, others, now());
-        for (const GroupMember& member : rosters.of({name}).members)
-            if (member.is_alive && member.workers > 0 &&
-                can_take_over(*rosters.member(member.host)))
-                with_successor_.insert(name);
+        const Roster& roster = rosters.of(group.member().name());
+        const auto is_done_elsewhere = [&](const std::string& own) {
+            const auto covers = [&](const std::string& other) {
+                return config::glob_covers(other, own);
+            };
+            return std::ranges::any_of(roster.members, [&](const GroupMember& member) {
+                return member.is_alive && member.workers > 0 &&
+                       can_take_over(*rosters.member(member.host)) &&
+                       std::ranges::any_of(roster.topics_by_host.at(member.host), covers);
+            });
+        };
+        if (std::ranges::all_of(group.patterns(), is_done_elsewhere)) with_successor_.insert(name);
     }
+}
+
+bool QueueGroups::has_successor(const std::string& name) const {
+    const auto group = groups_.find(name);
+    return group != groups_.end() && with_successor_.contains(name) &&
+           group->second.count_jobs_of_its_own() == 0;
 }
 
 void QueueGroups::serve() {

@@ -58,8 +58,9 @@ public:
     std::optional<ApiError> leave_group(const std::string& name, std::string& warning);
     // Which jobs may never be done without this host, of one group or all; empty: none.
     std::string warn_of_leaving(const std::optional<std::string>& only = std::nullopt) const;
-    // Whether a host that is not draining has workers in this group, so that those here can rest.
-    bool has_successor(const std::string& name) const { return with_successor_.contains(name); }
+    // Whether hosts that are not draining can do all jobs of this group, so that the workers here
+    // can rest.
+    bool has_successor(const std::string& name) const;
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 

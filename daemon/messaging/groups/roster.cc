@@ -62,6 +62,7 @@ void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& val
         for (const auto& [pattern, except] : record.except) hidden.add(pattern, except);
         for (const std::string& pattern : record.topics)
             roster.hidden.add(pattern, hidden.of(pattern));
+        roster.topics_by_host[value.host] = std::move(record.topics);
     }
     if (api::QueueValue says; name.is_queue && api::read_fields(value.text, says).empty()) {
         Roster& roster = rosters.by_queue[name.name];

@@ -22,6 +22,7 @@ struct Roster {
     // Of a group.
     WallTime began{UINT64_MAX};  // the earliest that any of them names
     std::set<std::string> topics;
+    std::map<crypto::NodeId, std::vector<std::string>> topics_by_host;
     HiddenTopics hidden;
     // Of a queue.
     std::vector<Record> records;

@@ -137,10 +137,15 @@ OpenWork WorkerConnections::jobs_of(const Program& client) const {
     return worker->member->group().workers().jobs_of(*worker);
 }
 
-std::map<GroupName, std::uint64_t> WorkerConnections::count_by_group() const {
-    std::map<GroupName, std::uint64_t> counts;
-    for (const auto& [client, worker] : workers_) counts[worker.group()] += jobs_of(*client).count;
-    return counts;
+std::map<GroupName, OpenWork> WorkerConnections::jobs_by_group() const {
+    std::map<GroupName, OpenWork> sums;
+    for (const auto& [client, worker] : workers_) {
+        const OpenWork open = jobs_of(*client);
+        OpenWork& sum = sums[worker.group()];
+        sum.count += open.count;
+        if (open.since) sum.since = std::min(*open.since, sum.since.value_or(*open.since));
+    }
+    return sums;
 }
 
 bool WorkerConnections::is_barred(const Program& client) const {

@@ -69,8 +69,8 @@ public:
     const WorkerConnection* worker_of(const Program& client) const;
     std::vector<const WorkerConnection*> in(const LocalMember& member) const;
     OpenWork jobs_of(const Program& client) const;
-    // How many jobs the workers of each group and queue have.
-    std::map<GroupName, std::uint64_t> count_by_group() const;
+    // The jobs that the workers of each group and queue have.
+    std::map<GroupName, OpenWork> jobs_by_group() const;
     // Whether it takes jobs although its queue is gone, or the ACLs no longer let this host.
     bool is_barred(const Program& client) const;
     // It gets no more jobs. Its requests that are still unread can confirm those that it has.
