@@ -17,6 +17,7 @@ MEASURED = re.compile(r"\b(clock_offset|clock\.offset|links\[\]\.rtt)$")
 # for 1.5 seconds, and the counts of a group on a host that no member has told yet.
 PASSING = {"json[].lifetime": "number", **{f"groups[].{count}": "null" for count in (
     "waiting", "held", "oldest_age", "confirmed", "repeats", "failed", "expired")}}
+PASSING["notes[]"] = "object"  # doctor's advice, of which older recordings had none
 
 
 def kind_of(value, name=""):
@@ -78,6 +79,7 @@ def broken(table, value):
         if path.endswith("findings[].code"):  # every release finds the silent seed of steps.py, given the time
             promised.add("=seed_silent")
             promised.add("=group_lost_jobs")  # a corrected result: 0.3.0 kept silent about the job that expires
+            promised.add("=program_dropping")  # advice on the reader of steps.py that does not read
         if path and "object" in seen.get(parent_of(path), ()) and path not in seen:
             if "missing" not in promised:
                 yield f"the field {path} ({text}) is gone"

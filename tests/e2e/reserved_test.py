@@ -60,11 +60,11 @@ class FromAnotherMember(RunCase):
             self.liar.call("set", key=key, value=claim)
         eventually(lambda: len(self.a.call("get")["values"]) == 4, "the values")
         self.assertEqual({value["host"] for value in self.a.call("get")["values"]}, {key_of(self.liar)})
-        for topic in ("hearsay/run", "hearsay/files", "hearsay/links"):
+        for topic in ("hearsay/run", "hearsay/files", "hearsay/links", "hearsay/clients"):
             with self.a.api() as api, self.liar.api() as liar:
                 liar.call("answer", topics=[topic])
                 api.call("ask", b"", topic=topic, to=["liar"])
-                if topic != "hearsay/links":  # which its daemon answers
+                if topic in ("hearsay/run", "hearsay/files"):  # its daemon answers the others
                     liar.call("reply", claim.encode(), question=liar.next_event("question")[0]["question"])
                 self.assertEqual(api.next_event("answer")[0]["host"], key_of(self.liar))
 

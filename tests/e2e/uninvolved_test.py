@@ -26,7 +26,8 @@ GUARDS = {
     ("e2e/reserved_test.py", "test_an_order"): "kRunTopic",
     ("e2e/reserved_test.py", "test_a_report_and_a_cancellation"): "kCancelSuffix",
     ("e2e/reserved_test.py", "test_an_offer_and_the_notice_of_a_file"): "kOffersTopic kWholeFileTopic",
-    ("e2e/reserved_test.py", "test_values_and_answers"): "kLinksTopic kCheckerKey kServicePrefix kDutyPrefix",
+    ("e2e/reserved_test.py", "test_values_and_answers"):
+        "kLinksTopic kClientsTopic kCheckerKey kServicePrefix kDutyPrefix",
     ("e2e/uninvolved_test.py", "test_only_hosts_that_the_run_selects_are_in_its_results"): "kReportPrefix",
     ("e2e/uninvolved_test.py", "test_a_sealed_share_arrives_although_others_announce"): "kFilesKey",
     ("e2e/uninvolved_test.py", "test_an_update_counts_only_once_its_host_is_in_the_group"): "kGroupPrefix",

@@ -14,7 +14,8 @@ ANSWERS = {"status": ["status"], "doctor": ["doctor"], "members and links": ["me
 # away, findings, losses, slow hosts.
 NOT_HERE = {"running", "tried", "passes", "ranges", "answered", "next_pass", "alive", "linked",
             "host", "short", "for", "count", "seen_ago", "failures", "code", "severity", "text",
-            "commands", "age", "batches", "reported_by", "duration", "outrun"}
+            "commands", "age", "batches", "reported_by", "duration", "outrun",
+            "subject", "done", "buckets", "kind", "time", "dropped"}
 
 
 def shown_keys(block):

@@ -19,6 +19,17 @@ bool is_published_since(const JobMessage& message, const crypto::NodeId& host, W
     return message.created_ms >= since.ms && message.publisher == gossip::first_bytes_of(host);
 }
 
+// An error may quote its job, and goes to hosts that cannot open a sealed one. So only the words
+// in which the command and the handlers say how a process has ended are kept (see os::JobEnd).
+std::string_view error_of_sealed_job(std::string_view error) {
+    const std::string_view start = error.substr(0, error.find(": "));
+    const std::string_view words = start.substr(0, start.find_last_not_of("0123456789") + 1);
+    const bool has_code = (words == "ended with " || words == "was killed by signal ") &&
+                          start.size() <= words.size() + 3;
+    if (error.empty() || has_code || start == "took too long and was killed") return start;
+    return "its worker has failed; the error of a sealed job is not kept";
+}
+
 // A job that is still held is saved as it would be after a crash, whose attempt counts.
 SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker, WallTime now) {
     JobState state = job.state.parked(std::max(job.state.due_ms, now.ms));
@@ -323,11 +334,9 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
 
 void Workers::fail(Worker& worker, Job& job, Return why, const JobRelease& how, Now now) {
     job.failed_by = worker.number;
-    // An error may quote its job, and goes to hosts that cannot open that.
     const bool may_be_sealed = job.message.is_sealed || job.message.topic.empty();
-    note_failure(job, why == Return::failed && may_be_sealed && !how.error.empty()
-                          ? "its worker has failed; the error of a sealed job is not kept"
-                          : how.error);
+    const bool hides_error = why == Return::failed && may_be_sealed;
+    note_failure(job, hides_error ? error_of_sealed_job(how.error) : how.error);
     if (how.is_final) return jobs_.give_up(job, false, now);
     const bool is_last = job.state.attempts >= attempts_of(worker);
     if (is_last && (jobs_.is_cut_off || !job.began_cut_off))

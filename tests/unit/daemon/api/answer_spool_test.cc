@@ -13,8 +13,8 @@ namespace {
 
 // A spool whose disk works only when it is told to.
 struct SpoolFixture : Fixture {
-    // Half of it is for the spool and the backlog.
-    SpoolFixture() { hub.memory().set_limit(std::uint64_t{160} << 20); }
+    // Two thirds of it are for the spool and the backlog.
+    SpoolFixture() { hub.memory().set_limit(std::uint64_t{128} << 20); }
 
     TemporaryFolder folder;
     std::deque<std::function<AnswerSpool::Finish()>> work;
