@@ -17,7 +17,7 @@ MEASURED = re.compile(r"\b(clock_offset|clock\.offset|links\[\]\.rtt)$")
 # for 1.5 seconds, and the counts of a group on a host that no member has told yet.
 PASSING = {"json[].lifetime": "number", **{f"groups[].{count}": "null" for count in (
     "waiting", "held", "oldest_age", "confirmed", "repeats", "failed", "expired")}}
-PASSING["notes[]"] = "object"  # doctor's advice, of which older recordings had none
+PASSING["json[].notes[]"] = "object"  # doctor's advice, of which older recordings had none
 
 
 def kind_of(value, name=""):

@@ -33,7 +33,8 @@ AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"
 DEFAULTS = {
     "status": {"network.id": "", "kept": None, "waiting": None, "waiting.slowed": "", "delivery": None,
                "needs_recovery_line": False, "kept_by": [], "components": None, "findings": None,
-               "groups": [], "queues": [], "sync": None, "api.memory": 0, "api.memory_limit": 0},
+               "groups": [], "queues": [], "sync": None, "api.memory": 0, "api.memory_limit": 0,
+               "work": None},
     "members": {"members[].keeps_messages": True, "members[].leaf": False, "members[].opens_sealed": False,
                 "complete": None},
     "get": {"complete": None},
@@ -46,6 +47,8 @@ DEFAULTS = {
 }
 # Their keys are data.
 MAPS = ("tags", "counters", "states")
+# `metrics` asks for these, of which programs_test.py has real ones.
+NO_PROGRAMS = {"clients": {"ok": True, "hosts": [], "complete": True}}
 
 
 def recorded_replies():
@@ -71,7 +74,8 @@ class Daemon(socketserver.StreamRequestHandler):
     def handle(self):
         for line in self.rfile:
             request = json.loads(line)
-            reply = {"id": request.get("id"), **self.server.replies.get(request["op"], {"ok": True})}
+            replies = NO_PROGRAMS | self.server.replies
+            reply = {"id": request.get("id"), **replies.get(request["op"], {"ok": True})}
             self.wfile.write(json.dumps(reply, separators=(",", ":")).encode() + b"\n")
 
 
