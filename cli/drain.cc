@@ -52,9 +52,11 @@ void drain_host(const Globals& globals, const DrainOptions& options) {
             break;
         }
         const std::string text = waits_text(waits);
-        if (Clock::now() >= until)
-            throw Stop{kExitRefused, "not drained in time; still waiting for " + text +
-                                         ".\nThis host goes on draining until " + undo};
+        if (Clock::now() >= until) {
+            std::string why = "not drained in time; still waiting for " + text;
+            throw Stop{kExitRefused,
+                       why.append(".\nThis host goes on draining until ").append(undo)};
+        }
         if (text == told || Clock::now() < quiet_until) continue;
         advise("Waiting for " + (told = text) + "\n");
         quiet_until = Clock::now() + kDrainReportPause;

@@ -20,7 +20,7 @@ private:
     void take(const std::string& reply);
 
     std::optional<Inquiry> inquiry_;
-    Json list_;
+    Json list_ = Json::object();
     std::string problem_;
 };
 

@@ -33,10 +33,10 @@ std::size_t size_in_json(const api::Client& client) {
 
 // Puts the patterns that overlap `wanted` first. Returns whether there are any.
 bool narrow_topics(api::Client& client, std::string_view wanted) {
-    const auto others = std::ranges::stable_partition(client.topics, [&](const std::string& one) {
-        return wanted.empty() || globs_overlap(one, wanted);
-    });
-    const bool is_wanted = wanted.empty() || others.size() < client.topics.size();
+    const auto others = std::stable_partition(
+        client.topics.begin(), client.topics.end(),
+        [&](const std::string& one) { return wanted.empty() || globs_overlap(one, wanted); });
+    const bool is_wanted = wanted.empty() || others != client.topics.begin();
     const std::size_t count = std::min(client.topics.size(), ProgramTable::kTopicsListed);
     client.more_topics = client.topics.size() - count;
     client.topics.resize(count);

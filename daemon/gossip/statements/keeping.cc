@@ -130,7 +130,8 @@ std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::st
     return std::nullopt;
 }
 
-// Its admission has gone with its invitation, so nothing says which invitation that was.
+// Its admission has gone with its invitation, so nothing says which invitation that was. Or it
+// never had one, and no roles: it was away when the network was closed.
 bool Keeping::allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) {
     // A release before 0.5.0 does not say in an end which roles the invitation gave. That is not
     // held against a job for its longest delay, and as long again for a backlog.
@@ -138,13 +139,12 @@ bool Keeping::allows_former(const crypto::NodeId& host, std::string_view topic, 
     if (decisions_.standing_of(host) != Standing::waiting) return false;
     if (decisions_.about_roles(subject_of(host)).list() != nullptr)
         return rules_.allows(decisions_.roles_of(host), topic);
-    bool is_allowed = false;
+    bool is_allowed = rules_.allows({}, topic);
     decisions_.for_each(About::invitation, [&](const SignedDecision& invitation) {
         const Decision& says = invitation.says;
         is_allowed |= says.is_passing
                           ? rules_.allows(says.roles, topic)
-                          : says.is_out && (now.ms < says.decided_ms + kRolesUnknownForMs ||
-                                            rules_.allows({}, topic));
+                          : says.is_out && now.ms < says.decided_ms + kRolesUnknownForMs;
     });
     return is_allowed;
 }

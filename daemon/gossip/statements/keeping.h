@@ -79,7 +79,7 @@ public:
     bool is_hidden(const Member& member) const;
     // Why this message is refused; none: it is taken.
     std::optional<Counter> refusal(const crypto::NodeId& publisher, std::string_view topic);
-    // Whether a host without an admission may be a passing one whose last roles allow the topic.
+    // Whether a host without an admission may be a former member whose last roles allow the topic.
     bool allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now);
     std::optional<Refusal> refuse_own(std::string_view topic);
     // The same for topics on which the same hosts may publish.

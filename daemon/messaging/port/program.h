@@ -74,7 +74,7 @@ struct GroupName {
     std::string key() const {
         return std::string(is_queue ? api::kQueuePrefix : api::kGroupPrefix) + name;
     }
-    auto operator<=>(const GroupName&) const = default;
+    auto operator<=>(const GroupName&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // The rights of a program's user. It stays valid after the program has gone.
