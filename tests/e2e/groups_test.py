@@ -282,7 +282,7 @@ class OneHost(Groups):
         entry, = next_entries()
         self.assertEqual((entry["count"], entry["attempt"], entry["group"]), (3, 1, "workers"))
         ids = [f"{entry['id'].split('/')[0]}/{index}" for index in range(3)]
-        worker.call("release", messages=ids[:2], failed=True, delay=0.1)
+        worker.call("release", messages=ids[:2], failed=True, delay=0)  # two delays may end a turn apart
         self.assertEqual([(each["attempt"], each["count"]) for each in next_entries()], [(2, 2)])
         for _ in range(8):
             self.a.call("publish", bytes(1 << 20), topic="jobs/large")
