@@ -3,7 +3,7 @@
 #include "api/reply.h"
 #include "api/words.h"
 
-// The table of programs, and what a draining host waits for (docs/PROGRAMS.md).
+// The table of programs, and what a draining host waits for (docs/operate/PROGRAMS.md).
 namespace hearsay::api {
 
 enum class ClientKind : std::uint8_t { subscriber, responder, worker, unknown };

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string_view>
 
-// The topics and keys that hearsay's own programs use (docs/API.md). No other source spells them.
+// The topics and keys that hearsay's own programs use (API.md). No other source spells them.
 namespace hearsay::api {
 
 inline constexpr const char* kRunTopic = "hearsay/run";

@@ -2,7 +2,7 @@
 
 #include "api/queues.h"
 
-// What the daemons say about a durable queue in their values (docs/PROTOCOL.md, "Durable queues").
+// What the daemons say about a durable queue in their values (PROTOCOL.md, "Durable queues").
 namespace hearsay::api {
 
 // Every host keeps it on disk. Two copies merge in any order: daemon/messaging/queues/record.h.

@@ -2,7 +2,7 @@
 
 #include "api/groups.h"
 
-// The replies of the operations on durable queues (docs/QUEUES.md).
+// The replies of the operations on durable queues (docs/use/QUEUES.md).
 namespace hearsay::api {
 
 // A host that stores the jobs of a queue.

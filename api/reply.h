@@ -11,7 +11,7 @@
 #include "base/time.h"
 
 // A reply that two programs read is a struct of this folder: the daemon fills it, and programs read
-// it. docs/API.md says what each key means. A struct lists its keys once, in the order of the JSON:
+// it. API.md says what each key means. A struct lists its keys once, in the order of the JSON:
 //
 //     field.required(key, member)   every release has sent it, so a reply without it is an error
 //     field.defaulted(key, member)  an older daemon lacks it, and the member keeps its default

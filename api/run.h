@@ -10,7 +10,7 @@
 #include "api/names.h"
 #include "api/words.h"
 
-// What `hearsay run` and the hosts that run it say to each other: docs/RUN-PROTOCOL.md. Each
+// What `hearsay run` and the hosts that run it say to each other: RUN-PROTOCOL.md. Each
 // payload is a line of JSON and then bytes, so that words and outputs need be no text.
 namespace hearsay::api {
 
@@ -25,7 +25,7 @@ constexpr auto words_of(RunStep) {
     return std::array{"look", "start", "exec", "needs", "wait", "read", "stop", "unknown"};
 }
 
-// Of one host in a run: docs/REMOTE-EXECUTION.md, "States".
+// Of one host in a run: docs/add-ons/REMOTE-EXECUTION.md, "States".
 enum class RunState : std::uint8_t {
     // What a host reports itself.
     unstarted,

@@ -6,7 +6,7 @@
 
 namespace hearsay::api {
 
-// The value under kServicePrefix and the name of a service: docs/API.md, "Services and duties".
+// The value under kServicePrefix and the name of a service: API.md, "Services and duties".
 struct ServiceRecord {
     std::uint64_t port = 0;
     std::string address = {};  // the only one to use; hosts of fa1f5ea know no `listens`

@@ -42,7 +42,7 @@ struct Item {
     bool is_out_of_order = false;
     hearsay_item view{};
 
-    // False: not a line of docs/API.md. Fills `view`, which is good while this stays in place.
+    // False: not a line of API.md. Fills `view`, which is good while this stays in place.
     bool read_event(Frame&& frame);
     // The `entry` of a "messages" line, for the first message it is for.
     bool read_entry(std::string_view entry, std::string&& its_payload);

@@ -3,7 +3,7 @@
 
 /*
  * Talk to the hearsay daemon on this host: publish messages, listen to them, ask what it knows.
- * This is docs/API.md for C; hearsay.hpp is the same for C++.
+ * This is docs/reference/API.md for C; hearsay.hpp is the same for C++.
  *
  * Every call blocks until it is done, at most as long as hearsay_set_timeout() says; hearsay_next()
  * is told how long. Nothing prints, raises signals or touches global state.
@@ -93,7 +93,7 @@ const char* hearsay_socket_path(const hearsay_client* handle);
 int hearsay_fd(const hearsay_client* handle);
 
 /* About the last call that failed: a sentence; and, after HEARSAY_REFUSED, the code of
- * docs/API.md ("busy"), else "". */
+ * docs/reference/API.md ("busy"), else "". */
 const char* hearsay_error_text(const hearsay_client* handle);
 const char* hearsay_error_code(const hearsay_client* handle);
 /* After a call has failed, or hearsay_next() has given a HEARSAY_ANSWER: 1 if it is certain that
@@ -211,7 +211,7 @@ const char* hearsay_headers(const hearsay_client* handle);
 /* Of the last one: the hosts that are off and get it when they are back, "bench7, bench12". */
 const char* hearsay_away(const hearsay_client* handle);
 /* What is kept of these topics, patterns as of hearsay_subscribe(), or with `count` 0 of all, and
- * for whom it waits: the JSON array `kept` of docs/API.md, oldest first. */
+ * for whom it waits: the JSON array `kept` of docs/reference/API.md, oldest first. */
 hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, size_t count,
                           const char** list);
 /* Ends one early, on every host. Its publisher may, and a host that keeps the network. */
@@ -331,7 +331,7 @@ typedef struct hearsay_run_options {
 typedef struct hearsay_run_host {
     const char* host; /* its key; NULL: all are accounted for */
     const char* label;
-    const char* status; /* docs/REMOTE-EXECUTION.md, "States" */
+    const char* status; /* docs/add-ons/REMOTE-EXECUTION.md, "States" */
     int is_over;        /* nothing more comes of this host, unless the run is stopped */
     int exit_code;      /* -1: there is none */
     const char* why;    /* for people: the failure, or that background processes were killed */
@@ -374,7 +374,7 @@ const char* hearsay_run_details(const hearsay_client* handle);
  * the handle is freed. */
 hearsay_code hearsay_run_stop(hearsay_client* handle);
 
-/* All that docs/REMOTE-EXECUTION.md describes. Zero it, set `size`, then what you need. */
+/* All that docs/add-ons/REMOTE-EXECUTION.md describes. Zero it, set `size`, then what you need. */
 typedef struct hearsay_run_plan {
     size_t size; /* sizeof(hearsay_run_plan), so that members can be added */
     hearsay_run_options options;
@@ -523,7 +523,7 @@ hearsay_code hearsay_join_queue(hearsay_client* handle, const char* queue,
 
 #define HEARSAY_FOREVER UINT32_MAX
 
-/* Zero it, set `size`, then what you need. docs/LEASES.md explains the two times. */
+/* Zero it, set `size`, then what you need. docs/use/LEASES.md explains the two times. */
 typedef struct hearsay_queue_options {
     size_t size; /* sizeof(hearsay_queue_options), so that members can be added */
     hearsay_group_options options;

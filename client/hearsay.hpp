@@ -19,7 +19,7 @@ public:
     Error(hearsay_code code, const char* text, std::string name)
         : std::runtime_error(text), code_(code), name_(std::move(name)) {}
     hearsay_code code() const { return code_; }
-    // The code of docs/API.md after HEARSAY_REFUSED, else "".
+    // The code of docs/reference/API.md after HEARSAY_REFUSED, else "".
     const std::string& name() const { return name_; }
 
 private:

@@ -9,7 +9,7 @@
 namespace hearsay::config {
 
 // Who belongs to a network and who may say what, as a TOML file that a person reviews:
-// docs/ACCESS-CONTROL.md, "Recover from a stolen admin key".
+// docs/operate/ACCESS-CONTROL.md, "Recover from a stolen admin key".
 struct NetworkPlan {
     struct Host {
         std::string key;

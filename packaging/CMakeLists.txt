@@ -17,7 +17,7 @@ install(FILES "${PROJECT_SOURCE_DIR}/wire/flatbuffers/hearsay.fbs"
 install(FILES monitoring/grafana-dashboard.json monitoring/prometheus-rules.yml
   DESTINATION "${CMAKE_INSTALL_DATADIR}/hearsay")
 
-# What codecs outside this tree are built with: docs/CODECS.md.
+# What codecs outside this tree are built with: docs/internals/CODECS.md.
 hearsay_install_pkgconfig(hearsay-codec)
 foreach(HEADER base/bytes.h base/endpoint.h crypto/ids.h wire/codec.h wire/codec_check.h
     wire/codec_plugin.h wire/frame.h wire/frame_limits.h wire/limits.h wire/sample_frames.h)

@@ -9,7 +9,7 @@
 
 namespace hearsay::platform {
 
-// Tells the daemon that a service works, and what problems it has (docs/API.md, "health.report").
+// Tells the daemon that a service works, and what problems it has (API.md, "health.report").
 // It has a connection of its own, and never blocks: what cannot be sent now is sent with the next
 // report, and the daemon takes silence for a failure.
 class HealthReport {

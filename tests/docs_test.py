@@ -43,7 +43,7 @@ def documents():
 
 def pages():
     """The pages of the manual."""
-    return [name for name in documents() if re.fullmatch(r"docs/[^/]+", name)]
+    return [name for name in documents() if re.fullmatch(r"docs/(?!decisions/|examples/|proofs/)[a-z-]+/[^/]+", name)]
 
 
 def without_dumps(text):
@@ -56,17 +56,17 @@ def check_counters():
     counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/told/counters.cc"))
     if len(counters) < 20:
         yield "counters.cc: its table cannot be read any more; mend this test"
-    table = read("docs/COUNTERS.md")
+    table = read("docs/reference/COUNTERS.md")
     rows = [line.split("|")[1] for line in table.splitlines() if line.startswith("| `")]
     listed = [name for row in rows for name in CODE.findall(row)]
     for name in counters:
         if name not in listed:
-            yield f"docs/COUNTERS.md: the table of counters lacks {name}"
+            yield f"docs/reference/COUNTERS.md: the table of counters lacks {name}"
     for name in listed:
         if name not in counters:
-            yield f"docs/COUNTERS.md: there is no counter {name}"
+            yield f"docs/reference/COUNTERS.md: there is no counter {name}"
         if listed.count(name) > 1:
-            yield f"docs/COUNTERS.md: {name} stands twice"
+            yield f"docs/reference/COUNTERS.md: {name} stands twice"
 
 
 def configuration_keys():
@@ -217,17 +217,17 @@ def check_names():
 
 def check_rooms():
     """The table of modules in ARCHITECTURE.md names each folder of C++, and none above those it includes."""
-    table = read("docs/ARCHITECTURE.md").split("## Modules", 1)[-1].split("\n## ", 1)[0]
+    table = read("docs/internals/ARCHITECTURE.md").split("## Modules", 1)[-1].split("\n## ", 1)[0]
     rows = [{name.rstrip("/") for name in CODE.findall(row)} for row in table.splitlines() if row.startswith("| `")]
     place = {name: number for number, names in reversed(list(enumerate(rows))) for name in names}
     folders = {str(path.parent) for path in sources() if path.suffix == ".cc" and path.parts[0] != "tests"}
     for room in sorted(folders | set(tidy.MAY_INCLUDE)):
         if room not in place:
-            yield f"docs/ARCHITECTURE.md: the table of modules lacks {room}"
+            yield f"docs/internals/ARCHITECTURE.md: the table of modules lacks {room}"
             continue
         for other in tidy.MAY_INCLUDE.get(room, ()):
             if place.get(other, 0) > place[room]:
-                yield f"docs/ARCHITECTURE.md: {room} may include {other}, which stands below it"
+                yield f"docs/internals/ARCHITECTURE.md: {room} may include {other}, which stands below it"
 
 
 def verbs():
@@ -295,10 +295,10 @@ def check_quotes():
     code = "".join(text for path, text in sources().items()
                    if path.suffix in {".h", ".cc"} and path.parts[0] != "tests")
     joined = re.sub(r'"\s+"', "", re.sub(r"^ *//.*", "", code, flags=re.M))
-    for quote in re.findall(r'"([^"\n]+)"', CODE.sub("", without_dumps(read("docs/TROUBLESHOOTING.md")))):
+    for quote in re.findall(r'"([^"\n]+)"', CODE.sub("", without_dumps(read("docs/operate/TROUBLESHOOTING.md")))):
         parts = re.split(r"\.\.\.|\b[A-Z]{4,}\b", quote)
         if quote not in foreign and not all(part.strip(" :") in joined for part in parts):
-            yield f'docs/TROUBLESHOOTING.md: no program prints "{quote}"'
+            yield f'docs/operate/TROUBLESHOOTING.md: no program prints "{quote}"'
 
 
 def main():

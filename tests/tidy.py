@@ -12,7 +12,7 @@ import re
 import sys
 
 # A room (a folder with all below it that is no room of its own) may include itself and what is
-# listed here, nothing else. docs/ARCHITECTURE.md says what each is for.
+# listed here, nothing else. docs/internals/ARCHITECTURE.md says what each is for.
 LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/settings"}
 SHARED = {"base", "api", "config", "config/text", "config/settings", "os", "client", "platform"}
 GOSSIP = "daemon/gossip/"

@@ -5,7 +5,7 @@
 #include "wire/codec.h"
 
 // A codec in a shared object that this tree knows nothing of. The object defines one symbol,
-// `hearsay_codec_plugin_v1`; docs/CODECS.md shows how. `_v1` is the form of CodecPlugin itself.
+// `hearsay_codec_plugin_v1`; CODECS.md shows how. `_v1` is the form of CodecPlugin itself.
 //
 // The frames that pass between program and plugin are C++ (spans, string views, a variant), so
 // both must agree on far more than a function's name: on every struct of wire/frame.h, on the

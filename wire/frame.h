@@ -37,7 +37,7 @@ inline constexpr std::uint16_t kFlagMixed = 2;
 // Likewise: it repeats messages of a mixed batch for hosts that cannot read those.
 inline constexpr std::uint16_t kFlagCopy = 4;
 // Likewise, the flags from this bit up say which batch of the publisher's other stream it follows:
-// messages and letters are numbered apart (docs/PROTOCOL.md, "Order").
+// messages and letters are numbered apart (docs/internals/PROTOCOL.md, "Order").
 inline constexpr unsigned kFollowsShift = 4;
 // Of a leave: its publisher reads mixed batches. The leave replaces the presence that has said so.
 inline constexpr std::uint16_t kFlagLeftReadingMixed = 2;

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 // Sizes of everything on the network, in bytes unless the name says otherwise. A number here is
-// part of the protocol: docs/PROTOCOL.md states it too.
+// part of the protocol: docs/internals/PROTOCOL.md states it too.
 namespace hearsay::wire {
 
 inline constexpr std::uint8_t kVersion = 1;

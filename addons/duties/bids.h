@@ -9,7 +9,7 @@ namespace hearsay::duties {
 using namespace platform;
 
 // Which host acts on a message or event that many hosts have got. Each of these items is settled by
-// itself, among those who have it, by messages on the topic duty/NAME (docs/API.md).
+// itself, among those who have it, by messages on the topic duty/NAME (docs/reference/API.md).
 //
 // Who has an item and knows of no bid for it bids. After kSettle, and when all hosts were heard,
 // the bidder with the lowest lot says that it takes it. Bids lapse unless renewed, so what waits on

@@ -12,7 +12,7 @@ namespace hearsay::duties {
 namespace {
 
 constexpr std::uint64_t kExitCodeMax = 255;
-// The hosts behind one partition all fail within this: thrice the 18 s of docs/MEMBERSHIP.md.
+// The hosts behind one partition all fail within this: thrice the 18 s of MEMBERSHIP.md.
 constexpr Span kPartitionSpread = 1min;
 
 Fields duty_row(const std::string& key, const std::string& host, const std::string& label,

@@ -7,7 +7,7 @@
 #include "platform/clock.h"
 #include "platform/network_state.h"
 
-// What hosts say about duties, and the order that all of them compute alike. docs/API.md has the
+// What hosts say about duties, and the order that all of them compute alike. API.md has the
 // values; hosts of other releases read them and must come to the same order.
 namespace hearsay::duties {
 

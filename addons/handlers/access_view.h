@@ -22,7 +22,7 @@ struct Verdict {
 
     Kind kind = Kind::allowed;
     std::string why;  // for people, also on the sender's host
-    const char* cause = "";  // of a denial, for programs: docs/RUN-PROTOCOL.md
+    const char* cause = "";  // of a denial, for programs: docs/internals/RUN-PROTOCOL.md
 
     bool is_allowed() const { return kind == Kind::allowed; }
     bool is_denied() const { return kind == Kind::not_selected || kind == Kind::denied; }

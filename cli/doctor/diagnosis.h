@@ -27,7 +27,7 @@ struct LocalFacts {
 };
 
 // What the daemon has found, and what it can't look at: the packet filter, and interfaces that it
-// may not use. `facts` is the reply to the operation "doctor" (docs/API.md).
+// may not use. `facts` is the reply to the operation "doctor" (docs/reference/API.md).
 std::vector<Finding> diagnose(const Json& facts, const LocalFacts& local);
 // Whether the daemon has looked for others long enough to report that it is alone.
 bool is_reported_alone(const Json& facts);

@@ -10,7 +10,7 @@
 namespace hearsay::client {
 namespace {
 
-// Wherever the daemon listens: beacons go there (docs/NETWORKING.md, ports and firewalls).
+// Wherever the daemon listens: beacons go there (docs/operate/NETWORKING.md, ports and firewalls).
 constexpr std::uint16_t kBeaconPort = 4327;
 constexpr const char* kGroupIpv4 = "239.255.43.27";
 constexpr const char* kGroupIpv6 = "ff12::4327";

@@ -11,7 +11,7 @@
 #include "config/settings/config.h"
 
 // Which local accounts hold the rights that can lead to root, for `doctor` and `config harden`.
-// This only reports: the daemon decides, by the rules in docs/ACCESS-CONTROL.md.
+// This only reports: the daemon decides, by the rules in docs/operate/ACCESS-CONTROL.md.
 namespace hearsay::client {
 
 struct SocketUser {

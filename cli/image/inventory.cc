@@ -17,7 +17,7 @@
 namespace hearsay::client {
 namespace {
 
-// How the daemon's files begin, and so their drafts and copies: docs/COMPATIBILITY.md.
+// How the daemon's files begin, and so their drafts and copies: docs/reference/COMPATIBILITY.md.
 constexpr std::array<std::string_view, 3> kStateMarks{"hearsay-state-", "hearsay-identity-",
                                                       "hearsay1-"};
 constexpr std::string_view kKeeperKeyMark = "hearsay-state-1 keeper ";

@@ -10,9 +10,9 @@
 namespace hearsay::client {
 
 // Something that is not as it should be. The daemon judges itself and its network
-// (docs/API.md, "findings"), the doctor what the daemon may not look at.
+// (docs/reference/API.md, "findings"), the doctor what the daemon may not look at.
 struct Finding {
-    std::string code;                   // for programs; docs/TROUBLESHOOTING.md lists them
+    std::string code;                   // for programs; docs/operate/TROUBLESHOOTING.md lists them
     std::string text;                   // what was seen
     std::vector<std::string> commands;  // what mends it, or shows more
     bool is_note = false;  // keeps no host from another, may be as it should be, or is not known

@@ -8,7 +8,7 @@
 
 namespace hearsay::client {
 
-// For a verb that only Serf has: what to type here, as docs/SERF.md tells it. Else empty.
+// For a verb that only Serf has: what to type here, as docs/start/SERF.md tells it. Else empty.
 inline std::string in_place_of_serf(std::string_view verb) {
     struct Name {
         std::string_view serf;

@@ -12,7 +12,7 @@ const SOCKETS_MAX = 4;
 const WINDOW = 64 << 10; // bytes that the daemon sends on a channel ahead of its reader; a guess
 
 /**
- * A connection within that of a multiplexer (docs/API.md, Channels). It holds at most its window and one message,
+ * A connection within that of a multiplexer (API.md, Channels). It holds at most its window and one message,
  * since it credits only what has been read.
  */
 class Channel extends Connection {

@@ -6,7 +6,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { HearsayError, refusalOf } = require("./errors");
 
-/** @typedef {Record<string, any>} Line A request, reply or event of docs/API.md. */
+/** @typedef {Record<string, any>} Line A request, reply or event of docs/reference/API.md. */
 /** @typedef {{line: Line, payload: Buffer}} Frame */
 /** @typedef {{take: (frame: Frame) => void, reject: (error: unknown) => void}} Waiter */
 

@@ -1,7 +1,7 @@
 /// <reference types="node" />
 
 /**
- * Returns a client once the daemon of this host has answered. docs/API.md describes the operations.
+ * Returns a client once the daemon of this host has answered. docs/reference/API.md describes the operations.
  * In every call, an unknown option or one of the wrong type is a TypeError.
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
@@ -30,7 +30,7 @@ export interface ConnectOptions extends Abortable {
 export class HearsayError extends Error {
   constructor(code: string, message: string, retryable?: boolean);
   /**
-   * A refusal by the daemon (docs/API.md, Errors), or one of:
+   * A refusal by the daemon (docs/reference/API.md, Errors), or one of:
    * - `unavailable`: no daemon could be reached, and nothing was sent
    * - `disconnected`: the reply never came, and the request may have been carried out
    * - `no_answer`: of askOne(); `answer` says how it ended, and the responder may have started unless it is `retryable`
@@ -133,7 +133,7 @@ export interface WorkOptions extends Abortable {
   onGap?: (gap: Gap) => void;
 }
 
-/** Both are off by default. docs/LEASES.md explains them. */
+/** Both are off by default. docs/use/LEASES.md explains them. */
 export interface QueueWorkOptions extends WorkOptions {
   /** How long other hosts leave this worker's jobs alone if its host vanishes. */
   graceMs?: number;
@@ -191,7 +191,7 @@ export interface Job extends Message {
 
 /** Messages may be missing at this point. */
 export interface Gap {
-  /** Such as "dropped" or "never_came": docs/API.md, since. */
+  /** Such as "dropped" or "never_came": docs/reference/API.md, since. */
   reason: string;
   /** A lower bound that counts all topics; 0 if unknown. */
   messages: number;

@@ -11,6 +11,6 @@ export interface AdapterOptions {
 
 /**
  * For `new Server({ adapter })` of Socket.IO 4.7.5 or later. Close the server before the client.
- * docs/SOCKET-IO.md has the limits.
+ * docs/use/SOCKET-IO.md has the limits.
  */
 export function createAdapter(client: Client, options?: AdapterOptions): (namespace: any) => any;

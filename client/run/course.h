@@ -12,7 +12,7 @@ struct hearsay_client;
 
 namespace hearsay::client {
 
-// Takes each promised host from "asked" to exactly one end (docs/REMOTE-EXECUTION.md, "States").
+// Takes each promised host from "asked" to exactly one end (REMOTE-EXECUTION.md, "States").
 // A host is first looked at, and told to start only when it has said that it would: so one that is
 // named as off, silent or refusing has not run the command. Every question may be put again, which
 // is all that restarts take. It has a connection of its own. Throws Error.

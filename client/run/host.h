@@ -21,7 +21,7 @@ enum class Step : std::uint8_t {
     done,
 };
 
-// A host of a run. docs/REMOTE-EXECUTION.md has the states of `report` and their transitions.
+// A host of a run. REMOTE-EXECUTION.md has the states of `report` and their transitions.
 struct Host {
     std::string id;
     std::string label;

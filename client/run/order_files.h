@@ -6,7 +6,7 @@
 #include "api/run.h"
 #include "client/hearsay.hpp"
 
-// The `files` of an order: docs/RUN-PROTOCOL.md, "Files". Both functions throw Error.
+// The `files` of an order: docs/internals/RUN-PROTOCOL.md, "Files". Both functions throw Error.
 namespace hearsay::client::runs {
 
 // This host's file offers that stand, oldest first.

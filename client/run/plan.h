@@ -18,7 +18,7 @@ using api::RunState;
 using api::RunStep;
 }  // namespace hearsay::client
 
-// The initiating side of a run: docs/REMOTE-EXECUTION.md.
+// The initiating side of a run: docs/add-ons/REMOTE-EXECUTION.md.
 namespace hearsay::client::runs {
 
 using Clock = std::chrono::steady_clock;

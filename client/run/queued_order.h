@@ -14,7 +14,7 @@ namespace hearsay::client::runs {
 inline constexpr std::size_t kWordsListedMax = 16;  // further keys travel outside `to`
 
 // The kept message that makes offline hosts run a command when they return, as this host's daemon
-// has it: docs/RUN-PROTOCOL.md, "Queued orders". Everything throws Error.
+// has it: docs/internals/RUN-PROTOCOL.md, "Queued orders". Everything throws Error.
 struct QueuedOrder {
     std::string id;  // also that of the run
     std::vector<std::string> to;

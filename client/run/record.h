@@ -10,7 +10,7 @@
 
 namespace hearsay::client::runs {
 
-// What this host's daemon has recorded of an earlier run: docs/API.md, "runs".
+// What this host's daemon has recorded of an earlier run: docs/reference/API.md, "runs".
 struct Recorded {
     std::string id;  // whole, also if a prefix was asked for
     std::vector<std::string> to;
@@ -23,7 +23,7 @@ struct Recorded {
     static std::optional<Recorded> read(Client& daemon, const std::string& id);
 };
 
-// Writes the promised hosts of a run and their states to this host's daemon: docs/API.md,
+// Writes the promised hosts of a run and their states to this host's daemon: docs/reference/API.md,
 // "run.record". Does nothing with a daemon that is too old for that.
 class RecordWriter {
 public:

@@ -54,7 +54,7 @@ public:
     // Call it often, so that an absence of the daemon is noticed.
     void watch_daemon();
 
-    // By docs/API.md, "Services and duties". Never throws.
+    // By docs/reference/API.md, "Services and duties". Never throws.
     ServiceHealth health_of(const std::string& id, const std::string& service);
 
 private:

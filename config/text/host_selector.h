@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// Words that select hosts. docs/ACCESS-CONTROL.md has the policies as a table.
+// Words that select hosts. docs/operate/ACCESS-CONTROL.md has the policies as a table.
 namespace hearsay::config {
 
 struct HostFacts {

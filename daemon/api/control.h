@@ -12,7 +12,7 @@ namespace hearsay::host {
 class Loop;
 class NodeCommands;
 
-// The local API of docs/API.md on its Unix socket: accepts, reads, writes, closes. What requests
+// The local API of API.md on its Unix socket: accepts, reads, writes, closes. What requests
 // mean is conversation.h's and hub.h's. Everything on the loop's thread.
 //
 // Memory: [api] clients connections, each with at most one payload (1 MiB) and one read (64 KiB)

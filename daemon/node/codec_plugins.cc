@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::size_t kNameSizeMax = 32;  // what wire.codecs takes
 
-// By id, from 1: those of this tree, whether they are loaded or not (docs/PROTOCOL.md 17).
+// By id, from 1: those of this tree, whether they are loaded or not (PROTOCOL.md 17).
 constexpr std::array<std::string_view, 2> kPublicNames{"flatbuffers", "protobuf"};
 
 // Whoever can write the file runs as this daemon.

@@ -17,7 +17,7 @@ enum class Severity {
 std::string_view name_of(Severity severity);
 
 struct Finding {
-    std::string_view code;  // for programs; docs/TROUBLESHOOTING.md lists them
+    std::string_view code;  // for programs; docs/operate/TROUBLESHOOTING.md lists them
     Severity severity{};
     std::string text;                     // what was seen
     std::vector<std::string> commands{};  // what mends it or shows more: "COMMAND   # when"

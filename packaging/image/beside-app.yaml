@@ -1,4 +1,4 @@
-# A daemon beside an application: docs/INSTALLATION.md, Containers.
+# A daemon beside an application: docs/start/INSTALLATION.md, Containers.
 services:
   hearsay:
     image: hearsay:0.5.0

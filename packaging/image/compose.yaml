@@ -1,4 +1,4 @@
-# Three hosts that find each other by multicast: docs/INSTALLATION.md, Containers.
+# Three hosts that find each other by multicast: docs/start/INSTALLATION.md, Containers.
 services:
   alpha:
     image: hearsay:latest

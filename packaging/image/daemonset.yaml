@@ -1,4 +1,4 @@
-# One daemon on each node: docs/INSTALLATION.md, Containers.
+# One daemon on each node: docs/start/INSTALLATION.md, Containers.
 #
 # A pod uses the daemon of its node with:
 #
@@ -30,7 +30,7 @@ data:
     runners = ["root"]
     keepers = ["root"]
 
-    # To limit an application to its topics, name its uid: docs/ACCESS-CONTROL.md, Allow lists.
+    # To limit an application to its topics, name its uid: docs/operate/ACCESS-CONTROL.md, Allow lists.
     #[[api.account]]
     #users = [10001]
     #read = ["orders/*"]

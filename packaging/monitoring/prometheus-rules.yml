@@ -1,5 +1,5 @@
 # Alarms for Prometheus: `rule_files: [/usr/share/hearsay/prometheus-rules.yml]`. The targets are
-# hearsay-web on each host, in a job called hearsay (docs/MONITORING.md, "Prometheus").
+# hearsay-web on each host, in a job called hearsay (docs/operate/MONITORING.md, "Prometheus").
 groups:
   - name: hearsay
     rules:
@@ -63,7 +63,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The kernel of {{ $labels.instance }} drops datagrams"
-          description: "Raise net.core.rmem_max, as docs/CONFIGURATION.md says under Socket buffers"
+          description: "Raise net.core.rmem_max, as docs/operate/CONFIGURATION.md says under Socket buffers"
 
       - alert: HearsayOverloaded
         expr: hearsay_loop_lag_seconds > 0.5

@@ -114,7 +114,8 @@ class Names(Served):
 
     def resolved_recipe(self, machine):
         """The commands of the manual's drop-in, as a script. A bridge will do where the kernel has no dummy."""
-        commands = re.findall(r"^ExecStartPost=(-?)\+(.*)", (ROOT / "docs/SERVICE-DISCOVERY.md").read_text(), re.M)
+        page = (ROOT / "docs/add-ons/SERVICE-DISCOVERY.md").read_text()
+        commands = re.findall(r"^ExecStartPost=(-?)\+(.*)", page, re.M)
         script = "\n".join(command + (" || true" if may_fail else "") for may_fail, command in commands)
         has_dummy = machine.run("sh", "-c", "ip link add d0 type dummy && ip link del d0").returncode == 0
         return script if has_dummy else script.replace("type dummy", "type bridge")

@@ -1,4 +1,4 @@
-# What each release has promised, kept in released/: docs/COMPATIBILITY.md.
+# What each release has promised, kept in released/: docs/reference/COMPATIBILITY.md.
 file(GLOB COMPAT_TESTS CONFIGURE_DEPENDS *_test.py)
 foreach(SCRIPT ${COMPAT_TESTS})
   get_filename_component(NAME ${SCRIPT} NAME_WE)

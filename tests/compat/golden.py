@@ -29,7 +29,7 @@ class Promises(Case):
         broken = list(dict.fromkeys(broken))
         if broken:
             self.fail(f"release {release.name} promised what this tree breaks "
-                      "(docs/COMPATIBILITY.md):\n  " + "\n  ".join(broken))
+                      "(docs/reference/COMPATIBILITY.md):\n  " + "\n  ".join(broken))
 
 
 def as_recorded(value, recorded):

@@ -21,7 +21,7 @@ from release import GOLDEN, Build, release
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROUNDS = 5  # what is null or missing now and then has to be seen so
-# Seldom seen, and the same as what is seen: docs/API.md, doctor.
+# Seldom seen, and the same as what is seen: docs/reference/API.md, doctor.
 LIKE_WRONG_NETWORK = ["wrong_clock", "no_common_codec"]
 
 

@@ -1,4 +1,4 @@
-"""Records the fragments in which a release sends a message as bundles (docs/PROTOCOL.md, "Bundles")."""
+"""Records the fragments in which a release sends a message as bundles (docs/internals/PROTOCOL.md, "Bundles")."""
 import json
 import pathlib
 import struct

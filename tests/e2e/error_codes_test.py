@@ -12,7 +12,7 @@ CODE = re.compile(r'(?:Refusal \w+|ApiError|ApiProblem|_error|\.error|\.refuse|\
 
 def documented():
     """The codes of the two tables: the retryable ones, and the others."""
-    tables = re.findall(r"(?:^\|.*\n)+", section("docs/API.md", "Errors"), re.M)
+    tables = re.findall(r"(?:^\|.*\n)+", section("docs/reference/API.md", "Errors"), re.M)
     return [{code for row in table.splitlines() for code in re.findall(r"`(\w+)`", row.split("|")[1])}
             for table in tables]
 

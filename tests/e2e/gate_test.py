@@ -1,4 +1,4 @@
-"""Every way by which a payload reaches a program or a person, against every change of access (docs/SECURITY.md)."""
+"""Every way by which a payload reaches a program or a person, against every change of access (SECURITY.md)."""
 import contextlib
 import json
 import pathlib

@@ -627,7 +627,7 @@ class SeveralHosts(Groups):
 
 
 def member_id(daemon):
-    """As docs/PROTOCOL.md, 29, defines it."""
+    """As docs/internals/PROTOCOL.md, 29, defines it."""
     key = key_of(daemon).upper()
     return int.from_bytes(base64.b32decode(key + "=" * (-len(key) % 8))[:8], "little")
 

@@ -1,4 +1,4 @@
-"""What a target does with the orders of docs/RUN-PROTOCOL.md while their initiator is there."""
+"""What a target does with the orders of docs/internals/RUN-PROTOCOL.md while their initiator is there."""
 import os
 import re
 import shutil

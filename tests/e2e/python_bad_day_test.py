@@ -221,7 +221,7 @@ class BadDay(Case):
         self.alpha.start()
 
     def test_a_loop_with_since_goes_on_over_a_restart(self):
-        """As programs have it that follow docs/API.md: no option asks for it."""
+        """As programs have it that follow docs/reference/API.md: no option asks for it."""
         self.alpha.call("publish", b"first", topic="jobs/1")
         got = []
         with self.subscribe("jobs/*", since=3600.0, ordered=True) as messages:

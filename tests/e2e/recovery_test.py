@@ -1,4 +1,4 @@
-"""A fleet leaves a network whose keeper key was stolen: docs/ACCESS-CONTROL.md."""
+"""A fleet leaves a network whose keeper key was stolen: docs/operate/ACCESS-CONTROL.md."""
 import pathlib
 import signal
 import subprocess

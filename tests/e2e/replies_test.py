@@ -29,7 +29,7 @@ READERS = {
     "recipients": ["publish news text --to @ops --sealed --dry-run"],
 }
 AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"]
-# What a key that is left out stands for, as docs/COMPATIBILITY.md states it. All others are required.
+# What a key that is left out stands for, as docs/reference/COMPATIBILITY.md states it. All others are required.
 DEFAULTS = {
     "status": {"network.id": "", "kept": None, "waiting": None, "waiting.slowed": "", "delivery": None,
                "needs_recovery_line": False, "kept_by": [], "components": None, "findings": None,

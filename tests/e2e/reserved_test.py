@@ -1,4 +1,4 @@
-"""What another member writes under a reserved name counts only for that member: docs/API.md, "Reserved names"."""
+"""What another member writes under a reserved name counts only for that member: API.md, "Reserved names"."""
 import json
 import unittest
 

@@ -205,7 +205,7 @@ class Sealed(SharedNetwork):
     def test_the_manual_sends_a_secret_as_printed(self):
         secret = new_marker()
         (self.keeper.folder / "password.txt").write_text(secret)
-        example = printed("docs/MESSAGING.md", "Send a secret to one host", "sh")
+        example = printed("docs/use/MESSAGING.md", "Send a secret to one host", "sh")
         parts = re.split(r"^# on (\w+).*\n", example, flags=re.M)
         for name, lines in zip(parts[1::2], parts[2::2]):
             host = self.hosts[name]

@@ -81,7 +81,7 @@ class Groups(Case):
         self.enrol(a)
         job = a.call("publish", b"1", topic="jobs", lifetime=600)["message"]
         eventually(lambda: self.counts(a) == (1, 0), "the job")
-        # A farewell that confirms the job: docs/PROTOCOL.md, 29.
+        # A farewell that confirms the job: docs/internals/PROTOCOL.md, 29.
         update = struct.pack("<BBQQQHHBIB16sQBII", 1, 1, 7, 1, 0, 0, 0, 0, 1, 3, bytes.fromhex(job[:32]),
                              int(time.time() + 600) * 1000, 2, 0, 1)
         outsider.call("publish", update, topic="hearsay/group/workers", lifetime=600)
@@ -114,7 +114,7 @@ class Queues(JobsCase):
     def test_a_host_without_a_part_in_a_queue_confirms_no_job_and_retires_no_holder(self):
         a, outsider = self.queue_network("alpha", "outsider", holders=["alpha"])
         job = a.call("publish", b"1", topic="jobs/a")["message"]
-        # It confirms the job: docs/PROTOCOL.md, 29.
+        # It confirms the job: docs/internals/PROTOCOL.md, 29.
         update = struct.pack("<BBQQQHHBIB16sQBII", 1, 0, 7, 1, 0, 0, 0, 0, 1, 3, bytes.fromhex(job[:32]), 0, 2, 0, 1)
         with a.api() as api:
             api.call("subscribe", topics=["behind"], ordered=True)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The lines of JSON that docs/API.md shows: a real daemon takes and sends them."""
+"""The lines of JSON that docs/reference/API.md shows: a real daemon takes and sends them."""
 import json
 import re
 import unittest
@@ -39,7 +39,7 @@ class Answers(Case):
 
     def test_answers_have_the_keys_that_are_shown(self):
         for heading, operations in ANSWERS.items():
-            shown = shown_keys(printed("docs/API.md", heading))
+            shown = shown_keys(printed("docs/reference/API.md", heading))
             self.assertGreater(len(shown), 20)
             got = {key for op in operations for key in keys_of(self.alpha.call(op))}
             self.assertEqual(shown - got - NOT_HERE, set(), heading)
@@ -52,12 +52,12 @@ class Answers(Case):
             self.beta.call("publish", b"x", topic="t")
             for heading, kind in (("events", "member_updated"), ("subscribe", "message")):
                 event, _ = api.next_event(kind)
-                shown = shown_keys(printed("docs/API.md", heading))
+                shown = shown_keys(printed("docs/reference/API.md", heading))
                 self.assertEqual(shown - set(event), set(), heading)
 
     def test_requests_that_are_shown_are_understood(self):
         for heading in ("Lines", "since"):
-            lines = printed("docs/API.md", heading).splitlines()
+            lines = printed("docs/reference/API.md", heading).splitlines()
             with self.alpha.api() as api:
                 said = [line[3:] for line in lines if line.startswith("-> ")]
                 api.sock.sendall("\n".join(said).encode() + b"\n" * (len(said) == 1))

@@ -1,4 +1,4 @@
-"""The programs of docs/LIBRARIES.md that ask and answer, exactly as printed, with a real daemon."""
+"""The programs of docs/use/LIBRARIES.md that ask and answer, exactly as printed, with a real daemon."""
 import os
 import pathlib
 import shutil
@@ -21,7 +21,7 @@ class AskingExamples(Case):
         self.environment = {**os.environ, "PYTHONPATH": str(ROOT / "client/python"),
                             "HEARSAY_SOCKET": f"{self.alpha.folder}/api"}
 
-    def write(self, heading, language, name, document="docs/LIBRARIES.md"):
+    def write(self, heading, language, name, document="docs/use/LIBRARIES.md"):
         source = pathlib.Path(self.folder) / name
         source.write_text(printed(document, heading, language), encoding="utf-8")
         return str(source)
@@ -46,7 +46,7 @@ class AskingExamples(Case):
         eventually(self.answer, "an answer after the restart")
 
     def test_the_responder_of_the_manual_answers(self):
-        program = self.write("A responder in Python", "python", "free.py", "docs/REQUEST-REPLY.md")
+        program = self.write("A responder in Python", "python", "free.py", "docs/use/REQUEST-REPLY.md")
         self.begin(sys.executable, program)
         eventually(lambda: "GiB are free" in self.alpha.command("ask", "free", "/").stdout, "an answer")
         wrong = self.alpha.command("ask", "free", "/not-there")
@@ -65,7 +65,7 @@ class AskingExamples(Case):
     def test_a_c_program_answers_also_after_a_restart(self):
         surroundings = install(self.folder, "client", "packaging")
         self.write("Requests and values in C", "c", "listen.c")
-        line, = [line for line in printed("docs/LIBRARIES.md", "C and C++", "sh").splitlines()
+        line, = [line for line in printed("docs/use/LIBRARIES.md", "C and C++", "sh").splitlines()
                  if line.startswith("gcc ")]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         self.begin(f"{self.folder}/listen", **{name: value for name, value in surroundings.items()

@@ -27,7 +27,7 @@ class Program:
     file: str
     run: list
     needs: list = dataclasses.field(default_factory=list)
-    document: str = "docs/LIBRARIES.md"
+    document: str = "docs/use/LIBRARIES.md"
     build: str = ""  # begins the line of "C and C++" that builds it
     topic: str = "ci.build"  # it listens there
     publishes: bool = True   # "v2 is out", on deploy
@@ -45,8 +45,8 @@ PROGRAMS = {
     "C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", ends_on_signal=True),
     "C++": Program("cpp", "listen.cc", [], ["g++", "pkg-config"], build="g++ ",
                    ends_on_signal=True),
-    "Plain Python": Program("python", "plain.py", ["python3"], document="docs/API.md"),
-    "Shell": Program("sh", "example.sh", ["sh"], ["socat"], document="docs/API.md", survives=False),
+    "Plain Python": Program("python", "plain.py", ["python3"], document="docs/reference/API.md"),
+    "Shell": Program("sh", "example.sh", ["sh"], ["socat"], document="docs/reference/API.md", survives=False),
     "Node.js": Program("js", "example.mjs", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
     "A service in Go": Program("go", "example.go", ["sh", "-c", 'go build -o example "$0" && exec ./example'], ["go"],
@@ -136,7 +136,7 @@ class Example(Case):
 
     def build(self):
         surroundings = install(self.folder, "client", "packaging")
-        lines = printed("docs/LIBRARIES.md", "C and C++", "sh").splitlines()
+        lines = printed("docs/use/LIBRARIES.md", "C and C++", "sh").splitlines()
         line, = [line for line in lines if line.startswith(PROGRAM.build)]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         return [f"{self.folder}/listen"], surroundings

@@ -89,7 +89,7 @@ class Readme(Typed):
             host.start()
         b.call("tags.set", tags=["app=web"])
         a.call("network.role", member="alpha", name="ops")
-        allowing = printed("docs/REMOTE-EXECUTION.md", "Example", "toml").replace("root", getpass.getuser())
+        allowing = printed("docs/add-ons/REMOTE-EXECUTION.md", "Example", "toml").replace("root", getpass.getuser())
         for service in map(Handlers, (a, b)):
             self.addCleanup(service.stop)
             service.write_file("run", allowing)

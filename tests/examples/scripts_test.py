@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What docs/LIBRARIES.md shows under "Scripts", as it stands there, over a restart of the daemon."""
+"""What docs/use/LIBRARIES.md shows under "Scripts", as it stands there, over a restart of the daemon."""
 import pathlib
 import re
 import time
@@ -17,7 +17,7 @@ class Scripts(Typed):
         self.alpha.call("network.create", name="office")
 
     def test_a_handler_gets_each_message(self):
-        unit = printed("docs/LIBRARIES.md", "A handler", "ini")
+        unit = printed("docs/use/LIBRARIES.md", "A handler", "ini")
         line = re.search("^ExecStart=/usr/bin/(.*)$", unit, flags=re.M)[1]
         job = pathlib.Path(self.folder) / "bin/do-job"
         job.write_text('#!/bin/sh\necho "$HEARSAY_TOPIC: $(cat)"\n')
@@ -32,7 +32,7 @@ class Scripts(Typed):
         self.assertIsNone(process.poll(), self.said(self.alpha))
 
     def test_cron_publishes_though_the_daemon_is_being_restarted(self):
-        line = printed("docs/LIBRARIES.md", "cron").strip()
+        line = printed("docs/use/LIBRARIES.md", "cron").strip()
         self.assertNotIn("%", line)  # a newline to cron
         command = re.fullmatch(r"(?:\S+ ){5} *root +(.*)", line)[1]
         self.alpha.stop()
@@ -44,7 +44,7 @@ class Scripts(Typed):
                             for topic in self.alpha.call("topics")["topics"]))
 
     def test_monitoring_gets_a_line(self):
-        command = re.search("=/usr/bin/(.*)", printed("docs/LIBRARIES.md", "Monitoring"))[1]
+        command = re.search("=/usr/bin/(.*)", printed("docs/use/LIBRARIES.md", "Monitoring"))[1]
         process = self.type(self.alpha, command)
         self.assertEqual(process.wait(20), 2)
         self.assertRegex(self.said(self.alpha), "^CRITICAL - only 1 of 3 members alive .*\n$")

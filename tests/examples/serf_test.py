@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What docs/SERF.md shows for handlers that were written for Serf; with Serf itself where it is installed."""
+"""What docs/start/SERF.md shows for handlers that were written for Serf; with Serf itself where it is installed."""
 import json
 import os
 import pathlib
@@ -32,13 +32,13 @@ class Serf(Typed):
         return str(path)
 
     def test_a_handler_for_events_gets_its_variables(self):
-        handler, = tomllib.loads(printed("docs/SERF.md", "Reusing Serf handlers", "toml"))["on"]
+        handler, = tomllib.loads(printed("docs/start/SERF.md", "Reusing Serf handlers", "toml"))["on"]
         words = [self.handler if word == "/usr/local/bin/deploy.sh" else word for word in handler["run"]]
         said = subprocess.run(words, input="v2", text=True, capture_output=True, check=True)
         self.assertEqual(said.stdout, "user deploy: v2\n")
 
     def test_a_handler_for_all_events_gets_their_names(self):
-        line = re.search(r"^run = .*/bin/sh.*$", (ROOT / "docs/SERF.md").read_text(encoding="utf-8"),
+        line = re.search(r"^run = .*/bin/sh.*$", (ROOT / "docs/start/SERF.md").read_text(encoding="utf-8"),
                          re.M)[0]
         words = tomllib.loads(line)["run"][:-1] + [self.handler]
         said = subprocess.run(words, input="v2", text=True, capture_output=True, check=True,
@@ -51,7 +51,7 @@ class Serf(Typed):
         return str(ROOT / "docs/examples/as-serf")
 
     def line_of_unit(self, key):
-        unit = printed("docs/SERF.md", "Reusing Serf handlers", "ini")
+        unit = printed("docs/start/SERF.md", "Reusing Serf handlers", "ini")
         line = re.search(f"^{key}=-?/usr/bin/(.*)$", unit, re.M)[1]
         return line.replace("/usr/local/bin/as-serf", self.as_serf()).replace("HANDLER", self.handler)
 
@@ -105,7 +105,7 @@ class Both(Typed):
 
     def test_events_of_serf_become_messages(self):
         option = re.search("-event-handler '.*'",
-                           (ROOT / "docs/SERF.md").read_text(encoding="utf-8"))[0]
+                           (ROOT / "docs/start/SERF.md").read_text(encoding="utf-8"))[0]
         self.type(self.alpha, f"{self.agent} {option}")
         eventually(lambda: self.serf("members").returncode == 0, "the agent")
         with self.beta.api() as reader:
@@ -117,7 +117,7 @@ class Both(Typed):
     def test_messages_become_events_of_serf(self):
         self.type(self.beta, f"{self.agent} -event-handler 'user=echo \"$SERF_USER_EVENT $(cat)\" >>seen'")
         eventually(lambda: self.serf("members").returncode == 0, "the agent")
-        line = printed("docs/SERF.md", "Migration steps").strip()
+        line = printed("docs/start/SERF.md", "Migration steps").strip()
         self.type(self.alpha, line.replace("serf event", f"serf event {self.rpc}"))
         eventually(lambda: self.alpha.call("status")["api"]["subscribers"], "the subscription")
         self.beta.call("publish", b"v2 is out", topic="deploy")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Types docs/TUTORIAL.md and the README's steps for one machine into a shell, exactly as printed.
+"""Types docs/start/TUTORIAL.md and the README's steps for one machine into a shell, exactly as printed.
 
 A block marked `sh` is typed, and a block marked `text` is what must then appear.
 """
@@ -86,7 +86,7 @@ class Tutorial(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("go") and shutil.which("node"), "the order service needs Go and Node.js")
     def test_tutorial(self):
-        self.follow(blocks("docs/TUTORIAL.md"))
+        self.follow(blocks("docs/start/TUTORIAL.md"))
         self.assertEqual(len(re.findall(r"^(?:python|node) ships ", self.said(), flags=re.M)), 6, self.said())
 
 

@@ -76,7 +76,7 @@ class Features(Case):
 
     def test_the_application_of_the_manual(self):
         self.begin(1)
-        (self.folder / "shop.py").write_text(printed("docs/CELERY.md", "Celery", "python"))
+        (self.folder / "shop.py").write_text(printed("docs/use/CELERY.md", "Celery", "python"))
         self.start_worker(self.hosts[0], "one", [*WORKER[:4], "shop", *WORKER[5:]])
         self.assertEqual(self.app.send_task("shop.add", (2, 3)).get(WAIT), 5)
 

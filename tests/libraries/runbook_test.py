@@ -1,4 +1,4 @@
-"""Faults in examples/orders, one at a time. Each is traced from another host, with the commands of docs/RUNBOOK.md."""
+"""Faults in examples/orders, one at a time. Each is traced from another host, with the commands of RUNBOOK.md."""
 import contextlib
 import os
 import pathlib
@@ -95,7 +95,7 @@ class Runbook(Case):
 
     def trace(self, question, choose, pids):
         """Types what the runbook has under that heading, until `choose` finds the culprit alone in the last output."""
-        lines = printed("docs/RUNBOOK.md", question, "sh").splitlines()
+        lines = printed("docs/operate/RUNBOOK.md", question, "sh").splitlines()
         commands = [shlex.split(line, comments=True) for line in lines]
         self.assertLessEqual(len(commands), 3)
         self.assertEqual({words[0] for words in commands}, {"hearsay"})

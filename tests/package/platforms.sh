@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 folder=$1 releases=$2 arches=$3 key=${4:-}
 here=tests/package notes=$PWD/build/tried/$(git rev-parse --short HEAD)
-plan=docs/TESTING.md
+plan=docs/internals/TESTING.md
 mkdir -p "$notes"
 
 rows() { sed -n '/^| release | architecture |/,/^$/{/^| /{s/ *| */|/g;p}}' "$plan" | tail -n +2; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Two clean hosts install hearsay from a repository, with the lines that docs/INSTALLATION.md prints, and talk.
+# Two clean hosts install hearsay from a repository, with the lines that docs/start/INSTALLATION.md prints, and talk.
 # Given a released package, they have that one first, with a network and a changed configuration, and
 # upgrade. Runs inside world.sh.
 # Usage: repo.sh plain|booted FOLDER CLEAN_ROOT DEB [RELEASED_DEB]
@@ -18,7 +18,7 @@ configuration=/etc/hearsay/hearsay.toml
 # The lines of INSTALLATION.md: the first ones name the repository, the last installs from it.
 lines=$(PYTHONPATH=tests python3 -c '
 from support.documents import printed
-print(printed("docs/INSTALLATION.md", "Your own apt repository", "sh").strip())')
+print(printed("docs/start/INSTALLATION.md", "Your own apt repository", "sh").strip())')
 lines=set\ -e$'\n'${lines//https:\/\/packages.example.org\/hearsay/http:\/\/127.0.0.1:8000}
 [ "$arch" = "$(dpkg --print-architecture)" ] || lines+=:$arch
 

@@ -27,8 +27,8 @@ class Exemptions(unittest.TestCase):
         for name, page, ground in rows():
             with self.subTest(name):
                 self.assertGreaterEqual(len(ground.split()), 5)
-                if page != "harm" and ground not in " ".join((DOCS / page).read_text().split()):
-                    self.fail(f"docs/{page} no longer says: {ground}")
+                if page != "harm" and ground not in " ".join(next(DOCS.rglob(page)).read_text().split()):
+                    self.fail(f"{page} no longer says: {ground}")
 
 
 if __name__ == "__main__":

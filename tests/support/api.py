@@ -1,4 +1,4 @@
-"""Talks to a daemon as docs/API.md says, with the standard library alone."""
+"""Talks to a daemon as docs/reference/API.md says, with the standard library alone."""
 import json
 import select
 import selectors

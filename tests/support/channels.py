@@ -1,4 +1,4 @@
-"""A connection with channels, as docs/API.md describes them."""
+"""A connection with channels, as docs/reference/API.md describes them."""
 import collections
 import io
 import json

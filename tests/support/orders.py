@@ -1,4 +1,4 @@
-"""The initiator's side of docs/RUN-PROTOCOL.md, for tests of a target."""
+"""The initiator's side of docs/internals/RUN-PROTOCOL.md, for tests of a target."""
 import base64
 import json
 import secrets

@@ -293,7 +293,7 @@ class RunStory(OrdersCase):
         self.boot(name)
 
     def restore(self):
-        """From the backup of docs/BACKUP-UPGRADE.md, which has no state of the handlers."""
+        """From the backup of docs/operate/BACKUP-UPGRADE.md, which has no state of the handlers."""
         name = self.some_online()
         self.start_run(["--later", "7d"], [name])
         self.settle_strays(name)

@@ -5,7 +5,7 @@
 
 #include "base/byte_io.h"
 
-// What a shared file or folder consists of: docs/PROTOCOL.md, "Files".
+// What a shared file or folder consists of: docs/internals/PROTOCOL.md, "Files".
 namespace hearsay::files {
 
 inline constexpr std::uint64_t kSharedSizeMax = std::uint64_t{1} << 40;

@@ -3,7 +3,7 @@
 #include "addons/files/transfer/pace.h"
 #include "addons/files/transfer/stream.h"
 
-// What two services say to each other: docs/PROTOCOL.md, "Files".
+// What two services say to each other: docs/internals/PROTOCOL.md, "Files".
 //
 // Hosts stand in a line behind whoever has the file. Each takes the pieces, in order, from the one
 // before it and feeds one behind it, so every cable carries one copy each way and no switch has to

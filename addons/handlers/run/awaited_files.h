@@ -13,7 +13,7 @@
 
 namespace hearsay::handlers {
 
-// The files of one order (docs/RUN-PROTOCOL.md, "Files"). It gathers what NeededFile judges by:
+// The files of one order (RUN-PROTOCOL.md, "Files"). It gathers what NeededFile judges by:
 // from the daemon, from the records of hearsay-files, which are there while that is stopped too,
 // and from the service itself.
 class AwaitedFiles {

@@ -5,7 +5,7 @@
 
 #include "api/run.h"
 
-// Why a run is in its state: the `cause` of docs/RUN-PROTOCOL.md, and the same for people.
+// Why a run is in its state: the `cause` of RUN-PROTOCOL.md, and the same for people.
 namespace hearsay::handlers {
 
 // It follows the name of the host in a line. Empty for a cause that is not known.

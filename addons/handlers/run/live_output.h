@@ -11,7 +11,7 @@
 
 namespace hearsay::handlers {
 
-// What a command has printed and its initiator has yet to read (docs/RUN-PROTOCOL.md).
+// What a command has printed and its initiator has yet to read (docs/internals/RUN-PROTOCOL.md).
 //
 // Bound: kBytesMax, and what the command's pipes give while has_room() is false. The command waits
 // for a reader, but not for one that has gone: then the oldest bytes are dropped.

@@ -8,7 +8,7 @@
 #include "api/file_offer.h"
 #include "api/run.h"
 
-// Whether a command may start, as far as one shared file goes: docs/RUN-PROTOCOL.md, "Files".
+// Whether a command may start, as far as one shared file goes: RUN-PROTOCOL.md, "Files".
 namespace hearsay::handlers {
 
 struct FileStatus {

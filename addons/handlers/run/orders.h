@@ -21,7 +21,7 @@
 
 namespace hearsay::handlers {
 
-// What `hearsay run` asks of this host (docs/RUN-PROTOCOL.md).
+// What `hearsay run` asks of this host (docs/internals/RUN-PROTOCOL.md).
 //
 // A run begins at most once, however often it is asked for: the journal has it on disk before. Its
 // report is shown to who may run commands as the same user; that of a sealed run only to sealed

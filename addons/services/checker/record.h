@@ -4,7 +4,7 @@
 
 namespace hearsay::services {
 
-// The value of `service/NAME` (docs/API.md). `run`: the token of this process. `before`: the value
+// The value of `service/NAME` (API.md). `run`: the token of this process. `before`: the value
 // that the daemon has now.
 std::string record_of(const Check& check, const std::string& run, const std::string& before);
 

@@ -5,7 +5,7 @@
 #include "addons/services/view/addresses.h"
 #include "platform/network_state.h"
 
-// Who offers which service. docs/API.md has the values that say it.
+// Who offers which service. docs/reference/API.md has the values that say it.
 namespace hearsay::services {
 
 using namespace platform;

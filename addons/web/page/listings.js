@@ -1,5 +1,5 @@
 // What each view lists, and which of its rows are in trouble. The verdict is made from the same statuses, so no
-// view can show trouble that the overview misses. docs/MONITORING.md has these rules as a table.
+// view can show trouble that the overview misses. docs/operate/MONITORING.md has these rules as a table.
 
 import { chips, coded, codedFor, dateColumn, numberColumn } from "./columns.js";
 import { byName, bytes, count, make, milliseconds, plural, someOf, span } from "./format.js";
@@ -288,7 +288,7 @@ const kept = {
     ? `The newest ${all.kept.length} of ${all.count}, and older ones with problems. \`hearsay kept\` lists all.` : ""),
 };
 
-/** The states of a host that has not failed so far: docs/REMOTE-EXECUTION.md, "States". */
+/** The states of a host that has not failed so far: docs/add-ons/REMOTE-EXECUTION.md, "States". */
 const kPending = ["new", "asked", "waiting", "running", "rebooting", "checking", "later"];
 
 /** @type {(run: Run, state: string) => string[]} */

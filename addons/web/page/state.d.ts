@@ -31,7 +31,7 @@ interface Queue {
   } | null;
 }
 
-/** An entry of `clients` in docs/API.md, with its host. Texts that it lacks are empty. */
+/** An entry of `clients` in docs/reference/API.md, with its host. Texts that it lacks are empty. */
 interface Program {
   label: string; self: boolean; draining: boolean; kind: string; pid: number; user: string; name: string;
   topics: string[]; more_topics: number; queue: string; group: string; durable: string;

@@ -63,7 +63,7 @@ func (c *Client) openChannel(ctx context.Context) (*conn, error) {
 	return shared, nil
 }
 
-// channel is a connection within that of a mux (docs/API.md, Channels), and stands in for a socket.
+// channel is a connection within that of a mux (docs/reference/API.md, Channels), and stands in for a socket.
 // It holds at most its window and one message, since it credits only what has been read.
 type channel struct {
 	mux      *mux

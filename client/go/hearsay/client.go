@@ -2,7 +2,7 @@
 //
 // Everything is safe for concurrent use, and reconnects after a restart of the daemon. A context
 // bounds the call that it is given to, and not what that call returns. Options may be nil; set
-// them by field name, since later releases add fields. docs/API.md describes the operations.
+// them by field name, since later releases add fields. docs/reference/API.md describes the operations.
 package hearsay
 
 import (

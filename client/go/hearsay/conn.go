@@ -13,7 +13,7 @@ import (
 // The daemon reads no longer line, and would take its payload for further requests.
 const lineMax = 64 << 10
 
-// request has the keys of one operation of docs/API.md.
+// request has the keys of one operation of docs/reference/API.md.
 type request map[string]any
 
 func (r request) encode(payload []byte) ([]byte, error) {

@@ -18,7 +18,7 @@ var (
 	ErrPermanentFailure = errors.New("permanent failure")
 )
 
-// Error is a refusal by the daemon. Code is stable, and listed in docs/API.md under Errors.
+// Error is a refusal by the daemon. Code is stable, and listed in docs/reference/API.md under Errors.
 type Error struct {
 	Code    string
 	Message string

@@ -33,7 +33,7 @@ func (m *Message) Confirm() {
 
 // Gap says that messages may be missing at this point.
 type Gap struct {
-	Reason   string // such as "dropped" or "never_came": docs/API.md, since
+	Reason   string // such as "dropped" or "never_came": docs/reference/API.md, since
 	Messages int    // a lower bound that counts all topics; 0 if unknown
 }
 

@@ -50,7 +50,7 @@ type WorkOptions struct {
 	// OnGap must not block. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
 
-	// These two are for queues, and off by default. docs/LEASES.md explains them.
+	// These two are for queues, and off by default. docs/use/LEASES.md explains them.
 
 	// Grace is how long other hosts leave this worker's jobs alone if its host vanishes.
 	Grace time.Duration

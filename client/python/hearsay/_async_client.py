@@ -76,7 +76,7 @@ class AsyncClient(_Operations):
             self._publishing.close()
 
     async def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
-        """Any operation of docs/API.md that has one reply, as with Client.ask()."""
+        """Any operation of docs/reference/API.md that has one reply, as with Client.ask()."""
         data = _bytes_of(payload)
         if "sizes" not in keys:
             _check_size(data)

@@ -1,4 +1,4 @@
-"""Thousands of subscriptions over one connection (docs/API.md, Channels)."""
+"""Thousands of subscriptions over one connection (docs/reference/API.md, Channels)."""
 from __future__ import annotations
 
 import collections

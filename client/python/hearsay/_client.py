@@ -54,7 +54,7 @@ class Client:
         self.close()
 
     def ask(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
-        """Any operation of docs/API.md, with its keys; returns the reply.
+        """Any operation of docs/reference/API.md, with its keys; returns the reply.
 
         Keys that are None are left out. The `size` of a payload is added; several in one have
         `sizes`.

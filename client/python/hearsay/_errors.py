@@ -24,7 +24,7 @@ class Error(Exception):
 
 
 class Refused(Error):
-    """The daemon said no. `code` is a stable word for programs (docs/API.md, Errors)."""
+    """The daemon said no. `code` is a stable word for programs (docs/reference/API.md, Errors)."""
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)

@@ -79,18 +79,18 @@ class _Operations:
         return Enqueued(reply["message"], reply["copies"], reply.get("duplicate", False))
 
     async def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
-        """The hosts that a sealed message to `to` would be for now (docs/API.md, Sealed messages)."""
+        """The hosts that a sealed message to `to` would be for now (docs/reference/API.md, Sealed messages)."""
         recipients: list[dict[str, Any]] = (await self._call("recipients", **_selection(to)))["recipients"]
         return recipients
 
     async def select(self, to: str | Iterable[str] | None = None) -> dict[str, Any]:
-        """The `hosts` that `to` means now, offline ones too, and the words that are `unmatched` (docs/API.md,
+        """The `hosts` that `to` means now, offline ones too, and the words that are `unmatched` (docs/reference/API.md,
         select). It sends nothing."""
         return await self._call("select", **_selection(to))
 
     async def runs(self, run_id: str | None = None) -> list[dict[str, Any]]:
         """The runs that this host has started, newest first; or the one with this id, with its `hosts`
-        (docs/API.md, runs)."""
+        (docs/reference/API.md, runs)."""
         runs: list[dict[str, Any]] = (await self._call("runs", run=run_id))["runs"]
         return runs
 
@@ -174,12 +174,12 @@ class _Operations:
         return [_value_of(line) for line in reply["values"]]
 
     async def members(self) -> list[dict[str, Any]]:
-        """Every known member, this host first, then by name (docs/API.md, members and links)."""
+        """Every known member, this host first, then by name (docs/reference/API.md, members and links)."""
         members: list[dict[str, Any]] = (await self._call("members"))["members"]
         return members
 
     async def groups(self) -> list[dict[str, Any]]:
-        """The queue groups, with their workers and counts (docs/API.md, Queue groups)."""
+        """The queue groups, with their workers and counts (docs/reference/API.md, Queue groups)."""
         groups: list[dict[str, Any]] = (await self._call("groups"))["groups"]
         return groups
 
@@ -193,11 +193,11 @@ class _Operations:
         return await self._call("network.rules")
 
     async def status(self) -> dict[str, Any]:
-        """This host, its network, rates, counters and health (docs/API.md, status)."""
+        """This host, its network, rates, counters and health (docs/reference/API.md, status)."""
         return await self._call("status")
 
     async def queues(self) -> list[dict[str, Any]]:
-        """The durable queues, with their workers, holders and counts (docs/API.md, Durable queues)."""
+        """The durable queues, with their workers, holders and counts (docs/reference/API.md, Durable queues)."""
         queues: list[dict[str, Any]] = (await self._call("queues"))["queues"]
         return queues
 

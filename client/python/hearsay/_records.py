@@ -94,7 +94,7 @@ class Kept:
     created: datetime.datetime
     until: datetime.datetime
     waiting: list[str]      # labels of the hosts that have not got it yet
-    fields: dict[str, Any]  # all that docs/API.md lists
+    fields: dict[str, Any]  # all that docs/reference/API.md lists
     sealed: bool = False    # then `to` has the recipients' keys, and only they get the payload
     user: str = ""          # as of a Message
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)

@@ -1,6 +1,6 @@
 """A command on many hosts.
 
-The states and their transitions are those of docs/REMOTE-EXECUTION.md, as in client/run/.
+The states and their transitions are those of docs/add-ons/REMOTE-EXECUTION.md, as in client/run/.
 """
 from __future__ import annotations
 

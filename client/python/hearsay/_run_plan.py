@@ -29,7 +29,7 @@ class Result:
 
     host: str      # its id
     label: str
-    status: str    # "ok", "failed", "refused", "off", "later", ...: docs/REMOTE-EXECUTION.md
+    status: str    # "ok", "failed", "refused", "off", "later", ...: docs/add-ons/REMOTE-EXECUTION.md
     exit_code: int | None = None
     why: str = ""  # of a failure, for people
     output: bytes = b""  # errors too
@@ -38,7 +38,7 @@ class Result:
 
     @property
     def fields(self) -> dict[str, Any]:
-        """All that the host has reported, such as `size` and `capped_timeout`: docs/RUN-PROTOCOL.md."""
+        """All that the host has reported, such as `size` and `capped_timeout`: docs/internals/RUN-PROTOCOL.md."""
         return _head_of(self.head)
 
     def text(self) -> str:

@@ -1,4 +1,4 @@
-"""A transport for kombu, and so a broker for Celery (docs/CELERY.md). Importing it registers the scheme `hearsay://`.
+"""A transport for kombu, and so a broker for Celery (CELERY.md). Importing it registers the scheme `hearsay://`.
 
     import celery
     import hearsay.kombu

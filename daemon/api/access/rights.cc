@@ -48,7 +48,7 @@ bool is_about_runs(std::string_view topic) {
     return topic == api::kRunTopic || topic.starts_with(api::kReportPrefix);
 }
 
-// Other hosts take these for the word of this host's services: docs/API.md, "Reserved names".
+// Other hosts take these for the word of this host's services: API.md, "Reserved names".
 bool is_for_services(ApiRight right, std::string_view topic) {
     if (right == ApiRight::answer) return api::is_service_topic(topic);
     return (right == ApiRight::publish || right == ApiRight::ask) &&

@@ -37,7 +37,7 @@ struct AccountNames {
 inline constexpr const char* kWebUser = "_hearsay-web";
 inline constexpr const char* kFilesUser = "_hearsay-files";
 
-// What each local account may do, by [api] of the configuration. docs/ACCESS-CONTROL.md has the
+// What each local account may do, by [api] of the configuration. ACCESS-CONTROL.md has the
 // rules as a table. Root and the daemon's own user may do everything.
 //
 // Names are looked up once, when it is made, and nothing waits for long: what a directory server

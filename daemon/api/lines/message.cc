@@ -100,7 +100,7 @@ std::string headers_json(ByteView headers) {
     return text;
 }
 
-// The keys in docs/API.md's order: clients may rely on a line being quick to scan.
+// The keys in docs/reference/API.md's order: clients may rely on a line being quick to scan.
 void write_message(const gossip::Delivery& delivery, std::string_view name, std::string_view label,
                    ApiMessage& out) {
     write_shared(delivery, out);

@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "daemon/messaging/port/rights.h"
 
-// One request line of the local API as a plain struct. docs/API.md is the specification.
+// One request line of the local API as a plain struct. docs/reference/API.md is the specification.
 namespace hearsay::host {
 
 inline constexpr std::uint64_t kApiVersion = 1;
@@ -87,7 +87,7 @@ struct ApiRequest {
     bool operator==(const ApiRequest&) const = default;
 };
 
-// Why a line is refused. `code` is one of docs/API.md.
+// Why a line is refused. `code` is one of docs/reference/API.md.
 struct ApiProblem {
     std::string id;         // as JSON; empty: none, or it could not be read
     std::string_view code;  // a literal

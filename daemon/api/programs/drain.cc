@@ -138,7 +138,7 @@ void HostDrain::add_queues(const gossip::Snapshot& snapshot, Waits& waits) {
     }
 }
 
-// docs/API.md, "Services and duties", has these values. `hold` gives way by itself.
+// docs/reference/API.md, "Services and duties", has these values. `hold` gives way by itself.
 void HostDrain::add_duties(const gossip::Snapshot& snapshot, Waits& waits) const {
     const std::vector<const gossip::Value*> values = node_.values();
     for (const gossip::Value* const own : values) {

@@ -16,7 +16,7 @@ namespace hearsay::host {
 
 // What is known of one host in one run.
 struct HostState {
-    std::string state;  // a status of docs/REMOTE-EXECUTION.md
+    std::string state;  // a status of docs/add-ons/REMOTE-EXECUTION.md
     std::string cause = {};
     std::string why = {};
     std::optional<std::uint8_t> exit_code = {};

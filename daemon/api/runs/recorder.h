@@ -36,7 +36,7 @@ struct RunsRequest : TypedRequest {
 };
 
 // Fills the RunHistory from what clients record and from the kept messages of queued runs, and
-// answers `run.record` and `runs` (docs/API.md). It touches no disk: runs_file.h does.
+// answers `run.record` and `runs` (docs/reference/API.md). It touches no disk: runs_file.h does.
 class RunRecorder {
 public:
     RunRecorder(NodeMessages& target, std::function<Now()> now)

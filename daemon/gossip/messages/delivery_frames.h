@@ -5,7 +5,7 @@
 
 namespace hearsay::gossip {
 
-// The extras of neighbours that set wire::kFlagTracksStreams; their bytes are in docs/PROTOCOL.md.
+// The extras of neighbours that set wire::kFlagTracksStreams; their bytes are in PROTOCOL.md.
 // Each decoder returns nullopt for bytes that are cut short, too long or out of bounds.
 
 // The highest number that a stream is known to have.

@@ -7,7 +7,7 @@
 
 #include "daemon/gossip/store/progress.h"
 
-// What daemons say about routes; docs/PROTOCOL.md has the bytes. Each decoder returns nullopt for
+// What daemons say about routes; PROTOCOL.md has the bytes. Each decoder returns nullopt for
 // what is malformed or out of bounds.
 namespace hearsay::gossip {
 

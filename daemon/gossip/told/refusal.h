@@ -7,7 +7,7 @@ namespace hearsay::gossip {
 
 // Why a command is not carried out. It goes unchanged from the part that refuses to who asked.
 struct Refusal {
-    std::string_view code;      // for programs: docs/API.md lists them
+    std::string_view code;      // for programs: docs/reference/API.md lists them
     std::string_view sentence;  // for people: the cause, and what to do
 
     // The sentence with `sudo` in place of each "{sudo}": the core does not know how it is

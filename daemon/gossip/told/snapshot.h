@@ -158,7 +158,7 @@ struct DeliverySnapshot {
     Unreadable unreadable{};
 };
 
-// How this host's own messages are routed (docs/ROUTING.md).
+// How this host's own messages are routed (docs/use/ROUTING.md).
 struct RoutingSnapshot {
     struct Route {
         std::vector<std::string> topics;  // patterns

@@ -39,7 +39,7 @@ public:
     // are done. That is a message, which the sync state does not cover.
     static constexpr Duration kFarewellDelay = std::chrono::milliseconds(500);
     // So long after it knows the others, a host may still be fetching older messages
-    // (docs/DELIVERY.md).
+    // (docs/use/DELIVERY.md).
     static constexpr Duration kCatchUpTime = std::chrono::seconds(5);
     // The file is written as a whole, so the pause grows with its size. What was confirmed since
     // the last write may come again after a crash, flagged, unless another host knows better.

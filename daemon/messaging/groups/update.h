@@ -7,7 +7,7 @@
 #include "base/byte_io.h"
 #include "daemon/gossip/told/message_id.h"
 
-// What the hosts of a queue group tell each other. docs/PROTOCOL.md, 29, has the byte layout.
+// What the hosts of a queue group tell each other. PROTOCOL.md, 29, has the byte layout.
 namespace hearsay::host {
 
 using JobId = gossip::MessageId;

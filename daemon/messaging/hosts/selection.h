@@ -7,7 +7,7 @@
 
 #include "daemon/messaging/hosts/known_hosts.h"
 
-// Which hosts the words of a request select. docs/MEMBERSHIP.md has the rules.
+// Which hosts the words of a request select. docs/operate/MEMBERSHIP.md has the rules.
 namespace hearsay::host {
 
 // The hosts that match any word of `to` (none: all hosts), each of `where` and none of `except`.

@@ -10,7 +10,7 @@
 
 namespace hearsay::host {
 
-// Why something was refused, for programs and for people; docs/API.md lists the codes.
+// Why something was refused, for programs and for people; docs/reference/API.md lists the codes.
 struct ApiError {
     std::string_view code;  // a literal
     std::string message;

@@ -4,7 +4,7 @@
 
 #include "daemon/messaging/queues/job_store.h"
 
-// What hosts tell each other about the databases of a queue (docs/PROTOCOL.md, "Durable queues").
+// What hosts tell each other about the databases of a queue (PROTOCOL.md, "Durable queues").
 // Each struct is written as its fields() in order. Those in appended() end a message: 0.4.0 ignores
 // them, and they keep their defaults if a message lacks them. Handing jobs out is in
 // groups/update.h.

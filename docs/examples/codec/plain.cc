@@ -1,5 +1,5 @@
 // A codec of one's own, whole: every number little-endian at its full size, every list behind a
-// count of two bytes. Builds to a shared object that hearsayd loads (docs/CODECS.md).
+// count of two bytes. Builds to a shared object that hearsayd loads (docs/internals/CODECS.md).
 #include "wire/codec_plugin.h"
 #include "wire/frame_limits.h"
 

@@ -37,7 +37,7 @@ public:
     virtual std::size_t parse(std::string_view input, Sink& sink, std::string& out) = 0;
 };
 
-// docs/API.md.
+// docs/reference/API.md.
 std::unique_ptr<Protocol> make_hearsay_protocol(const Options& options);
 // Always in order. https://docs.nats.io/reference/reference-protocols/nats-protocol
 std::unique_ptr<Protocol> make_nats_protocol();

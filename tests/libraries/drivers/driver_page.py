@@ -1,10 +1,10 @@
-"""Those commands of scenarios_test.py that the client in docs/WRITING-A-CLIENT.md can obey, as it is printed there."""
+"""Those commands of scenarios_test.py that the client in WRITING-A-CLIENT.md can obey, as it is printed there."""
 import pathlib
 import queue
 import sys
 import threading
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/WRITING-A-CLIENT.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/WRITING-A-CLIENT.md"
 client, taken, orders, accepted = {}, queue.Queue(1), queue.Queue(), threading.Event()
 exec(PAGE.read_text().split("```python\n")[1].split("```")[0], client)
 

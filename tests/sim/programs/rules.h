@@ -3,17 +3,17 @@
 #include "tests/sim/load/exemptions.h"
 #include "tests/sim/programs/history.h"
 
-// The promises of docs/DELIVERY.md, QUEUE-GROUPS.md and API.md, as rules for a finished history.
+// The promises of DELIVERY.md, QUEUE-GROUPS.md and API.md, as rules for a finished history.
 // They see no engine, so hearsay's own bookkeeping cannot excuse it, and a test can show them a
 // history that it has falsified. A rule is waived only by a row of load/exemptions.cc.
 namespace hearsay::sim {
 
-// After a fault, hosts reach each other again within this time (docs/DELIVERY.md, "When other hosts
+// After a fault, hosts reach each other again within this time (DELIVERY.md, "When other hosts
 // fail").
 inline constexpr Duration kRecoveryTime = std::chrono::seconds(2);
 // Without faults, news reaches every host and its programs within this time.
 inline constexpr Duration kNewsTime = std::chrono::seconds(1);
-// An ordered reader waits so long for a missing message (docs/API.md, "ordered").
+// An ordered reader waits so long for a missing message (docs/reference/API.md, "ordered").
 inline constexpr Duration kOrderWait = std::chrono::seconds(5);
 
 struct Findings {

@@ -11,7 +11,7 @@ namespace hearsay::sim {
 // Ends hosts, and so knows which joins, failures and goodbyes have happened.
 class Witness {
 public:
-    // Every list is true within this time of a change: docs/MEMBERSHIP.md.
+    // Every list is true within this time of a change: docs/operate/MEMBERSHIP.md.
     static constexpr Duration kNewsTime = 15s;
 
     explicit Witness(Network& network) : network_(network) {}

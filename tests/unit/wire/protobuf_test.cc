@@ -295,7 +295,7 @@ TEST_CASE("lengths that claim more than there is are refused", "[protobuf]") {
         CHECK_FALSE(Read(bytes).is_accepted);
 }
 
-// Goal: the largest frames of docs/PROTOCOL.md 7 fit whatever their numbers are. Method: the
+// Goal: the largest frames of PROTOCOL.md 7 fit whatever their numbers are. Method: the
 // streams whose steps take the most bytes there are, beside numbers at their largest.
 TEST_CASE("eight streams with 32 ranges of the widest steps fit a frame", "[protobuf]") {
     std::vector<std::vector<NumberRange>> ranges(kStreamsPerFrameMax);

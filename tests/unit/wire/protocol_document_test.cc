@@ -7,12 +7,12 @@
 #include "tests/unit/wire/vectors.h"
 #include "wire/limits.h"
 
-// docs/PROTOCOL.md is what another implementation is written from: what it shows must be so.
+// PROTOCOL.md is what another implementation is written from: what it shows must be so.
 namespace hearsay::wire {
 namespace {
 
 std::string document() {
-    std::ifstream stream(source_path("docs/PROTOCOL.md"));
+    std::ifstream stream(source_path("docs/internals/PROTOCOL.md"));
     REQUIRE(stream);
     std::ostringstream text;
     text << stream.rdbuf();
