@@ -1,4 +1,4 @@
-"""The programs of docs/use/LIBRARIES.md that ask and answer, exactly as printed, with a real daemon."""
+"""The programs of the libraries' pages that ask and answer, exactly as printed, with a real daemon."""
 import os
 import pathlib
 import shutil
@@ -21,7 +21,7 @@ class AskingExamples(Case):
         self.environment = {**os.environ, "PYTHONPATH": str(ROOT / "client/python"),
                             "HEARSAY_SOCKET": f"{self.alpha.folder}/api"}
 
-    def write(self, heading, language, name, document="docs/use/LIBRARIES.md"):
+    def write(self, heading, language, name, document="docs/use/PYTHON.md"):
         source = pathlib.Path(self.folder) / name
         source.write_text(printed(document, heading, language), encoding="utf-8")
         return str(source)
@@ -64,8 +64,8 @@ class AskingExamples(Case):
     @unittest.skipUnless(shutil.which("gcc") and shutil.which("pkg-config"), "no compiler for programs")
     def test_a_c_program_answers_also_after_a_restart(self):
         surroundings = install(self.folder, "client", "packaging")
-        self.write("Requests and values in C", "c", "listen.c")
-        line, = [line for line in printed("docs/use/LIBRARIES.md", "C and C++", "sh").splitlines()
+        self.write("Requests and values in C", "c", "listen.c", "docs/use/C.md")
+        line, = [line for line in printed("docs/use/C.md", "C and C++", "sh").splitlines()
                  if line.startswith("gcc ")]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         self.begin(f"{self.folder}/listen", **{name: value for name, value in surroundings.items()

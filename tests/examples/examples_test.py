@@ -27,7 +27,7 @@ class Program:
     file: str
     run: list
     needs: list = dataclasses.field(default_factory=list)
-    document: str = "docs/use/LIBRARIES.md"
+    document: str = ""  # by default the page of its language
     build: str = ""  # begins the line of "C and C++" that builds it
     topic: str = "ci.build"  # it listens there
     publishes: bool = True   # "v2 is out", on deploy
@@ -36,6 +36,8 @@ class Program:
     survives: bool = True  # a restart; else it ends with an error that says so
 
 
+PAGES = {"python": "docs/use/PYTHON.md", "go": "docs/use/GO.md", "js": "docs/use/NODE.md", "c": "docs/use/C.md",
+         "cpp": "docs/use/C.md"}
 PROGRAMS = {
     "Python": Program("python", "example.py", ["python3"]),
     "A service": Program("python", "jobs.py", ["python3"], topic="jobs/17", publishes=False,
@@ -62,6 +64,7 @@ WITH_A_RUN_OF_ITS_OWN = ["sh", "-c", 'mount -t tmpfs run /run && mkdir /run/hear
                          'ln -s "$HEARSAY_SOCKET" /run/hearsay/hearsay.sock && exec "$@"', "sh"]
 HEADING = sys.argv.pop(1) if len(sys.argv) > 1 else "Plain Python"
 PROGRAM = PROGRAMS[HEADING]
+DOCUMENT = PROGRAM.document or PAGES[PROGRAM.language]
 
 
 def environment(folder, socket):
@@ -111,12 +114,12 @@ class Example(Case):
 
     def begin(self):
         source = pathlib.Path(self.folder) / PROGRAM.file
-        source.write_text(printed(PROGRAM.document, HEADING, PROGRAM.language), encoding="utf-8")
+        source.write_text(printed(DOCUMENT, HEADING, PROGRAM.language), encoding="utf-8")
         command, surroundings = [*PROGRAM.run, str(source)], dict(os.environ)
         self.link_libraries()
         if PROGRAM.build:
             command, surroundings = self.build()
-        if PROGRAM.document == "README.md":
+        if DOCUMENT == "README.md":
             command = [*machine.unshare("--mount"), *WITH_A_RUN_OF_ITS_OWN, *command]
         with self.output.open("wb") as out:
             process = subprocess.Popen(
@@ -136,7 +139,7 @@ class Example(Case):
 
     def build(self):
         surroundings = install(self.folder, "client", "packaging")
-        lines = printed("docs/use/LIBRARIES.md", "C and C++", "sh").splitlines()
+        lines = printed(PAGES["c"], "C and C++", "sh").splitlines()
         line, = [line for line in lines if line.startswith(PROGRAM.build)]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         return [f"{self.folder}/listen"], surroundings

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Programs outside this checkout get the libraries in each way that docs/use/LIBRARIES.md names, in a clean
+"""Programs outside this checkout get the libraries in each way that the manual names, in a clean
 folder, and then publish and receive through a real daemon. CC, CXX and HEARSAY_PYTHON may name those of another
 architecture.
 """
@@ -107,13 +107,13 @@ class Outside(Case):
         self.assertEqual(self.typed("out/listen"), "alpha says hello\n")
 
     def test_fetched_by_another_project(self):
-        self.build_with_cmake(printed("docs/use/LIBRARIES.md", "From source", "cmake"))
+        self.build_with_cmake(printed("docs/use/C.md", "From source", "cmake"))
 
     def test_installed_to_a_prefix(self):
-        self.typed(printed("docs/use/LIBRARIES.md", "From source", "sh"))
+        self.typed(printed("docs/use/C.md", "From source", "sh"))
         with self.subTest("find_package, C"):
             text, count = re.subn(r"^include\(FetchContent\)\n.*\n.*\n", "find_package(hearsay 0.1 REQUIRED)\n",
-                                  printed("docs/use/LIBRARIES.md", "From source", "cmake"), flags=re.M)
+                                  printed("docs/use/C.md", "From source", "cmake"), flags=re.M)
             self.assertEqual(count, 1)
             self.build_with_cmake(text.replace("(listen)", "(listen LANGUAGES C)"),
                                   "-DCMAKE_PREFIX_PATH=$HOME/hearsay")

@@ -1,5 +1,5 @@
 """The libraries with their languages' own tools: their tests, and programs outside this checkout that get them
-from a git URL as docs/use/LIBRARIES.md says."""
+from a git URL as the manual says."""
 import json
 import os
 import pathlib
@@ -70,13 +70,13 @@ class Native(unittest.TestCase):
     def test_go_gets_it_from_git(self):
         (self.home / "app").mkdir()
         (self.home / "app/outside_test.go").write_text(GO)
-        said = self.typed(f"cd app; go mod init outside\n{printed('docs/use/LIBRARIES.md', 'Go', 'sh')}go test -v")
+        said = self.typed(f"cd app; go mod init outside\n{printed('docs/use/GO.md', 'Go', 'sh')}go test -v")
         self.assertIn("host1 <nil>", said)
 
     def test_npm_gets_it_from_git(self):
         (self.home / "package.json").write_text("{}")
         (self.home / "app.mjs").write_text(NODE)
-        self.typed(printed("docs/use/LIBRARIES.md", "Node.js", "sh"))
+        self.typed(printed("docs/use/NODE.md", "Node.js", "sh"))
         self.assertEqual(self.typed("node app.mjs"), "host1\n")
         installed = self.home / "node_modules/hearsay"
         self.assertTrue((installed / "client/node/index.d.ts").exists())
