@@ -50,7 +50,7 @@ def is_justified(commit: str, entry: dict[str, Any]) -> bool:
         return len(entry.get("harm", "").split()) >= CITATION_WORDS_MIN and entry["harm"] != entry["reason"]
     page, _, quotation = entry["promise"].partition(": ")
     words = quotation.split()
-    if len(words) < CITATION_WORDS_MIN or not re.fullmatch(r"README\.md|(docs|packaging/man)/[\w.-]+", page):
+    if len(words) < CITATION_WORDS_MIN or not re.fullmatch(r"README\.md|(docs|packaging/man)/[\w./-]+", page):
         return False
     try:
         run("git", "cat-file", "-e", commit)

@@ -95,13 +95,13 @@ class Verdicts(unittest.TestCase):
         promise = "a request runs at most once, also if a daemon crashes"
         rows = [("fdbe7d64", "", False), ("fdbe7d64", 'harm = "bad"', False),
                 ("fdbe7d64", 'harm = "a deploy was killed halfway on every host"', True),
-                ("fdbe7d64", f'promise = "docs/use/REQUEST-REPLY.md: {promise}"', True),
-                ("fdbe7d64", 'promise = "docs/use/REQUEST-REPLY.md: a request"', False),
+                ("fdbe7d64", f'promise = "docs/REQUEST-REPLY.md: {promise}"', True),
+                ("fdbe7d64", 'promise = "docs/REQUEST-REPLY.md: a request"', False),
                 ("fdbe7d64", f'promise = "{promise}"', False)]
         with contextlib.suppress(SystemExit):  # these need the history
             require_history("0a01b83")
-            rows += [("0a01b83", f'promise = "docs/use/REQUEST-REPLY.md: {promise}"', False),
-                     ("fdbe7d64", f'promise = "docs/reference/API.md: {promise}"', False)]
+            rows += [("0a01b83", f'promise = "docs/REQUEST-REPLY.md: {promise}"', False),
+                     ("fdbe7d64", f'promise = "docs/API.md: {promise}"', False)]
         for commit, citation, is_taken in rows:
             with self.subTest(citation), tempfile.NamedTemporaryFile("w") as file, \
                     contextlib.nullcontext() if is_taken else self.assertRaisesRegex(ValueError, "promise"):
