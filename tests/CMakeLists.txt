@@ -150,11 +150,12 @@ add_test(NAME core_is_pure
 add_test(NAME messaging_is_pure
   COMMAND "${CMAKE_SOURCE_DIR}/tests/core_is_pure.sh" "$<TARGET_FILE:hearsay_messaging>" "${CMAKE_CXX_COMPILER}")
 add_test(NAME docs COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/docs_test.py")
+add_test(NAME installed_docs COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/installed_docs_test.py")
 add_test(NAME lint COMMAND python3 tests/tools/lint_new.py WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.py")
 add_test(NAME ci_runs_later COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/ci_test.py")
 set_tests_properties(ci_runs_later PROPERTIES ENVIRONMENT "HEARSAY_BUILD=${CMAKE_BINARY_DIR}")
-set_tests_properties(tidy core_is_pure messaging_is_pure docs lint tools ci_runs_later
+set_tests_properties(tidy core_is_pure messaging_is_pure docs installed_docs lint tools ci_runs_later
   PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
 hearsay_slow(tools)

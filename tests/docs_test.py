@@ -116,10 +116,14 @@ def check_links():
 
 
 def check_index():
-    linked = local_links("README.md")
+    """The index lists every page. Beside it lie only pointers, for the paths that releases have shipped."""
+    linked = local_links("docs/README.md")
     for page in pages():
-        if page not in linked:
-            yield f"README.md: the table of pages lacks {page}"
+        if page.removeprefix("docs/") not in linked:
+            yield f"docs/README.md: the index lacks {page}"
+    for document in documents():
+        if re.fullmatch(r"docs/(?!README)[^/]+", document) and len(read(document).splitlines()) > 1:
+            yield f"{document}: a page belongs into the folder of its readers"
 
 
 def check_page_names():

@@ -160,7 +160,7 @@ class Verbs(HandlersCase):
 class Readme(Typed):
     def test_its_first_commands_lose_no_job_that_waits_beyond_the_lifetime_of_messages(self):
         a, b = self.network_of("a", "b", config='[flood]\nlifetime = "1s"\n')
-        lines = next(text for language, text in blocks("README.md", "hearsay") if language == "sh")
+        lines = next(text for _, text in blocks("README.md", "Three ways to send") if "queue" in text)
         create, work, publish = lines.splitlines()
         script = b.folder / "resize"
         script.write_text("#!/bin/sh\nsleep 0.5; echo $HEARSAY_ID >> done\n")

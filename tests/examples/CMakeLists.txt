@@ -4,7 +4,7 @@ function(example_test NAME)
   hearsay_script("examples_${NAME}" e2e ${ARGN})
 endfunction()
 
-set(HEADINGS "Python" "A service" "Jobs" "asyncio" "Plain Python" "Shell" "Node.js" "Go" "From a program"
+set(HEADINGS "Python" "A service" "Jobs" "asyncio" "Plain Python" "Shell" "Node.js" "Go" "A first exchange"
   "A service in Go" "A service in Node.js")
 # What is built outside this tree does not know of its sanitizers.
 if(NOT HEARSAY_SANITIZE)

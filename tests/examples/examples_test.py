@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs one of the programs in the manual or README.md, exactly as printed, against a real daemon
+"""Runs one of the programs in the manual, exactly as printed, against a real daemon
 that is restarted meanwhile.
 
 Usage: examples_test.py HEADING.
@@ -57,9 +57,10 @@ PROGRAMS = {
                                     ends_on_signal=True, answers=True),
     "A worker in C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", topic="jobs/17",
                              publishes=False, ends_on_signal=True),
-    "From a program": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
+    "A first exchange": Program("python", "first.py", ["python3"], document="docs/reference/WRITING-A-CLIENT.md",
+                                survives=False),
 }
-# The one in README.md has the socket's path in it: it sees the daemon's in that place.
+# The first exchange has the socket's path in it: it sees the daemon's in that place.
 WITH_A_RUN_OF_ITS_OWN = ["sh", "-c", 'mount -t tmpfs run /run && mkdir /run/hearsay && '
                          'ln -s "$HEARSAY_SOCKET" /run/hearsay/hearsay.sock && exec "$@"', "sh"]
 HEADING = sys.argv.pop(1) if len(sys.argv) > 1 else "Plain Python"
@@ -119,7 +120,7 @@ class Example(Case):
         self.link_libraries()
         if PROGRAM.build:
             command, surroundings = self.build()
-        if DOCUMENT == "README.md":
+        if HEADING == "A first exchange":
             command = [*machine.unshare("--mount"), *WITH_A_RUN_OF_ITS_OWN, *command]
         with self.output.open("wb") as out:
             process = subprocess.Popen(

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Types the commands of README.md, as they stand there, on hosts in one network."""
+"""Types the commands of README.md and docs/start/COMMANDS.md, as they stand there, on hosts in one network."""
 import getpass
 import re
 import time
@@ -12,7 +12,7 @@ from support.typed import Typed
 from support.waiting import eventually
 
 
-# What everyday commands print, in the order in which they are typed. Those of README.md are among them.
+# What everyday commands print, in the order in which they are typed. Those of both pages are among them.
 EVERYDAY = {
     "hearsay status": "office",
     "hearsay doctor": "",
@@ -31,11 +31,14 @@ EVERYDAY = {
     "hearsay queues": "resize",
     "hearsay subscribe deploy --since 10min": "v2 is out",
     "hearsay subscribe deploy --follow=jobs": "",
+    "hearsay subscribe deploy": "",
+    "hearsay publish deploy 'v2 is out'": "",
     "hearsay publish deploy v3 --to app=web": "",
     "hearsay publish deploy v3 --lifetime 7d": "",
     "hearsay kept": "deploy",
     "hearsay answer load --exec uptime": "",
     "hearsay ask load": "beta: ",
+    "hearsay ask load --one": "beta: ",
     "hearsay set db/primary db3": "",
     "hearsay get 'db/*'": "db3",
     "hearsay once backup -- echo my turn": "my turn",
@@ -74,8 +77,7 @@ class Readme(Typed):
     def test_everyday(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         a.call("publish", b"v2 is out", topic="deploy")
-        shown = [block for language, block in blocks("README.md", "hearsay") if language == "sh"]
-        shown.append(printed("README.md", "Common commands"))
+        shown = [block for _, block in blocks("README.md", "Three ways to send") + blocks("docs/start/COMMANDS.md")]
         lines = {line.split("  #")[0].rstrip() for line in "".join(shown).splitlines()}
         self.assertEqual(lines - set(EVERYDAY), {REBOOT}, "say what it prints, in this file")
         for name, line in SCRIPTS.items():
@@ -110,7 +112,7 @@ class Readme(Typed):
                         self.assertIn(EVERYDAY[line], self.finish(a, process, line))
                     if "publish" in line:
                         self.assertIn(listener.next_event("message")[1],
-                                      (b"done\n", b"one line", b"cat.jpg", b"v3"))
+                                      (b"done\n", b"one line", b"cat.jpg", b"v2 is out", b"v3"))
                     self.end(process)
 
     def test_everyday_over_a_restart_of_the_daemon(self):

@@ -6,7 +6,7 @@ import threading
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/WRITING-A-CLIENT.md"
 client, taken, orders, accepted = {}, queue.Queue(1), queue.Queue(), threading.Event()
-exec(PAGE.read_text().split("```python\n")[1].split("```")[0], client)
+exec(PAGE.read_text().split("```python\n")[-1].split("```")[0], client)
 
 
 def converse(*arguments, printed=client["converse"], **options):
