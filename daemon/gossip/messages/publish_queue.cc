@@ -81,8 +81,15 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
 }
 
 Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {
-    if (is_due(waiting) || !last_left_) return {};
-    return *last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_);
+    if (is_due(waiting) || credit_ >= 1) return {};
+    return last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_ * (1 - credit_));
+}
+
+// There are no debts, so that no batch waits longer than the delay.
+void PublishQueue::spend_credit(std::size_t messages, Duration delay, Instant now) {
+    const Duration idle = now - std::exchange(last_left_, now);
+    const double earned = delay > Duration{} ? idle / (delay * stretch_) : kBurst;
+    credit_ = std::max(std::min(credit_ + earned, kBurst) - static_cast<double>(messages), 0.0);
 }
 
 void PublishQueue::note_lateness(Duration delay, Instant now) {
@@ -100,12 +107,12 @@ std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const Group
         due_to_ = last_number_;
         while (!open_.empty()) close(*open_.begin()->second);
     }
-    last_left_ = now;
     const std::uint64_t programs = waiting_.front().programs;
     served_ |= programs;
     const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();
     Draft batch = remove(waiting_.begin(), now);
     if (may_mix) mix_into(batch, group_of, now);
+    spend_credit(batch.sizes.size(), delay, now);
     charge(batch, programs, now);
     pass_turn();
     return batch;

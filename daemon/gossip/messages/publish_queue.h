@@ -21,9 +21,10 @@ namespace hearsay::gossip {
 // lifetime and letter share a batch, and with it a signature. A sealed message is a batch of its
 // own. A small batch that leaves takes small ones of other topics with it, as far as Mixing allows.
 //
-// When a batch leaves (as Nagle did for TCP, RFC 896, but bounded in time): at once if the last
-// one left at least `delay` ago, so that a lone message never waits; else when `delay` has passed,
-// or as soon as it fills kChunksMax chunks. So messages wait for company only while they have any.
+// When a batch leaves: at once while there is credit. Each message that leaves takes one, and one
+// comes back with each `delay`, up to kBurst. Without credit a batch waits for the next, so at most
+// `delay`, or until it fills kChunksMax chunks. So a few calls in a row never wait, and a stream of
+// messages costs every host one signature check for each `delay` (as Nagle did for TCP, RFC 896).
 //
 // Where processors are short, batches leave late; then the delay stretches, up to kStretchMax
 // times, and more messages share what each batch costs every node. With 16 nodes on two cores and
@@ -55,6 +56,8 @@ public:
     static constexpr std::size_t kLookedMax = 1024;
     // A batch that has waited longer is dated when it leaves, or it might leave expired.
     static constexpr Duration kDatedAgainAfter = std::chrono::milliseconds(250);
+    // At about 100 us for a check, a burst of lone messages costs each host 10 ms.
+    static constexpr double kBurst = 100;
     static constexpr double kStretchMax = 4;
     static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
     static constexpr double kStretchDecay = 0.97;   // with any other
@@ -147,6 +150,7 @@ private:
     }
     Instant due_at(const Waiting& waiting, Duration delay) const;
     void note_lateness(Duration delay, Instant now);
+    void spend_credit(std::size_t messages, Duration delay, Instant now);
 
     std::list<Waiting> waiting_;  // in the order they were begun, but for the first
     std::unordered_map<std::uint64_t, Waiting*> open_;  // by key
@@ -166,8 +170,9 @@ private:
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
     std::uint64_t held_ = 0;    // programs: see hold_programs()
     std::uint64_t batch_size_ = UINT64_MAX;
-    std::optional<Instant> last_left_;
-    double stretch_ = 1;  // of the delay
+    Instant last_left_;
+    double credit_ = kBurst;  // as of last_left_
+    double stretch_ = 1;      // of the delay
     std::size_t message_count_ = 0;
     std::size_t byte_count_ = 0;
 };

@@ -25,18 +25,58 @@ struct Scene {
         while (auto batch = queue.take(kDelay, kStart + elapsed)) result.push_back(batch->tickets);
         return result;
     }
+    void use_up_credit() {
+        for (int i = 0; i < PublishQueue::kBurst; ++i)
+            queue.push("t", {}, 60'000, 0, ground::after(0s));
+        take(0s);
+    }
+    // A program that publishes each message when the one before has left. Returns when it is done.
+    Instant call_in_a_row(int calls, Instant now) {
+        for (int i = 0; i < calls; ++i) {
+            queue.push("t", {}, 60'000, 0, ground::after(now - kStart));
+            now = std::max(now, queue.next_deadline(kDelay).value());
+            REQUIRE(queue.take(kDelay, now));
+        }
+        return now;
+    }
     PublishQueue queue;
     PublishTicket ticket = 0;
 };
 
 using Batches = std::vector<std::vector<PublishTicket>>;
 
-TEST_CASE("a lone message leaves at once, those that follow wait for company", "[publish]") {
+TEST_CASE("a hundred calls in a row never wait, and a longer loop is paced", "[publish]") {
     Scene scene;
-    scene.push("a");
-    CHECK(scene.queue.next_deadline(kDelay) == Instant{});
-    CHECK(scene.take(0s) == Batches{{1}});
-    CHECK(scene.queue.is_empty());
+    CHECK(scene.call_in_a_row(100, kStart) == kStart);
+    CHECK(scene.call_in_a_row(1000, kStart) == kStart + 1000 * kDelay);
+    const Instant later = kStart + 1030 * kDelay;
+    CHECK(scene.call_in_a_row(30, later) == later);
+    CHECK(scene.call_in_a_row(101, kStart + 1h) == kStart + 1h + kDelay);
+}
+
+TEST_CASE("however messages come, none waits longer than the delay, and batches keep the rate",
+          "[publish]") {
+    crypto::Random random(crypto::Secret{});
+    for (const std::uint64_t pause_max_us : {10U, 300U, 2'000U, 50'000U}) {
+        Scene scene;
+        Duration elapsed{};
+        double batches = 0;
+        for (int i = 0; i < 5000; ++i) {
+            scene.queue.push("t", {}, 60'000, 0, ground::after(elapsed));
+            const Duration next = elapsed + std::chrono::microseconds(random.below(pause_max_us));
+            const Instant due = std::max(*scene.queue.next_deadline(kDelay), kStart + elapsed);
+            REQUIRE(due <= kStart + elapsed + kDelay);
+            if (due <= kStart + next && scene.queue.take(kDelay, due)) ++batches;
+            elapsed = next;
+            REQUIRE(batches <= PublishQueue::kBurst + 1 + static_cast<double>(elapsed / kDelay));
+        }
+    }
+}
+
+TEST_CASE("without credit, messages wait for company", "[publish]") {
+    Scene scene;
+    scene.use_up_credit();
+    scene.ticket = 1;
     scene.push("b");
     scene.push("c");
     CHECK(scene.take(500us).empty());
@@ -58,7 +98,7 @@ TEST_CASE("a program that changes topics keeps its order, and still waits for co
           "[publish]") {
     Scene scene;
     scene.push("first");
-    scene.take(0s);
+    scene.use_up_credit();
     for (const char* topic : {"a", "a", "b", "a"}) scene.push_by(1, topic, 10);
     scene.push_by(2, "b", 10);
     CHECK(scene.take(500us).empty());
@@ -93,12 +133,12 @@ TEST_CASE("what has waited long leaves with all of its lifetime", "[publish]") {
 
 TEST_CASE("the delay stretches while batches leave late", "[publish]") {
     Scene scene;
-    scene.push("a");
-    scene.take(0s);
+    scene.use_up_credit();
     Instant last_left = kStart;
     // How long the next batch has to wait; it leaves so much later.
     const auto spacing = [&](Duration late) {
         scene.push("b");
+        scene.push("c");
         const Duration result = *scene.queue.next_deadline(kDelay) - last_left;
         last_left += result + late;
         REQUIRE(scene.queue.take(kDelay, last_left));
@@ -132,7 +172,7 @@ TEST_CASE("messages share a batch by topic and lifetime, each keeping its order"
 TEST_CASE("a batch that fills its chunks leaves before its time", "[publish]") {
     Scene scene;
     scene.push("first");
-    scene.take(0s);
+    scene.use_up_credit();
     constexpr std::size_t kFull = PublishQueue::kChunksMax;
     const std::size_t room = wire::chunk_bytes_max(1, kFull) - wire::kMessageOverhead;
     const std::string payload(room, 'x');  // one fills a chunk
@@ -168,8 +208,7 @@ TEST_CASE("a message larger than a shared batch is one of its own", "[publish]")
     scene.push("small");
     scene.push(std::string(wire::kPayloadSizeMax, 'x'));
     scene.push("small");
-    CHECK(scene.take(0s) == Batches{{1}, {2}});
-    CHECK(scene.take(kDelay) == Batches{{3}});
+    CHECK(scene.take(0s) == Batches{{1}, {2}, {3}});
 }
 
 TEST_CASE("the queue has room for so many messages and bytes", "[publish]") {
