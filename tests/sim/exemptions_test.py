@@ -27,7 +27,7 @@ class Exemptions(unittest.TestCase):
         for name, page, ground in rows():
             with self.subTest(name):
                 self.assertGreaterEqual(len(ground.split()), 5)
-                if page != "harm" and ground not in " ".join(next(DOCS.rglob(page)).read_text().split()):
+                if page != "harm" and ground not in " ".join(next(DOCS.glob(f"*/{page}")).read_text().split()):
                     self.fail(f"{page} no longer says: {ground}")
 
 
