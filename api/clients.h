@@ -6,6 +6,9 @@
 // The table of programs, and what a draining host waits for (docs/operate/PROGRAMS.md).
 namespace hearsay::api {
 
+// The name under which hearsay-handlers answers questions. The daemon gives it only signed ones.
+inline constexpr const char* kHandlersProgram = "hearsay-handlers";
+
 enum class ClientKind : std::uint8_t { subscriber, responder, worker, unknown };
 constexpr auto words_of(ClientKind) {
     return std::array{"subscriber", "responder", "worker", "unknown"};

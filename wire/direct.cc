@@ -19,10 +19,11 @@ void encode_segment(std::uint32_t number, ByteView batch, std::uint16_t index, B
     writer.bytes(rest.first(std::min(rest.size(), kSegmentSize)));
 }
 
-std::optional<Segment> decode_segment(ByteView frame) {
+std::optional<Segment> decode_segment(ByteView frame, bool is_signed) {
     ByteReader reader(frame);
     const Segment segment{reader.u32(), reader.u32(), reader.u16(), reader.rest()};
-    if (!reader.ok() || segment.batch == 0 || segment.batch_size < crypto::Signature::kSize ||
+    if (!reader.ok() || segment.batch == 0 ||
+        (is_signed && segment.batch_size < crypto::Signature::kSize) ||
         segment.batch_size > kDirectBatchSizeMax ||
         segment.index >= segment_count(segment.batch_size))
         return std::nullopt;
@@ -71,11 +72,12 @@ Bytes direct_signed_bytes(const crypto::NetworkId& network, const DirectOrigin& 
 }
 
 crypto::Uid direct_uid(const crypto::NodeId& sender, std::uint64_t nonce) {
-    Bytes bytes;
-    ByteWriter writer(bytes);
-    writer.bytes(crypto::kDirectIdLabel.view());
-    writer.bytes(sender.view());
-    writer.u64(nonce);
+    std::array<std::uint8_t, crypto::kDirectIdLabel.kSize + crypto::NodeId::kSize + sizeof nonce>
+        bytes;
+    auto* next = std::ranges::copy(crypto::kDirectIdLabel.view(), bytes.data()).out;
+    next = std::ranges::copy(sender.view(), next).out;
+    for (std::size_t i = 0; i < sizeof nonce; ++i)
+        next[i] = static_cast<std::uint8_t>(nonce >> (8 * i));
     return crypto::uid_of(bytes);
 }
 

@@ -16,6 +16,8 @@
 //     signed:  label[32] "hearsay/v1/direct/batch" | network_id[32] | sender[32] | recipient[32]
 //              | session u64 (the recipient's) | batch u32 | BLAKE2b-256(body)
 //
+// The segments of Extra::unsigned_segment make up a batch that is only a body.
+//
 // The segments of Extra::routed_segment make up one batch of a route, which its publisher has
 // signed:
 //
@@ -42,7 +44,7 @@ struct Segment {
 // Precondition: index < segment_count(batch.size()).
 void encode_segment(std::uint32_t number, ByteView batch, std::uint16_t index, Bytes& out);
 // nullopt: its numbers do not agree with each other or with the limits.
-std::optional<Segment> decode_segment(ByteView frame);
+std::optional<Segment> decode_segment(ByteView frame, bool is_signed = true);
 
 struct DirectEntry {
     std::uint64_t nonce = 0;  // see direct_uid()

@@ -69,8 +69,9 @@ enum class Extra : std::uint8_t {
     sync_levels = 57,
     catalog_request = 58,
     catalog_page = 59,
-    segment = 60,         // only on a direct link: wire/direct.h
-    routed_segment = 61,  // the same, of a routed batch
+    segment = 60,           // only on a direct link: wire/direct.h
+    routed_segment = 61,    // the same, of a routed batch
+    unsigned_segment = 62,  // the same, of a batch without a signature: kFlagTakesUnsigned
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -108,6 +109,11 @@ inline constexpr std::uint16_t kFlagTracksStreams = 32;
 inline constexpr std::uint16_t kFlagHasSite = 128;
 // In the AuthPayload of AUTH_R: its sender accepts direct links. In that of AUTH_I: this is one.
 inline constexpr std::uint16_t kFlagDirect = 256;
+// With it: its sender takes answers, reminders and the updates of groups and queues without a
+// signature on this link.
+inline constexpr std::uint16_t kFlagTakesUnsigned = 512;
+// With that: and the questions of programs.
+inline constexpr std::uint16_t kFlagTakesUnsignedQuestions = 1024;
 
 class PlaintextWriter {
 public:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/clients.h"
 #include "api/names.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
@@ -77,6 +78,7 @@ void Responders::update_limit(Responder& responder, const std::list<Rule>& rules
     if (!responder.is_connected) {
         responder.client.set_timeout(kResponderTimeoutMs);
         responder.client.connect(socket_);
+        responder.client.set_program_name(api::kHandlersProgram);
         responder.client.set_reconnect();
         responder.is_connected = true;
     }

@@ -37,6 +37,7 @@ std::string refusal_words(const std::string& counter) {
         {"refused_expired", "expired messages"},
         {"refused_bad_path", "chunks that do not belong to their batch"},
         {"refused_bad_signature", "messages with a bad signature"},
+        {"refused_unsigned", "requests without a required signature"},
         {"refused_unknown_batch", "chunks of unknown batches"},
         {"refused_verify_busy", "messages over the limit on signature checks"},
         {"refused_link_rate", "messages over a neighbour's rate limit"},

@@ -183,6 +183,7 @@ void ApiHub::handle_delivery(gossip::DeliveryRun run) {
 void ApiHub::handle_event(const gossip::Event& event) {
     if (event.kind == gossip::EventKind::accepted) {
         queues().handle_accepted(event);
+        questions().for_one().handle_accepted(event);
         return publishing_.handle_accepted(event);
     }
     if (event.kind == gossip::EventKind::pinged) return pings_.handle_pinged(event);

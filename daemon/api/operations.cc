@@ -152,11 +152,26 @@ void list_groups(const ApiCall& to) {
         api::Groups{to.context.use.groups(false), is_complete(to.context.target.sync().values)});
 }
 
+void use_short_lines(ApiChannel& from, const ApiRequest& request) {
+    from.program().use_short_lines();
+    from.output().reply_result(request);
+}
+
 struct CancelRequest : TypedRequest {
-    std::string question = needed_text("question");
+    Text question = text("question");
+    Number ask = number("ask");
 };
 void cancel_question(ApiChannel& from, const CancelRequest& request) {
-    const auto id = message_id_from(request.question);
+    if (!request.question && !request.ask)
+        return from.output().reply_error(request, {"bad_request", R"(cancel needs "question")"});
+    if (request.ask && (request.question || !from.program().has_short_lines()))
+        return from.output().reply_error(
+            request, {"bad_request", R"("ask" is for short lines, in place of "question")"});
+    if (request.ask) {
+        from.hub().questions().for_one().cancel_by_tag(*request.ask, from.program());
+        return from.output().reply_result(request);
+    }
+    const auto id = message_id_from(*request.question);
     if (!id)
         return from.output().reply_error(
             request, {"bad_request", R"("question" is not the id of a question)"});
@@ -246,6 +261,7 @@ ApiOperations api_operations() {
         // Only who has asked the question can cancel it.
         {"cancel", inspect, by_channel<cancel_question>()},
         {"answer", answer, by_channel<answer_questions>()},
+        {"short", inspect, {use_short_lines}},
         {"subscribe", read, by_channel<subscribe>()},
         {"unsubscribe", inspect, by_channel<unsubscribe>()},
         {"confirm", inspect, by_channel<confirm>()},

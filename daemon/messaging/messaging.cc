@@ -30,8 +30,7 @@ std::size_t Messaging::continue_run(gossip::DeliveryRun rest) {
 void Messaging::handle_event(const gossip::Event& event) {
     groups_.handle_event(event);
     queues_.handle_event(event);
-    if (is_end_of_member(event.kind))
-        questions_.asked().handle_gone(event.member, now_().monotonic);
+    if (is_end_of_member(event.kind)) questions_.handle_gone(event.member);
     questions_.handle_event(event);
     names_.handle_event(event);
     if (event.kind != gossip::EventKind::messages_missed) return;

@@ -224,6 +224,11 @@ void Node::set_readers(std::set<std::string> patterns) {
     p.touch();
 }
 
+void Node::require_signed_questions(bool is_required) {
+    parts_->needs_signed_questions = is_required;
+    if (parts_->engine) parts_->engine->require_signed_questions(is_required);
+}
+
 bool Node::look_back(std::span<const std::string> patterns, const gossip::ReplayStart& start) {
     if (!parts_->engine) return false;
     const bool may_have_lost = parts_->engine->look_back(patterns, start, Loop::both());

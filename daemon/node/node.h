@@ -90,6 +90,7 @@ public:
     bool allows(const crypto::NodeId& host, std::string_view topic) const override;
     bool allows_former(const crypto::NodeId& host, std::string_view topic) const override;
     void set_readers(std::set<std::string> patterns) override;
+    void require_signed_questions(bool is_required) override;
     bool look_back(std::span<const std::string> patterns,
                    const gossip::ReplayStart& start) override;
     bool is_looking_back() const override;

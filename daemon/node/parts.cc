@@ -264,6 +264,7 @@ void Node::Parts::start_engine(bool is_joining) {
     engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
     write_questions();
     engine->set_readers(readers, Loop::both());
+    engine->require_signed_questions(needs_signed_questions);
     state.write_aside(true);
     alone_since = Loop::now();
     log.info("", "in the network " + network->name + " as " + name + " (" +

@@ -141,6 +141,7 @@ struct Node::Parts {
     // Together: verdicts still under way belong to the engine whose tickets they carry.
     std::unique_ptr<gossip::Engine> engine;
     std::set<std::string> readers{"*"};  // their patterns, for each new engine
+    bool needs_signed_questions = false;  // likewise
     std::unique_ptr<VerifyPool> pool;
     std::unique_ptr<KeptFile> kept_file;  // while there is a network too
     std::optional<MemoryFile> questions_file;  // while there is an engine

@@ -45,6 +45,24 @@ class HandlersThatAnswer(HandlersCase):
         self.a.call("publish", b"x", topic="load", to=["beta"])
         eventually(lambda: self.handlers.lines() == ["silent"], "the message, which is for both")
 
+    def test_a_handler_gets_only_signed_requests_also_on_a_link_that_is_older(self):
+        def counter(name):
+            return self.b.call("status")["counters"][name]
+
+        def signatures_for(topic, answer):
+            before = counter("batches_verified")
+            for _ in range(20):
+                self.assertEqual(self.ask(topic), answer)
+            return counter("batches_verified") - before
+
+        eventually(lambda: signatures_for("ready", ("nobody", b"")) < 5, "requests without signatures")
+        self.handlers.write("ready", "echo run >> $OUT; echo yes", "answer = true", topic="ready")
+        self.handlers.start()
+        eventually(lambda: self.a.call("get", keys=["hearsay/answers"])["values"], "its announcement")
+        self.assertGreaterEqual(signatures_for("ready", ("ok", b"yes\n")), 20)
+        self.assertEqual(counter("refused_unsigned"), 1)
+        self.assertEqual(self.handlers.lines(), ["run"] * 20)
+
     def test_one_that_never_ends_ends_with_the_question_and_others_go_on(self):
         self.handlers.write("hangs", "trap '' TERM; setsid sleep 62 & sleep 62", "answer = true",
                             topic="hangs")

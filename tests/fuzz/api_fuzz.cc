@@ -19,7 +19,7 @@ namespace {
 
 void compare_parsers(std::string_view line) {
     host::ApiRequest fast;
-    if (!host::parse_publish_fast(line, host::api_operations(), fast)) return;
+    if (!host::parse_api_request_fast(line, host::api_operations(), fast)) return;
     host::ApiRequest slow;
     INSIST(!host::parse_api_request_slow(line, host::api_operations(), slow));
     INSIST(fast == slow);

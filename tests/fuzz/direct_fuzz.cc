@@ -6,8 +6,9 @@
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/ground.h"
 
-// A member at the other end of a direct link, which sends segments and acks that are true, repeated
-// or made up. No batch is taken twice, and a resent question is judged by what was.
+// A member at the other end of a direct link, which sends acks and segments, signed or not, that
+// are true, repeated or made up. No batch is taken twice, and a resent question is judged by what
+// was.
 namespace hearsay::gossip {
 namespace {
 
@@ -19,7 +20,14 @@ public:
         ground::SessionEnds ends = ground::make_session(ground_, 2, false);
         session_ = ends.near.our_session;
         far_.emplace(std::move(ends.far), now_);
+        ends.near.takes_unsigned = ends.near.takes_unsigned_questions = program_.coin();
         links_.establish(std::move(ends.near), now_);
+        links_.take_unsigned = [this](const Established&, ByteView body) {
+            if (program_.below(8) == 0) return false;
+            check_body(body);
+            INSIST(taken_.insert(number_).second);
+            return true;
+        };
     }
 
     void run() {
@@ -67,7 +75,10 @@ private:
         say_extra(frame);
     }
     void say_extra(ByteView frame) {
-        say([&](wire::PlaintextWriter& writer) { writer.add_extra(wire::Extra::segment, frame); });
+        number_ = ByteReader(frame).u32();
+        const auto extra =
+            program_.below(4) == 0 ? wire::Extra::unsigned_segment : wire::Extra::segment;
+        say([&](wire::PlaintextWriter& writer) { writer.add_extra(extra, frame); });
     }
     void say_ack() {
         const std::uint64_t first = program_.number();
@@ -101,7 +112,9 @@ private:
     void check(const VerifyJob& job) {
         INSIST(taken_.insert(ByteReader(ByteView(job.message).last(36)).u32()).second);
         const auto batch = links_.handle_verdict(desk_.settle(job.ticket).value().key, true);
-        const ByteView body = ByteView(batch.value().bytes).subspan(crypto::Signature::kSize);
+        check_body(ByteView(batch.value().bytes).subspan(crypto::Signature::kSize));
+    }
+    static void check_body(ByteView body) {
         std::vector<wire::DirectEntry> entries;
         if (!wire::split_direct_body(body, entries)) return;
         Bytes again;
@@ -118,6 +131,7 @@ private:
     wire::SessionId session_ = 0;
     std::optional<Channel> far_;
     std::set<std::uint32_t> taken_;
+    std::uint32_t number_ = 0;  // of the batch whose segment is being said
 };
 
 }  // namespace

@@ -200,7 +200,8 @@ def direct_vectors():
     return {"body": body, "signed": direct.signed_bytes(network, sender, recipient, 0x0807060504030201, 3, body),
             "last_segment": direct.segment(3, bytes(1142) + body, 1), "uid": uid,
             "resent": direct.marked_question(2000, 7, recipient, 0x0807060504030201, 3, 5),
-            "cancellation": direct.cancellation(uid + bytes(4), [recipient])}
+            "cancellation": direct.cancellation(uid + bytes(4), [recipient]),
+            "unsigned_plaintext": direct.unsigned_plaintext(3, body, 0)}
 
 
 class Direct(unittest.TestCase):

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <utility>
 
 #include "wire/limits.h"
@@ -15,8 +16,7 @@ public:
     explicit FlatScanner(std::string_view line) : rest_(line) {}
 
     bool take(char c) {
-        skip_space();
-        if (rest_.empty() || rest_[0] != c) return false;
+        if (!next_is(c)) return false;
         rest_.remove_prefix(1);
         return true;
     }
@@ -31,37 +31,63 @@ public:
     // A string of printable ASCII without escapes.
     bool plain_string(std::string_view& out) {
         if (!take('"')) return false;
-        const auto end = std::find_if_not(rest_.begin(), rest_.end(), [](char c) {
-            return c >= 0x20 && c < 0x7f && c != '"' && c != '\\';
-        });
-        if (end == rest_.end() || *end != '"') return false;
-        const auto size = static_cast<std::size_t>(end - rest_.begin());
-        out = rest_.substr(0, size);
-        rest_.remove_prefix(size + 1);
+        out = take_while([](char c) { return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; });
+        return rest_.starts_with('"') && take('"');
+    }
+    // A number without sign, exponent or leading zero (RFC 8259 6), as it is written.
+    bool plain_number(std::string_view& out) {
+        skip_space();
+        const char* const begin = rest_.data();
+        const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+        const std::string_view whole = take_while(is_digit);
+        if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return false;
+        if (rest_.starts_with('.') && take('.') && take_while(is_digit).empty()) return false;
+        out = {begin, rest_.data()};
         return true;
     }
-    // A whole number without sign, fraction, exponent or leading zero, below 2^53 (RFC 8259 6).
+    // Such a number without a fraction, below 2^53.
     bool whole_number(std::uint64_t& out) {
-        skip_space();
-        const char* const end = rest_.data() + rest_.size();
-        const auto [stop, error] = std::from_chars(rest_.data(), end, out);
-        if (error != std::errc() || out >= std::uint64_t{1} << 53) return false;
-        const auto size = static_cast<std::size_t>(stop - rest_.data());
-        if (size > 1 && rest_[0] == '0') return false;
-        if (stop != end && (*stop == '.' || *stop == 'e' || *stop == 'E')) return false;
-        rest_.remove_prefix(size);
+        std::string_view text;
+        return plain_number(text) && convert(text, out) && out < std::uint64_t{1} << 53;
+    }
+    bool seconds(Duration& out) {
+        std::string_view text;
+        double value = 0;
+        if (!plain_number(text) || !convert(text, value) || value > 1e6) return false;
+        out = Duration(std::llround(value * 1e9));
         return true;
     }
     bool flag(bool& out) {
         skip_space();
-        const std::string_view word = rest_.starts_with('t') ? "true" : "false";
+        out = rest_.starts_with('t');
+        const std::string_view word = out ? "true" : "false";
         if (!rest_.starts_with(word)) return false;
         rest_.remove_prefix(word.size());
-        out = word == "true";
         return true;
+    }
+    // `read_item` takes one from this scanner.
+    template <typename ReadItem>
+    bool list(ReadItem read_item) {
+        if (!take('[')) return false;
+        if (take(']')) return true;
+        do {
+            if (!read_item()) return false;
+        } while (take(','));
+        return take(']');
     }
 
 private:
+    template <typename Number>
+    static bool convert(std::string_view text, Number& out) {
+        const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), out);
+        return error == std::errc() && stop == text.data() + text.size();
+    }
+    template <typename Fits>
+    std::string_view take_while(Fits fits) {
+        const std::string_view taken(rest_.begin(), std::ranges::find_if_not(rest_, fits));
+        rest_.remove_prefix(taken.size());
+        return taken;
+    }
     void skip_space() {
         while (!rest_.empty() && (rest_[0] == ' ' || rest_[0] == '\t' || rest_[0] == '\r'))
             rest_.remove_prefix(1);
@@ -69,28 +95,17 @@ private:
     std::string_view rest_;
 };
 
-// Keys of a publish line, as bits, to notice one that comes twice.
-enum : unsigned {
-    kOp = 1,
-    kId = 2,
-    kTopic = 4,
-    kSize = 8,
-    kSizes = 16,
-    kWait = 32,
-    kLifetime = 64,
-    kApi = 128
-};
-
-unsigned key_bit(std::string_view key) {
-    if (key == "op") return kOp;
-    if (key == "id") return kId;
-    if (key == "topic") return kTopic;
-    if (key == "size") return kSize;
-    if (key == "sizes") return kSizes;
-    if (key == "wait") return kWait;
-    if (key == "lifetime") return kLifetime;
-    if (key == "api") return kApi;
-    return 0;
+// The operation says which types the other keys have, and it may come last. This is a guess, which
+// read_member() checks when it gets there. Null: there is none.
+const ApiOperation* guess_operation(std::string_view line, ApiOperations operations) {
+    constexpr std::string_view kKey = R"("op")";
+    const std::size_t at = line.find(kKey);
+    if (at == line.npos) return nullptr;
+    FlatScanner scan(line.substr(at + kKey.size()));
+    std::string_view name;
+    if (!scan.take(':') || !scan.plain_string(name)) return nullptr;
+    const auto found = std::ranges::find(operations, name, &ApiOperation::name);
+    return found == operations.end() ? nullptr : &*found;
 }
 
 bool read_id(FlatScanner& scan, ApiRequest& request) {
@@ -106,49 +121,54 @@ bool read_id(FlatScanner& scan, ApiRequest& request) {
     return true;
 }
 
-bool read_sizes(FlatScanner& scan, ApiRequest& request) {
-    request.has_sizes = true;
-    std::uint64_t size = 0;
-    if (!scan.take('[')) return false;
-    do {
-        if (!scan.whole_number(size)) return false;
-        request.sizes.push_back(size);
-    } while (scan.take(','));
-    return scan.take(']');
+// Into `value`, which has the type of the key.
+bool read_value(FlatScanner& scan, ApiValue& value) {
+    if (auto* const flag = std::get_if<bool>(&value)) return scan.flag(*flag);
+    if (auto* const time = std::get_if<Duration>(&value)) return scan.seconds(*time);
+    if (auto* const number = std::get_if<std::uint64_t>(&value)) return scan.whole_number(*number);
+    const auto read_text = [&scan](std::string& out) {
+        std::string_view text;
+        if (!scan.plain_string(text)) return false;
+        out = text;
+        return true;
+    };
+    if (auto* const text = std::get_if<std::string>(&value)) return read_text(*text);
+    auto& texts = std::get<std::vector<std::string>>(value);
+    return scan.list([&] { return read_text(texts.emplace_back()); });
 }
 
-bool read_value(FlatScanner& scan, unsigned bit, ApiRequest& request) {
+bool has_key(const ApiRequest& request, std::string_view name) {
+    return std::ranges::any_of(request.values, [&](const auto& one) { return one.first == name; });
+}
+
+// Which of the keys that leave no trace in a request the line has had.
+struct SeenKeys {
+    bool op = false;
+    bool api = false;
+};
+
+// False also for a key that comes twice, or that the operation does not take.
+bool read_member(FlatScanner& scan, std::string_view key, SeenKeys& seen, ApiRequest& request) {
     std::string_view text;
     std::uint64_t number = 0;
-    bool flag = false;
-    switch (bit) {
-        case kOp:
-            return scan.plain_string(text) && text == "publish";
-        case kId:
-            return read_id(scan, request);
-        case kTopic:
-            if (!scan.plain_string(text)) return false;
-            request.values.emplace_back("topic", std::string(text));
-            return true;
-        case kSize:
-            if (!scan.whole_number(number)) return false;
-            request.sizes.push_back(number);
-            return true;
-        case kSizes:
-            return read_sizes(scan, request);
-        case kWait:
-            if (!scan.flag(flag)) return false;
-            request.values.emplace_back("wait", flag);
-            return true;
-        case kLifetime:
-            if (!scan.whole_number(number) || number > 1'000'000) return false;
-            request.values.emplace_back("lifetime", Duration(std::chrono::seconds(number)));
-            return true;
-        case kApi:
-            return scan.whole_number(number) && number == kApiVersion;
-        default:
-            return false;
+    const auto read_size = [&] { return scan.whole_number(request.sizes.emplace_back()); };
+    if (key == "op")
+        return !std::exchange(seen.op, true) && scan.plain_string(text) && text == request.op->name;
+    if (key == "id") return request.id.empty() && read_id(scan, request);
+    if (key == "api")
+        return !std::exchange(seen.api, true) && scan.whole_number(number) && number == kApiVersion;
+    if (key == "size" || key == "sizes") {
+        if (!request.sizes.empty() || request.has_sizes) return false;
+        request.has_sizes = key == "sizes";
+        return request.has_sizes ? scan.list(read_size) : read_size();
     }
+    static const ApiKey kChannel{"channel", std::uint64_t{0}};
+    const std::vector<ApiKey>& keys = request.op->handler.keys;
+    const auto listed = std::ranges::find(keys, key, &ApiKey::name);
+    if (listed == keys.end() && key != kChannel.name) return false;
+    const ApiKey& known = listed == keys.end() ? kChannel : *listed;
+    if (has_key(request, key)) return false;
+    return read_value(scan, request.values.emplace_back(known.name, known.fallback).second);
 }
 
 // The lists keep their memory from line to line.
@@ -156,10 +176,6 @@ void clear(ApiRequest& request) {
     request = {.sizes = std::move(request.sizes), .values = std::move(request.values)};
     request.sizes.clear();
     request.values.clear();
-}
-
-bool has_key(const ApiRequest& request, std::string_view name) {
-    return std::ranges::any_of(request.values, [&](const auto& one) { return one.first == name; });
 }
 
 }  // namespace
@@ -193,30 +209,25 @@ std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
     return std::nullopt;
 }
 
-bool parse_publish_fast(std::string_view line, ApiOperations operations, ApiRequest& request) {
+bool parse_api_request_fast(std::string_view line, ApiOperations operations, ApiRequest& request) {
     clear(request);
-    const auto publish =
-        std::ranges::find(operations, std::string_view("publish"), &ApiOperation::name);
-    if (publish == operations.end()) return false;
-    request.op = &*publish;
+    request.op = guess_operation(line, operations);
     FlatScanner scan(line);
-    unsigned seen = 0;
-    if (!scan.take('{')) return false;
+    if (request.op == nullptr || !scan.take('{')) return false;
+    SeenKeys seen;
     do {
         std::string_view key;
-        if (!scan.plain_string(key) || !scan.take(':')) return false;
-        const unsigned bit = key_bit(key);
-        if (bit == 0 || (seen & bit) != 0 || !read_value(scan, bit, request)) return false;
-        seen |= bit;
+        if (!scan.plain_string(key) || !scan.take(':') || !read_member(scan, key, seen, request))
+            return false;
     } while (scan.take(','));
-    if (!scan.take('}') || !scan.at_end() || (seen & kOp) == 0) return false;
-    if ((seen & kSize) != 0 && (seen & kSizes) != 0) return false;
-    return !check_api_request(request);
+    // "sealed":true chooses another operation.
+    return scan.take('}') && scan.at_end() && seen.op && !request.value_or("sealed", false) &&
+           !check_api_request(request);
 }
 
 std::optional<ApiProblem> parse_api_request(std::string_view line, ApiOperations operations,
                                             ApiRequest& request) {
-    if (parse_publish_fast(line, operations, request)) return std::nullopt;
+    if (parse_api_request_fast(line, operations, request)) return std::nullopt;
     return parse_api_request_slow(line, operations, request);
 }
 

@@ -102,9 +102,9 @@ struct ApiProblem {
 std::optional<ApiProblem> parse_api_request(std::string_view line, ApiOperations operations,
                                             ApiRequest& request);
 
-// Publish lines as programs write them, without a document: any order of keys, plain strings,
-// whole numbers. False: not such a line, `request` holds nothing useful; the other one decides.
-bool parse_publish_fast(std::string_view line, ApiOperations operations, ApiRequest& request);
+// Lines as programs write them, without a library: one flat object with plain strings and numbers.
+// False: not such a line, `request` holds nothing useful; the other one decides.
+bool parse_api_request_fast(std::string_view line, ApiOperations operations, ApiRequest& request);
 // Any line. What the fast one accepts this one reads the same way.
 std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiOperations operations,
                                                  ApiRequest& request);

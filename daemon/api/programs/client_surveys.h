@@ -25,7 +25,8 @@ public:
     // Of one user. Each holds up to a megabyte for every host.
     static constexpr std::ptrdiff_t kOpenMax = 8;
 
-    using WhenAccepted = std::function<void(gossip::PublishTicket, OneReplyQuestions::OnSent)>;
+    using OnAccepted = std::function<void(const gossip::Event& accepted)>;
+    using WhenAccepted = std::function<void(gossip::PublishTicket, OnAccepted)>;
 
     ClientSurveys(NodePort& node, Questions& questions, ProgramTable& table, const ApiClock& now,
                   WhenAccepted when_accepted);

@@ -22,6 +22,14 @@ void end_with_size(JsonWriter& json, ByteView headers, std::size_t size) {
     json.key("size").number(size).end_object();
 }
 
+// Those that an answer has in both forms.
+void end_answer(JsonWriter& json, const HostAnswer& answer) {
+    if (answer.host.is_away()) json.key("state").text(name_of(answer.host.state));
+    json.key("took").seconds(answer.took);
+    if (answer.is_retryable) json.key("retryable").flag(true);
+    end_with_size(json, answer.headers, answer.payload.size());
+}
+
 }  // namespace
 
 const ApiMessage& MessageLines::written(const gossip::Delivery& delivery) {
@@ -84,16 +92,26 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& g
 bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now) {
     std::string line;
     line.reserve(kLineSize);
+    const std::size_t peer =
+        has_short_lines_
+            ? askers_.introduce(question.asker, question.asker_name, question.asker_label, line)
+            : 0;
     JsonWriter json(line);
     json.begin_object().key("event").text("question");
     json.key("question").text(message_id_text(question.id)).key("topic").text(question.topic);
-    json.key("publisher").text(crypto::to_text(question.asker));
-    json.key("name").text(question.asker_name).key("label").text(question.asker_label);
+    if (has_short_lines_) {
+        json.key("peer").number(peer);
+    } else {
+        json.key("publisher").text(crypto::to_text(question.asker));
+        json.key("name").text(question.asker_name).key("label").text(question.asker_label);
+    }
     json.key("created").time(question.created).key("timeout").seconds(question.until - now);
     if (question.is_sealed) json.key("sealed").flag(true);
     if (!question.user.empty()) json.key("user").text(question.user);
     end_with_size(json, question.headers, question.payload.size());
-    return output_.hand(line += '\n', question.payload);
+    if (output_.hand(line += '\n', question.payload)) return true;
+    if (has_short_lines_) askers_.repeat(question.asker);
+    return false;
 }
 
 bool SocketProgram::hand_answer(const HostAnswer& answer) {
@@ -106,11 +124,23 @@ bool SocketProgram::hand_answer(const HostAnswer& answer) {
     json.key("status").text(answer.status).key("host").text(crypto::to_text(host.id));
     json.key("short").text(crypto::short_text(host.id));
     json.key("name").text(host.name).key("label").text(host.label);
-    if (host.is_away()) json.key("state").text(name_of(host.state));
-    json.key("took").seconds(answer.took);
-    if (answer.is_retryable) json.key("retryable").flag(true);
-    end_with_size(json, answer.headers, answer.payload.size());
+    end_answer(json, answer);
     return hand_outcome(line += '\n', answer.payload);
+}
+
+bool SocketProgram::hand_short_answer(std::string_view id, const HostAnswer& answer,
+                                      const std::vector<std::string>& warnings) {
+    const MeantHost& host = answer.host;
+    std::string line;
+    line.reserve(kLineSize);
+    const std::size_t peer = responders_.introduce(host.id, host.name, host.label, line);
+    ApiReply reply(line, id, true);
+    reply.json().key("status").text(answer.status).key("peer").number(peer);
+    write_warnings(reply.json(), warnings);
+    end_answer(reply.json(), answer);
+    if (hand_outcome(line += '\n', answer.payload)) return true;
+    responders_.repeat(host.id);
+    return false;
 }
 
 bool SocketProgram::hand_outcome(std::string_view line, ByteView payload) {

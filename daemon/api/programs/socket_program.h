@@ -1,6 +1,8 @@
 #pragma once
 
+#include "api/clients.h"
 #include "daemon/api/output/answer_spool.h"
+#include "daemon/api/programs/peer_numbers.h"
 #include "daemon/api/programs/work_record.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/messaging/hosts/member_names.h"
@@ -50,6 +52,9 @@ public:
     bool is_service(std::string_view topic) const override {
         return output_.caller().is_service(topic);
     }
+    bool needs_signed_questions() const override {
+        return output_.caller().program_name == api::kHandlersProgram;
+    }
     ProgramAccount account() const override;
     MemoryAccount memory() const override { return output_.memory(); }
 
@@ -81,6 +86,13 @@ public:
     void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
     void note_work(const WorkEnd& end) override;
 
+    // docs/reference/API.md#short-lines.
+    void use_short_lines() { has_short_lines_ = true; }
+    bool has_short_lines() const { return has_short_lines_; }
+    // As the reply to the request with this id. False: there is no room.
+    bool hand_short_answer(std::string_view id, const HostAnswer& answer,
+                           const std::vector<std::string>& warnings);
+
     Reading& reading() { return reading_; }
     WorkRecord& record(api::ClientKind kind) { return records_[kind]; }
     // Null: it has nothing to record in that role.
@@ -105,6 +117,10 @@ private:
     std::map<api::ClientKind, WorkRecord> records_;  // most channels have none
     ApiMessage job_;  // reused
     std::uint32_t last_attempt_ = 0;
+    bool has_short_lines_ = false;
+    // Apart, because a question can overtake the answers that wait in the spool.
+    PeerNumbers responders_{1};
+    PeerNumbers askers_{1 + PeerNumbers::kCountMax};
 };
 
 }  // namespace hearsay::host

@@ -1,9 +1,11 @@
 #include "daemon/api/publishing/publisher.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "api/names.h"
+#include "daemon/api/publishing/program_call.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::host {
@@ -29,6 +31,13 @@ bool names_each_host(const gossip::Letter& letter) {
     return !letter.to.empty() && std::ranges::all_of(letter.to, [](const std::string& word) {
         return crypto::node_id_from_text(word).has_value();
     });
+}
+
+std::optional<std::uint64_t> number_in(std::string_view id) {
+    std::uint64_t number = 0;
+    const bool is_number =
+        std::from_chars(id.data(), id.data() + id.size(), number).ec == std::errc();
+    return is_number ? std::optional(number) : std::nullopt;
 }
 
 void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids) {
@@ -189,6 +198,10 @@ bool Publisher::publish_payload() {
     const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
                                                           ticket, program_)
                                         : node_.publish(publish.topic, payload, options, ticket);
+    if (!refusal && publish.answer && client_.has_short_lines()) {  // nothing can fail any more
+        --publish.unread;
+        return true;
+    }
     if (!refusal && ticket == 0) {  // an answer to this host itself
         --publish.unread;
         answer_if_complete(publish);
@@ -235,59 +248,21 @@ std::optional<ApiError> Publisher::begin_for_one(const SendRequest& request) {
     return std::nullopt;
 }
 
-// Each attempt is sealed anew, for its host alone. For one recipient that is done in place.
 void Publisher::ask_one() {
-    OneReplyQuestions::Request request = std::move(*publish_->for_one);
-    request.timeout = *publish_->timeout;
-    request.size = reader_.payload().size();
-    request.send = [this, topic = request.topic, is_sealed = request.is_sealed,
-                    model = *publish_->letter,
-                    text = Bytes(reader_.payload().begin(), reader_.payload().end())](
-                       const MeantHost& host, Duration patience, bool is_again,
-                       OneReplyQuestions::OnSent on_sent) -> std::optional<Refusal> {
-        SealedLetter sent{model, {}};
-        sent.letter.to = {crypto::to_text(host.id)};
-        sent.letter.is_for_one = true;
-        sent.letter.is_again = is_again;
-        sent.letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
-        if (is_sealed) {
-            const NodeStatus status = node_.status();
-            auto sealed = seal_letter(
-                {status.whole_network_id, status.id, topic, sent.letter, {host.id}}, text);
-            if (!sealed) return sealed.error();
-            sent = std::move(*sealed);
-        }
-        gossip::PublishTicket ticket = 0;
-        const auto refusal = node_.publish(
-            topic, is_sealed ? sent.payload : text,
-            {letter_lifetime(patience), sent.letter, program_, {}, {&host.id, 1}}, ticket);
-        if (!refusal) shared_.when_accepted(ticket, std::move(on_sent));
-        return refusal;
-    };
-    request.on_sent = [this, id = publish_->id, is_sealed = request.is_sealed,
-                       key_warning = publish_->key_warning](
-                          const gossip::MessageId& question, const MeantHost& host,
-                          const std::vector<std::string>& warnings) {
-        std::string line;
-        ApiReply reply(line, id, true);
-        reply.json().key("question").text(message_id_text(question));
-        write_meant(reply.json(), {host}, false);
-        if (is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
-        write_warnings(reply.json(), warnings);
-        reply.end();
-        if (!key_warning.empty()) add_warning(line, key_warning);
-        output_.reply(line);
-        output_.end_pending();
-    };
-    request.on_refused = [this, id = publish_->id](const ApiError& error) {
-        std::string line;
-        append_error(line, id, node_.status().network ? error : error_of(refusals::kNoNetwork));
-        output_.reply(line);
-        output_.end_pending();
-    };
-    output_.begin_pending();
-    --publish_->unread;
-    questions_.for_one().ask(std::move(request));
+    ApiPublish& publish = *publish_;
+    const ByteView payload = reader_.payload();
+    OneReplyQuestions::Request& request = *publish.for_one;
+    request.timeout = *publish.timeout;
+    request.size = payload.size();
+    request.needs_end = client_.has_short_lines();
+    if (request.needs_end) request.tag = number_in(publish.id);
+    --publish.unread;
+    auto call = std::make_unique<ProgramCall>(
+        node_, client_,
+        ProgramCall::Asked{std::move(publish.id), std::move(publish.key_warning),
+                           std::move(publish.topic), std::move(*publish.letter),
+                           Bytes(payload.begin(), payload.end()), request.is_sealed, program_});
+    questions_.for_one().ask(std::move(request), std::move(call));
 }
 
 void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ticket) {

@@ -86,6 +86,7 @@ struct Core {
     SyncStatus sync{};           // see SyncState
     bool is_auto_leaf = false;   // see AutoLeaf
     bool was_auto_leaf = false;  // now or earlier in this process
+    bool needs_signed_questions = false;  // see Engine
 
     bool is_leaf() const { return config.flood.leaf || is_auto_leaf; }
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {

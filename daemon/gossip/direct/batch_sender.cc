@@ -1,6 +1,7 @@
 #include "daemon/gossip/direct/batch_sender.h"
 
 #include "base/byte_io.h"
+#include "config/text/acl.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -16,13 +17,21 @@ Duration DirectLetter::stall_max() const {
                                    : Duration(std::chrono::milliseconds(letter.patience_ms)) / 4;
 }
 
-Letter DirectLetter::letter_at(Instant now) const {
-    Letter result = letter;
+std::uint32_t DirectLetter::patience_ms_at(Instant now) const {
     const auto waited = static_cast<std::uint64_t>(std::max(now - created.monotonic, Duration{}) /
                                                    std::chrono::milliseconds(1));
-    result.patience_ms -=
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(waited, result.patience_ms));
-    return result;
+    return letter.patience_ms -
+           static_cast<std::uint32_t>(std::min<std::uint64_t>(waited, letter.patience_ms));
+}
+
+bool needs_signature(std::string_view topic, const Letter& letter, bool takes_unsigned_questions) {
+    if (letter.is_sealed) return true;
+    if (letter.kind != Letter::Kind::question || topic.starts_with(config::kAclGroupPrefix) ||
+        topic.starts_with(config::kAclQueuePrefix))
+        return false;
+    constexpr std::string_view kOwnPrefix =
+        config::kInternalTopics.substr(0, config::kInternalTopics.find('*'));
+    return !takes_unsigned_questions || topic.starts_with(kOwnPrefix);
 }
 
 void BatchSender::push(DirectLetter letter) {
@@ -57,17 +66,30 @@ bool BatchSender::has_segments(Length length) const {
     return !lane.segments.empty() || (!lane.letters.empty() && open_.size() < kOpenMax);
 }
 
-void BatchSender::sign_letters(Batch& batch, Lane& lane, const Established& link, Instant now) {
+void BatchSender::write_letters(Batch& batch, Lane& lane, const Established& link, Instant now) {
+    // For the usual topic, letter and payload of each.
+    constexpr std::size_t kEntrySize = 256;
+    const std::size_t count = std::min(lane.letters.size(), kBatchSize / kEntrySize);
+    batch.letters.reserve(count);
+    batch.bytes.reserve(crypto::Signature::kSize + count * kEntrySize);
     batch.bytes.resize(crypto::Signature::kSize);
+    bool is_signed = !link.takes_unsigned;
     while (!lane.letters.empty() && !lane.letters.front().routed &&
            (batch.letters.empty() ||
             batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {
         const DirectLetter& next = batch.letters.emplace_back(pop(lane));
         if (next.until <= now) continue;
-        wire::append_direct_entry({next.nonce, next.created.wall.ms, next.topic,
-                                   encode_letter(next.letter_at(now)), next.payload},
-                                  batch.bytes);
+        encode_letter(next.letter, next.patience_ms_at(now), letter_);
+        wire::append_direct_entry(
+            {next.nonce, next.created.wall.ms, next.topic, letter_, next.payload}, batch.bytes);
+        is_signed |= needs_signature(next.topic, next.letter, link.takes_unsigned_questions);
         if (next.letter.is_sealed) break;  // the receiver opens one in a batch
+    }
+    // No segment can carry an empty batch, as the greeting would be.
+    if (!is_signed && batch.bytes.size() > crypto::Signature::kSize) {
+        batch.bytes.erase(batch.bytes.begin(), batch.bytes.begin() + crypto::Signature::kSize);
+        batch.extra = wire::Extra::unsigned_segment;
+        return;
     }
     const crypto::Signature signature = core_.signer->sign(wire::direct_signed_bytes(
         core_.network.id, {core_.self_id, link.peer, link.their_session, last_batch_},
@@ -86,7 +108,7 @@ void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) 
                                               std::chrono::milliseconds(1)));
         writer.bytes(one.payload);
     } else {
-        sign_letters(batch, lane, link, now);
+        write_letters(batch, lane, link, now);
     }
     batch.unacked = wire::segment_count(batch.bytes.size());
     for (std::size_t i = 0; i < batch.unacked; ++i)

@@ -34,13 +34,17 @@ struct DirectLetter {
     // answer may have to wait as long. Duration::max(): nobody waits for it.
     Duration stall_max() const;
     // The asker's patience has been running while the letter waited here.
-    Letter letter_at(Instant now) const;
+    std::uint32_t patience_ms_at(Instant now) const;
 };
 
-// The sending half of a direct link. Letters wait here, and are signed only when the link has room
-// for them, so that all that have come by then share one signature. Short and long letters take
-// turns, segment by segment, so that a short one never waits for a long one. Routed batches are
-// signed already. They count as long unless they are urgent, which keeps them in order.
+// Whether a letter is signed although its link proves who has sent it. Both ends decide by this.
+// docs/operate/SECURITY.md#signatures.
+bool needs_signature(std::string_view topic, const Letter& letter, bool takes_unsigned_questions);
+
+// The sending half of a direct link. Letters wait here until the link has room for them, so that
+// all that have come by then share a batch. It is signed if one of them needs that. Short and long
+// letters take turns, segment by segment, so that a short one never waits for a long one. Routed
+// batches are signed already. They count as long unless they are urgent, which keeps them in order.
 class BatchSender {
 public:
     static constexpr std::size_t kShortMax = 2048;  // of a payload
@@ -98,7 +102,7 @@ private:
     // Null: there is nothing to send.
     Lane* next_lane(Length longest, const Established& link, Instant now);
     void begin_batch(Lane& lane, const Established& link, Instant now);
-    void sign_letters(Batch& batch, Lane& lane, const Established& link, Instant now);
+    void write_letters(Batch& batch, Lane& lane, const Established& link, Instant now);
     DirectLetter pop(Lane& lane);
 
     Core& core_;
@@ -111,7 +115,8 @@ private:
     std::uint64_t acked_segments_ = 0;
     std::vector<crypto::Uid> acked_;
     Duration stall_max_ = Duration::max();
-    Bytes frame_;  // scratch
+    Bytes frame_;   // scratch
+    Bytes letter_;  // scratch
 };
 
 }  // namespace hearsay::gossip

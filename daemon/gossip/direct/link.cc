@@ -64,7 +64,8 @@ void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, con
     for (Step step = reader.next(frame); step != Step::end; step = reader.next(frame)) {
         if (step == Step::malformed) return core_.count(Counter::refused_malformed_frames);
         if (step == Step::extra && (reader.extra() == wire::Extra::segment ||
-                                    reader.extra() == wire::Extra::routed_segment)) {
+                                    reader.extra() == wire::Extra::routed_segment ||
+                                    reader.extra() == wire::Extra::unsigned_segment)) {
             has_segments = true;
             is_taken &= handle_segment(reader.extra(), reader.extra_bytes(), room, take);
         } else if (step == Step::frame) {
@@ -77,7 +78,7 @@ void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, con
 
 bool DirectLink::handle_segment(wire::Extra kind, ByteView frame, std::size_t room,
                                 const TakeBatch& take) {
-    const auto segment = wire::decode_segment(frame);
+    const auto segment = wire::decode_segment(frame, kind != wire::Extra::unsigned_segment);
     if (segment && received_.contains(segment->batch)) return true;
     auto found = segment ? partial_.find(segment->batch) : partial_.end();
     // A sender leaves no more gaps than it may have open batches.

@@ -104,7 +104,8 @@ bool DirectLinks::handle_packet(const Endpoint& from, const wire::Sealed& packet
     std::ranges::copy(entry.link.sender().take_acked(), std::back_inserter(acked_routed_));
     if (!was_confirmed && entry.link.is_confirmed()) note_confirmed(entry.link);
     update(entry);
-    if (entry.link.is_closed()) end(packet.session, wire::CloseReason::silent, now);
+    if (entry.link.is_closed() || entry.lacks_signature)
+        end(packet.session, wire::CloseReason::silent, now);
     return true;
 }
 
@@ -116,6 +117,12 @@ bool DirectLinks::check_batch(Entry& entry, wire::Extra kind, std::uint32_t numb
     }
     if (kind == wire::Extra::routed_segment) return take_routed(batch, now);
     const Established& facts = entry.link.facts();
+    if (kind == wire::Extra::unsigned_segment) {
+        if (take_unsigned(facts, batch)) return true;
+        core_.count(Counter::refused_unsigned);
+        entry.lacks_signature = true;
+        return false;
+    }
     ByteReader reader(batch);
     const auto signature = reader.fixed<crypto::Signature>();
     Bytes message = wire::direct_signed_bytes(
@@ -159,8 +166,10 @@ void DirectLinks::update(Entry& entry) {
     receiving_bytes_ += entry.receiving_bytes;
     const wire::SessionId session = entry.link.facts().our_session;
     const Instant due = entry.link.next_deadline();
-    deadlines_.erase({std::exchange(entry.due, due), session});
-    deadlines_.emplace(due, session);
+    auto node = deadlines_.extract({std::exchange(entry.due, due), session});
+    if (node.empty()) return void(deadlines_.emplace(due, session));
+    node.value().first = due;
+    deadlines_.insert(std::move(node));
 }
 
 void DirectLinks::end(wire::SessionId session, wire::CloseReason reason, Instant now) {

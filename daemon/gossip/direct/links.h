@@ -41,6 +41,9 @@ public:
 
     // Is given each routed batch that has come whole. False: not now.
     std::function<bool(ByteView batch, Instant now)> take_routed;
+    // Likewise, each batch without a signature. False: it needs one. Then the link ends, so its
+    // sender floods the letters, which signs them, and learns from the next handshake what to sign.
+    std::function<bool(const Established& from, ByteView body)> take_unsigned;
 
     DirectLinks(Core& core, Handshakes& handshakes, VerifyDesk& desk)
         : core_(core), handshakes_(handshakes), desk_(desk) {}
@@ -86,6 +89,7 @@ private:
         DirectLink link;
         TokenBucket batches;
         Instant due{};
+        bool lacks_signature = false;  // see take_unsigned
         // As they count in the sums.
         std::size_t sending_bytes = 0;
         std::size_t receiving_bytes = 0;

@@ -289,6 +289,10 @@ void Engine::set_readers(std::set<std::string> patterns, Now now) {
     parts.is_due_now |= parts.core.is_auto_leaf || parts.route_table.is_in_use(now.monotonic);
 }
 
+void Engine::require_signed_questions(bool is_required) {
+    parts_->core.needs_signed_questions = is_required;
+}
+
 bool Engine::look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now) {
     parts_->is_due_now |= parts_->route_table.is_in_use(now.monotonic);
     const bool has_gap = parts_->route_fetcher.look_back(patterns, start, now.monotonic);

@@ -96,6 +96,8 @@ public:
     void set_name(std::string name);
     // The patterns of all that programs on this host read. Until then they may read anything.
     void set_readers(std::set<std::string> patterns, Now now);
+    // A program here takes no question without a signature, so this host does not either.
+    void require_signed_questions(bool is_required);
     // A reader of these begins in the past, so what routes have carried since then is fetched.
     // True: some of it may have expired, and there will be no report of that.
     bool look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now);

@@ -77,6 +77,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
         return member != nullptr && !member->is_gone() && member->epoch == run;
     };
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
+    direct_links.take_unsigned = std::bind_front(&DirectLetters::take_unsigned, &direct);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
     deliverer.take_route_letter = std::bind_front(&Parts::take_route_letter, this);
     deliverer.note_arrival = std::bind_front(&Wants::note_arrival, &wants);

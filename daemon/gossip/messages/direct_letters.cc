@@ -13,7 +13,7 @@ Duration time_of(const DirectLetter& one) {
 // its question came, and an update of a group or a reminder is short and has no patience.
 Duration dial_patience_of(const DirectLetter& one) {
     const bool waits = one.letter.kind == Letter::Kind::answer
-                           ? one.payload.size() > wire::kChunkBudget
+                           ? is_long_answer(one.letter, one.payload.size())
                            : one.letter.patience_ms > 0 || one.letter.is_about_routes();
     return waits ? std::min(DirectLetters::kDialPatience, time_of(one) / 10) : Duration{};
 }
@@ -101,7 +101,8 @@ bool DirectLetters::send(Waiting& waiting) {
 
 bool DirectLetters::flood(const Waiting& waiting, Now now) {
     const DirectLetter& one = waiting.letter;
-    Letter letter = one.letter_at(now.monotonic);
+    Letter letter = one.letter;
+    letter.patience_ms = one.patience_ms_at(now.monotonic);
     const Member* const only =
         waiting.recipients.size() == 1 ? membership_.find(waiting.recipients.front()) : nullptr;
     if (letter.kind == Letter::Kind::question && letter.patience_ms > 0 && only != nullptr)
@@ -139,18 +140,37 @@ void DirectLetters::handle_timeout(Now now) {
     for (DirectLetter& one : std::exchange(own_, {})) {
         const ByteView payload = core_.outbox.lend() = std::move(one.payload);
         const ByteView topic = core_.outbox.lend() = Bytes(one.topic.begin(), one.topic.end());
-        deliver(core_.self_id, core_.epoch,
-                {one.nonce, one.created.wall.ms, text_of(topic), {}, payload},
-                std::move(one.letter));
+        deliverer_.deliver_direct(delivery_of(
+            core_.self_id, core_.epoch,
+            {one.nonce, one.created.wall.ms, text_of(topic), {}, payload}, std::move(one.letter)));
     }
+}
+
+// A batch is taken whole or not at all, since its number says which of its letters have come.
+bool DirectLetters::take_unsigned(const Established& from, ByteView body) {
+    Bytes& lent = core_.outbox.lend();
+    lent.assign(body.begin(), body.end());
+    read_batch(from.peer, from.peer_epoch, lent);
+    for (const Delivery& one : received_)
+        if (needs_signature(one.topic, *one.letter, !core_.needs_signed_questions)) return false;
+    for (Delivery& one : received_) {
+        one.is_signed = false;
+        deliverer_.deliver_direct(one);
+    }
+    return true;
 }
 
 void DirectLetters::handle_verdict(std::uint64_t key, bool is_valid) {
     auto batch = links_.handle_verdict(key, is_valid);
     if (!batch) return;
     const ByteView bytes = core_.outbox.lend() = std::move(batch->bytes);
-    if (!wire::split_direct_body(bytes.subspan(crypto::Signature::kSize), entries_))
-        return core_.count(Counter::refused_bad_body);
+    read_batch(batch->sender, batch->epoch, bytes.subspan(crypto::Signature::kSize));
+    for (const Delivery& one : received_) deliverer_.deliver_direct(one);
+}
+
+void DirectLetters::read_batch(const crypto::NodeId& sender, std::uint64_t epoch, ByteView body) {
+    received_.clear();
+    if (!wire::split_direct_body(body, entries_)) return core_.count(Counter::refused_bad_body);
     // Each sealed letter costs a key exchange, so a batch has only one, as on the flood.
     bool has_sealed = false;
     for (const wire::DirectEntry& entry : entries_) {
@@ -160,15 +180,15 @@ void DirectLetters::handle_verdict(std::uint64_t key, bool is_valid) {
             entry.topic.empty() == (letter->kind == Letter::Kind::question) ||
             (letter->is_sealed && std::exchange(has_sealed, true)))
             core_.count(Counter::refused_bad_body);
-        else if (const auto refused = keeping_.refusal(batch->sender, entry.topic))
+        else if (const auto refused = keeping_.refusal(sender, entry.topic))
             core_.count(*refused);
         else
-            deliver(batch->sender, batch->epoch, entry, std::move(*letter));
+            received_.push_back(delivery_of(sender, epoch, entry, std::move(*letter)));
     }
 }
 
-void DirectLetters::deliver(const crypto::NodeId& sender, std::uint64_t epoch,
-                            const wire::DirectEntry& entry, Letter letter) {
+Delivery DirectLetters::delivery_of(const crypto::NodeId& sender, std::uint64_t epoch,
+                                    const wire::DirectEntry& entry, Letter letter) {
     Delivery delivery;
     delivery.id.uid = wire::direct_uid(sender, entry.nonce);
     delivery.publisher = sender;
@@ -179,7 +199,7 @@ void DirectLetters::deliver(const crypto::NodeId& sender, std::uint64_t epoch,
     delivery.letter = &core_.outbox.hold(std::move(letter));
     delivery.hops = sender == core_.self_id ? 0 : 1;
     delivery.is_direct = true;
-    deliverer_.deliver_direct(delivery);
+    return delivery;
 }
 
 }  // namespace hearsay::gossip

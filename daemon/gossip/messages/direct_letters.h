@@ -50,6 +50,8 @@ public:
     Way way_to(const crypto::NodeId& host, Duration patience, Instant now);
     bool is_empty() const { return waiting_.empty() && !links_.is_sending(); }
 
+    // See DirectLinks.
+    bool take_unsigned(const Established& from, ByteView body);
     void handle_verdict(std::uint64_t key, bool is_valid);
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline() const { return own_.empty() ? look_at_ : Instant{}; }
@@ -68,8 +70,10 @@ private:
     bool send(Waiting& waiting);
     bool flood(const Waiting& waiting, Now now);
     void keep(Waiting waiting, Instant look_at);
-    void deliver(const crypto::NodeId& sender, std::uint64_t epoch, const wire::DirectEntry& entry,
-                 Letter letter);
+    // Into received_. `body` stays until the outputs are taken.
+    void read_batch(const crypto::NodeId& sender, std::uint64_t epoch, ByteView body);
+    Delivery delivery_of(const crypto::NodeId& sender, std::uint64_t epoch,
+                         const wire::DirectEntry& entry, Letter letter);
 
     Core& core_;
     DirectLinks& links_;
@@ -83,6 +87,7 @@ private:
     TokenBucket early_floods_{kEarlyFloodRate, kEarlyFloodRate};
     std::vector<DirectLetter> own_;           // for this host itself
     std::vector<wire::DirectEntry> entries_;  // scratch
+    std::vector<Delivery> received_;          // scratch
 };
 
 }  // namespace hearsay::gossip

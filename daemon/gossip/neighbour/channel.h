@@ -68,6 +68,8 @@ struct Established {
     bool tracks_streams = false;        // wire::kFlagTracksStreams
     bool is_leaf = false;               // wire::kFlagLeaf
     bool is_direct = false;             // wire::kFlagDirect: for DirectLinks, and no neighbour
+    bool takes_unsigned = false;        // wire::kFlagTakesUnsigned
+    bool takes_unsigned_questions = false;  // wire::kFlagTakesUnsignedQuestions
     std::size_t secret_place = 0;       // which network secret it was made under
     crypto::Secret network_secret;      // a copy, to see when that one is removed
     Bytes auth_i;                       // initiator: to send until the peer is heard

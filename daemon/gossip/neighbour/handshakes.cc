@@ -108,7 +108,9 @@ Bytes Handshakes::seal_auth(crypto::Role role, const crypto::Secret& key,
         crypto::handshake_signed_bytes(role, core_.network.id, initiator, responder, transcript));
     payload.epoch = core_.epoch;
     payload.flags = wire::kFlagReadsExtras | wire::kFlagTracksStreams;
-    if (is_direct) payload.flags |= wire::kFlagDirect;
+    if (is_direct) payload.flags |= wire::kFlagDirect | wire::kFlagTakesUnsigned;
+    if (is_direct && !core_.needs_signed_questions)
+        payload.flags |= wire::kFlagTakesUnsignedQuestions;
     if (core_.is_leaf()) payload.flags |= wire::kFlagLeaf;
     if (core_.aes_sealer != nullptr) payload.flags |= wire::kFlagAesGcm;
     payload.datagram_size = static_cast<std::uint16_t>(core_.config.wire.datagram_size);
@@ -237,6 +239,8 @@ Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
     facts.tracks_streams =
         facts.reads_extras && (peer.payload.flags & wire::kFlagTracksStreams) != 0;
     facts.is_leaf = facts.tracks_streams && (peer.payload.flags & wire::kFlagLeaf) != 0;
+    facts.takes_unsigned = (peer.payload.flags & wire::kFlagTakesUnsigned) != 0;
+    facts.takes_unsigned_questions = (peer.payload.flags & wire::kFlagTakesUnsignedQuestions) != 0;
     facts.secret_place = secret_place;
     facts.network_secret = core_.secret(secret_place).clone();
     return facts;

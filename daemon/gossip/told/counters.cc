@@ -42,6 +42,7 @@ constexpr std::array<Named, kCounterCount> kNames{{
     {Counter::refused_expired, "refused_expired"},
     {Counter::refused_bad_path, "refused_bad_path"},
     {Counter::refused_bad_signature, "refused_bad_signature"},
+    {Counter::refused_unsigned, "refused_unsigned"},
     {Counter::refused_unknown_batch, "refused_unknown_batch"},
     {Counter::refused_verify_busy, "refused_verify_busy"},
     {Counter::refused_link_rate, "refused_link_rate"},

@@ -44,6 +44,7 @@ enum class Counter : std::uint8_t {
     refused_expired,
     refused_bad_path,  // leads to another root than the verified one
     refused_bad_signature,
+    refused_unsigned,
     refused_unknown_batch,  // a short chunk of a batch not held
     refused_verify_busy,    // verify budget or parking space used up
     refused_link_rate,

@@ -4,6 +4,7 @@
 
 #include "base/byte_io.h"
 #include "daemon/gossip/told/user_name.h"
+#include "wire/limits.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -147,7 +148,13 @@ const std::vector<std::string>& sealed_words() {
 
 Bytes encode_letter(const Letter& letter) {
     Bytes bytes;
-    ByteWriter writer(bytes);
+    encode_letter(letter, letter.patience_ms, bytes);
+    return bytes;
+}
+
+void encode_letter(const Letter& letter, std::uint32_t patience_ms, Bytes& out) {
+    out.clear();
+    ByteWriter writer(out);
     writer.u8(static_cast<std::uint8_t>(letter.kind));
     if (letter.kind == Letter::Kind::answer) {
         writer.bytes(letter.asker.view());
@@ -155,8 +162,7 @@ Bytes encode_letter(const Letter& letter) {
         writer.u32(letter.question.index);
         writer.u8(static_cast<std::uint8_t>(letter.outcome));
         writer.u8(letter.is_again ? 1 : 0);
-        write_letter_tail(writer, letter);
-        return bytes;
+        return write_letter_tail(writer, letter);
     }
     if (letter.kind == Letter::Kind::reminder) {
         writer.bytes(letter.question.uid.view());
@@ -164,9 +170,9 @@ Bytes encode_letter(const Letter& letter) {
         writer.u8(static_cast<std::uint8_t>(letter.silent.size()));
         for (const std::uint64_t host : letter.silent) writer.u64(host);
         if (letter.is_cancel) writer.u8(1);
-        return bytes;
+        return;
     }
-    writer.u32(letter.patience_ms);
+    writer.u32(patience_ms);
     const std::vector<std::string>& words = letter.is_sealed ? sealed_words() : letter.to;
     writer.u8(static_cast<std::uint8_t>(words.size()));
     for (const std::string& word : words) {
@@ -174,7 +180,6 @@ Bytes encode_letter(const Letter& letter) {
         writer.bytes(bytes_of(word));
     }
     write_letter_tail(writer, letter);
-    return bytes;
 }
 
 std::optional<Letter> decode_letter(ByteView bytes) {
@@ -212,6 +217,12 @@ std::optional<Letter> decode_letter(ByteView bytes) {
     if (!reader.ok()) return std::nullopt;
     read_letter_tail(reader, letter);
     return letter;
+}
+
+bool is_long_answer(const Letter& letter, std::size_t payload_size) {
+    // The rest of a sealed answer's letter has 69 bytes, and the sizes in a body take a few more.
+    constexpr std::size_t kOverheadMax = 96;
+    return payload_size + letter.headers.size() + kOverheadMax > wire::kChunkBudget;
 }
 
 bool is_for(const Addressee& host, const Letter& letter) {

@@ -121,8 +121,13 @@ const std::vector<std::string>& sealed_words();
 
 // Precondition: within the bounds above.
 Bytes encode_letter(const Letter& letter);
+// The same into `out`, with what is left of its patience.
+void encode_letter(const Letter& letter, std::uint32_t patience_ms, Bytes& out);
 // nullopt: damaged, or of a kind that only later versions know.
 std::optional<Letter> decode_letter(ByteView bytes);
+
+// Whether an answer may need more than one chunk, and so cannot go back the way of its question.
+bool is_long_answer(const Letter& letter, std::size_t payload_size);
 
 // A host as the words of `to` see it.
 struct Addressee {

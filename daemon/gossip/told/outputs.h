@@ -56,6 +56,7 @@ struct Delivery {
     std::uint8_t hops = 0;        // links crossed; 0: published here
     bool may_repeat = false;      // the last stop was no clean one and this is older than the start
     bool is_direct = false;       // it has come on a direct link, and has no number
+    bool is_signed = true;        // else only that link vouches for its publisher
     // Of a kept message: what its publisher was called, and which of the kept messages it is that
     // this host has delivered, from 1 in each of its own epochs.
     std::string_view publisher_name{};

@@ -72,6 +72,7 @@ public:
                                            gossip::PublishTicket& ticket) = 0;
     // The patterns of all that programs read here.
     virtual void set_readers(std::set<std::string> patterns) = 0;
+    virtual void require_signed_questions(bool is_required) = 0;
     // For a reader that begins in the past: see Engine.
     virtual bool look_back(std::span<const std::string> patterns,
                            const gossip::ReplayStart& start) = 0;

@@ -42,6 +42,7 @@ struct IncomingQuestion {
     bool is_again = false;  // its asker wants a second program to get it
     bool is_named = false;  // its asker has chosen this host, so the answer may take a direct link
     bool is_direct = false;
+    bool is_signed = true;
     bool may_have_run = false;  // here, also before a restart of the daemon
 };
 
@@ -113,6 +114,7 @@ public:
     bool may_ask(std::string_view topic) const final { return may(ApiRight::ask, topic); }
     // Whether it is hearsay's own service for this topic.
     virtual bool is_service(std::string_view topic) const = 0;
+    virtual bool needs_signed_questions() const { return false; }
     virtual ProgramAccount account() const = 0;
 
     // Bytes that it has yet to read.

@@ -32,6 +32,7 @@ void Answering::listen(Program& program, TopicPatterns topics, std::optional<std
     if (number == 0) number = ++last_number_;
     Responder& responder = responders_[number];
     responder.program = &program;
+    responder.needs_signed = program.needs_signed_questions();
     if (limit || !topics.empty()) responder.limit = limit;
     if (responder.open > 0 && !responder.topics.empty()) responder.former_topics = responder.topics;
     responder.topics = std::move(topics);
@@ -49,6 +50,12 @@ std::set<std::string> Answering::patterns() const {
     for (const auto& [number, responder] : responders_)
         for (std::string& pattern : responder.topics.texts()) all.insert(std::move(pattern));
     return all;
+}
+
+bool Answering::needs_signed_questions() const {
+    return std::ranges::any_of(responders_, [](const auto& one) {
+        return one.second.needs_signed && !one.second.topics.empty();
+    });
 }
 
 void Answering::remove(const Program& program, Instant now) {
@@ -140,6 +147,10 @@ void Answering::dispatch(Held& held, Instant now) {
         return turn_down(held,
                          "the program that answers may not read sealed questions: it has to run as "
                          "root, or be named in `read` of an [[api.topic]] table of that host");
+    // The engine takes no such question while that program listens, so this one came before.
+    if (!question.is_signed)
+        std::erase_if(takers, [&](Number number) { return responders_.at(number).needs_signed; });
+    if (takers.empty()) return turn_down(held, "the program that answers has been replaced");
     if (question.is_again) leave_out_holders_of_copies(takers, held);
     if (takers.empty()) return turn_down(held, "");
     if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);

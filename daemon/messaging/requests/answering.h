@@ -46,6 +46,8 @@ public:
                 Instant now);
     std::vector<std::string> patterns_of(const Program& program) const;
     std::set<std::string> patterns() const;
+    // Whether a program listens that takes only signed questions.
+    bool needs_signed_questions() const;
     std::size_t count() const { return responders_.size(); }
     // Its questions go to others, but for those for one reply that it may have started.
     void remove(const Program& program, Instant now);
@@ -88,6 +90,7 @@ private:
         std::size_t late = 0;     // of those, past their deadline
         Instant late_at{};        // when the last became so
         Overload overload = {};
+        bool needs_signed = false;
 
         std::size_t places() const { return limit.value_or(kLimitDefault); }
     };

@@ -24,10 +24,6 @@ struct OutgoingAnswer {
 
     OutgoingAnswer(const IncomingQuestion& question, gossip::Letter::Outcome outcome,
                    std::string_view text = {});
-    // For PublishOptions; it points into this.
-    std::span<const crypto::NodeId> recipients() const {
-        return {&letter.asker, is_named ? 1U : 0U};
-    }
 
     gossip::Letter letter;
     Bytes payload;

@@ -25,6 +25,31 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
 
 }  // namespace
 
+AskedQuestions::Outcome AskedQuestions::Outcome::of(const gossip::Delivery& answer) {
+    const gossip::Letter& letter = *answer.letter;
+    const bool is_retryable =
+        letter.outcome == gossip::Letter::Outcome::nobody ||
+        (letter.outcome == gossip::Letter::Outcome::failed && letter.is_unstarted);
+    return {status_of(letter.outcome), answer.payload, answer.headers(), is_retryable};
+}
+
+AskedQuestions::Outcome AskedQuestions::Outcome::as_allowed_for(const Asker& asker,
+                                                                std::string_view topic) const {
+    constexpr std::string_view kForbidden =
+        "the answer came, and you may no longer ask on its topic";
+    const bool is_withheld = (status == "ok" || status == "error") && !asker.may_ask(topic);
+    return is_withheld ? Outcome{"error", bytes_of(kForbidden)} : *this;
+}
+
+HostAnswer AskedQuestions::without_room(const HostAnswer& answer) {
+    constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
+    return {answer.question, answer.host, "error", answer.took, bytes_of(kNoRoom)};
+}
+
+bool AskedQuestions::is_worth_cancelling(Instant until, Instant now) {
+    return now + kCancelLead < until;
+}
+
 std::size_t AskedQuestions::count_of(const Asker& asker) const {
     const auto found = counts_.find(&asker);
     return found == counts_.end() ? 0 : found->second;
@@ -32,9 +57,9 @@ std::size_t AskedQuestions::count_of(const Asker& asker) const {
 
 void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Asker& asker,
                            std::vector<MeantHost> hosts, Instant now, Terms terms) {
-    Question question{&asker, now, std::move(terms), now + kRemindAfter};
+    Question question{&asker, now, terms, now + kRemindAfter};
     question.charge = MemoryCharge(asker.memory(), kQuestionBytes + kHostBytes * hosts.size());
-    if (question.terms.on_outcome || asker.may_ask(topic)) question.guarded_topic = topic;
+    if (asker.may_ask(topic)) question.guarded_topic = topic;
     for (MeantHost& host : hosts) {
         if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
             question.summary.left.push_back(std::move(host.label));
@@ -43,7 +68,7 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
         else if (host.reads_letters)
             question.awaited.emplace(host.id, std::move(host));
     }
-    if (!question.terms.on_outcome) ++counts_[&asker];
+    ++counts_[&asker];
     deadlines_.emplace(question.terms.until, id);
     if (question.terms.needs_reminders) reminders_.emplace(question.remind_at, id);
     std::vector<crypto::NodeId> gone;
@@ -59,33 +84,30 @@ AskedQuestions::Question AskedQuestions::extract(Questions::iterator question) {
     Question& asked = node.mapped();
     deadlines_.erase({asked.terms.until, node.key()});
     reminders_.erase({asked.remind_at, node.key()});
-    if (!asked.terms.on_outcome && --counts_.at(asked.asker) == 0) counts_.erase(asked.asker);
+    if (--counts_.at(asked.asker) == 0) counts_.erase(asked.asker);
     return std::move(asked);
 }
 
-void AskedQuestions::tell(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
-                          const Outcome& outcome, Duration took, QuestionSummary& summary) {
-    constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
-    const std::string_view status = outcome.status;
-    const bool has_room = asker.hand_answer(
-        {id, host, status, took, outcome.payload, outcome.headers, outcome.is_retryable});
-    if (!has_room) asker.hand_answer({id, host, "error", took, bytes_of(kNoRoom)});
+void AskedQuestions::tell(Asker& asker, const HostAnswer& answer, QuestionSummary& summary) {
+    const std::string_view status = answer.status;
+    const bool has_room = asker.hand_answer(answer);
+    if (!has_room) asker.hand_answer(without_room(answer));
     if (has_room && status == "ok") ++summary.answered;
-    if (!has_room || (status != "ok" && status != "nobody")) summary.missing.push_back(host.label);
+    if (!has_room || (status != "ok" && status != "nobody"))
+        summary.missing.push_back(answer.host.label);
 }
 
-void AskedQuestions::conclude(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
-                              const Outcome& outcome, Duration took) {
+void AskedQuestions::conclude(Asker& asker, const HostAnswer& answer) {
     QuestionSummary summary;
-    tell(id, asker, host, outcome, took, summary);
-    asker.end_question(id, summary);
+    tell(asker, answer, summary);
+    asker.end_question(answer.question, summary);
 }
 
 void AskedQuestions::finish(Questions::iterator question, Instant now) {
     const gossip::MessageId id = question->first;
     Question asked = extract(question);
     for (const MeantHost& host : asked.away)
-        tell(id, *asked.asker, host, {"gone"}, now - asked.asked, asked.summary);
+        tell(*asked.asker, {id, host, "gone", now - asked.asked, {}}, asked.summary);
     asked.asker->end_question(id, asked.summary);
 }
 
@@ -96,24 +118,18 @@ void AskedQuestions::settle(Questions::iterator question, const crypto::NodeId& 
     auto& [id, asked] = *question;
     const auto meant = asked.awaited.extract(host);
     if (meant.empty()) return;
-    constexpr std::string_view kForbidden =
-        "the answer came, and you may no longer ask on its topic";
-    const bool is_withheld = (outcome.status == "ok" || outcome.status == "error") &&
-                             !asked.guarded_topic.empty() &&
-                             !asked.asker->may_ask(asked.guarded_topic);
-    const Outcome told = is_withheld ? Outcome{"error", bytes_of(kForbidden)} : outcome;
-    if (asked.terms.on_outcome) return extract(question).terms.on_outcome(told);
-    tell(id, *asked.asker, meant.mapped(), told, now - asked.asked, asked.summary);
+    const Outcome told = asked.guarded_topic.empty()
+                             ? outcome
+                             : outcome.as_allowed_for(*asked.asker, asked.guarded_topic);
+    tell(*asked.asker,
+         {id, meant.mapped(), told.status, now - asked.asked, told.payload, told.headers,
+          told.is_retryable},
+         asked.summary);
     if (asked.awaited.empty()) finish(question, now);
 }
 
 void AskedQuestions::handle_answer(const gossip::Delivery& answer, Instant now) {
-    const gossip::Letter& letter = *answer.letter;
-    const bool is_retryable =
-        letter.outcome == gossip::Letter::Outcome::nobody ||
-        (letter.outcome == gossip::Letter::Outcome::failed && letter.is_unstarted);
-    settle(questions_.find(letter.question), answer.publisher,
-           {status_of(letter.outcome), answer.payload, answer.headers(), is_retryable}, now);
+    settle(questions_.find(answer.letter->question), answer.publisher, Outcome::of(answer), now);
 }
 
 void AskedQuestions::handle_gone(const crypto::NodeId& host, Instant now) {
@@ -125,14 +141,13 @@ void AskedQuestions::handle_gone(const crypto::NodeId& host, Instant now) {
 
 bool AskedQuestions::is_asked_by(const gossip::MessageId& id, const Asker& asker) const {
     const auto found = questions_.find(id);
-    return found != questions_.end() && found->second.asker == &asker &&
-           !found->second.terms.on_outcome;
+    return found != questions_.end() && found->second.asker == &asker;
 }
 
 void AskedQuestions::cancel(const gossip::MessageId& id, bool tells_hosts, Instant now) {
     const auto found = questions_.find(id);
     if (found == questions_.end()) return;
-    if (tells_hosts && now + kCancelLead < found->second.terms.until)
+    if (tells_hosts && is_worth_cancelling(found->second.terms.until, now))
         add_notice(id, found->second, true);
     extract(found);
 }
@@ -141,8 +156,7 @@ void AskedQuestions::cancel_all(const Asker& asker, bool is_gone, Instant now) {
     if (count_of(asker) == 0) return;
     std::vector<std::pair<gossip::MessageId, bool>> ended;
     for (const auto& [id, question] : questions_)
-        if (question.asker == &asker && !question.terms.on_outcome &&
-            (is_gone || question.terms.ends_with_connection))
+        if (question.asker == &asker && (is_gone || question.terms.ends_with_connection))
             ended.emplace_back(id, question.terms.ends_with_connection);
     for (const auto& [id, tells_hosts] : ended) cancel(id, tells_hosts, now);
 }

@@ -30,6 +30,10 @@ public:
         ByteView payload = {};
         ByteView headers = {};
         bool is_retryable = false;
+
+        static Outcome of(const gossip::Delivery& answer);
+        // The asker may have lost its right to the topic while it waited.
+        Outcome as_allowed_for(const Asker& asker, std::string_view topic) const;
     };
     struct Terms {
         Instant selected_at;  // when its hosts were chosen, which is before it was sent
@@ -37,8 +41,6 @@ public:
         bool is_named = false;  // its letter names each host: see PublishOptions::recipients
         bool needs_reminders = true;
         bool ends_with_connection = false;
-        // If set, the question is an attempt of OneReplyQuestions, and the asker is told nothing.
-        std::function<void(const Outcome&)> on_outcome = nullptr;
     };
     // A reminder or a cancellation, to be published.
     struct Notice {
@@ -49,7 +51,10 @@ public:
     // So that a notice is flooded whole.
     static constexpr std::size_t kNoticeSizeMax = std::size_t{32} << 10;
 
-    // Attempts do not count, here and in is_asked_by() and cancel_all().
+    // In place of an answer for which the asker has no room.
+    static HostAnswer without_room(const HostAnswer& answer);
+    static bool is_worth_cancelling(Instant until, Instant now);
+
     std::size_t count_of(const Asker& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
@@ -66,8 +71,7 @@ public:
     // Its connection ends. Unless `is_gone`, it still reads the answers to the others.
     void cancel_all(const Asker& asker, bool is_gone, Instant now);
     // Tells the asker of a question to one host all about it.
-    static void conclude(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
-                         const Outcome& outcome, Duration took);
+    static void conclude(Asker& asker, const HostAnswer& answer);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
@@ -94,11 +98,10 @@ private:
     using Questions = std::map<gossip::MessageId, Question>;
     using Times = std::set<std::pair<Instant, gossip::MessageId>>;
 
-    // The host is awaited no more. That may end the question, and other attempts.
+    // The host is awaited no more. That may end the question.
     void settle(Questions::iterator question, const crypto::NodeId& host, const Outcome& outcome,
                 Instant now);
-    static void tell(const gossip::MessageId& id, Asker& asker, const MeantHost& host,
-                     const Outcome& outcome, Duration took, QuestionSummary& summary);
+    static void tell(Asker& asker, const HostAnswer& answer, QuestionSummary& summary);
     void finish(Questions::iterator question, Instant now);
     Question extract(Questions::iterator question);
     void add_notice(const gossip::MessageId& id, const Question& question, bool is_cancel);

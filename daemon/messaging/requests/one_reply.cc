@@ -19,22 +19,26 @@ void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<K
 
 }  // namespace
 
-void OneReplyQuestions::ask(Request request) {
+void OneReplyQuestions::ask(Request request, std::unique_ptr<OneReplyCall> call) {
     const MemoryAccount memory = request.asker->memory();
     const bool is_prompt = request.size <= kShortMax || count_of(*request.asker) == 0;
     if (!memory.has_room(request.size, is_prompt ? MemoryNeed::prompt : MemoryNeed::backlog))
-        return request.on_refused({"busy", kNoMemoryForUser});
+        return call->handle_refusal({"busy", kNoMemoryForUser});
     std::size_t& bytes = bytes_of_user_[request.asker->user()];
     if (bytes + request.size > kRestrictedBytesMax && !request.asker->may(ApiRight::crowd, ""))
-        return request.on_refused(
+        return call->handle_refusal(
             {"busy", "a user with an allow list has at most 16 MiB of open questions"});
     bytes += request.size;
-    MemoryCharge charge(memory, request.size + AskedQuestions::kQuestionBytes);
+    MemoryCharge charge(memory,
+                        request.size + AskedQuestions::kQuestionBytes + AskedQuestions::kHostBytes);
     ++counts_[request.asker];
     const Instant now = now_().monotonic;
     const Instant until = now + request.timeout;
     const Number number = ++last_number_;
-    try_next(questions_[number] = {number, std::move(request), now, until, std::move(charge)});
+    Key key{request.asker, request.tag.value_or(kUntagged)};
+    if (key.second >= kUntagged || questions_.contains(key)) key.second = kUntagged + number;
+    Question asked{key, number, std::move(request), std::move(call), now, until, std::move(charge)};
+    try_next(questions_.emplace(key, std::move(asked)).first->second);
 }
 
 std::size_t OneReplyQuestions::count_of(const Program& asker) const {
@@ -46,20 +50,20 @@ std::size_t OneReplyQuestions::count_of(const Program& asker) const {
 // several topics in a fixed order would each meet the same host every time.
 const Responders::Candidate& OneReplyQuestions::least_loaded(
     std::span<const Responders::Candidate> candidates, const std::string& topic) {
-    std::vector<Balancer<crypto::NodeId>::Choice> choices;
-    choices.reserve(candidates.size());
+    choices_.clear();
     for (const auto& [host, pattern] : candidates) {
-        const auto open = open_at_.find(host.id);
-        choices.push_back({host.id, open == open_at_.end() ? 0 : open->second, pattern});
+        const auto open = open_at_.find(host->id);
+        choices_.push_back({host->id, open == open_at_.end() ? 0 : open->second, pattern});
     }
-    const std::size_t first = (((++turn_ * 0x9e3779b97f4a7c15) >> 32) * choices.size()) >> 32;
-    return candidates[balancer_.pick(choices, first, topic, now_().monotonic)];
+    const std::size_t first = (((++turn_ * 0x9e3779b97f4a7c15) >> 32) * choices_.size()) >> 32;
+    return candidates[balancer_.pick(choices_, first, topic, now_().monotonic)];
 }
 
 void OneReplyQuestions::try_again_at(Question& question, std::optional<Instant> at) {
     if (question.try_at) tries_.erase({*question.try_at, question.number});
     question.try_at = at;
-    if (at) tries_.emplace(*at, question.number);
+    // Most are later than all others.
+    if (at) tries_.emplace_hint(tries_.end(), std::pair(*at, question.number), &question);
 }
 
 void OneReplyQuestions::try_next(Question& question) {
@@ -73,7 +77,9 @@ void OneReplyQuestions::try_next(Question& question) {
     if (question.attempts >= kAttemptsMax || question.busy_hosts >= kBusyHostsMax ||
         (question.id && now >= question.until))
         return give_up(question, nobody());
-    auto found = responders_.find(request.topic, request.words, request.is_sealed, question.tried);
+    for (const Attempt& attempt : question.open) question.tried.hosts.insert(attempt.host.id);
+    const Responders::Candidates& found =
+        responders_.find(request.topic, request.words, request.is_sealed, question.tried);
     if (found.error) return give_up(question, *found.error);
     const auto pause_until = [&](Instant last, const ApiError& error) {
         if (now + kAttemptPause >= std::min(last, question.until)) return give_up(question, error);
@@ -92,85 +98,128 @@ void OneReplyQuestions::try_next(Question& question) {
             question.doubt_until = question.busy_hosts > 0 ? now : now + found.doubt;
         return pause_until(*question.doubt_until, error);
     }
-    const Responders::Candidate& to = least_loaded(found.hosts, request.topic);
+    const auto [host, pattern] = least_loaded(found.hosts, request.topic);
+    Attempt attempt{0, *host, std::string(pattern), now};
     const bool is_open_there = std::ranges::any_of(
-        question.open, [&](const Attempt& one) { return one.to.host.id == to.host.id; });
-    const Number attempt = ++last_number_;
+        question.open, [&](const Attempt& one) { return one.host.id == attempt.host.id; });
     const auto refusal =
-        request.send(to.host, question.until - now, is_open_there,
-                     [this, number = question.number, attempt,
-                      host = to.host.id](const gossip::Event& accepted) {
-                         if (cancelled_unsent_.erase(attempt) > 0)
-                             asked_.tell_cancelled(accepted.id, host);
-                         if (const auto open = questions_.find(number); open != questions_.end())
-                             handle_sent(open->second, attempt, accepted);
-                     });
+        question.call->send(attempt.host, question.until - now, is_open_there, attempt.ticket);
     if (refusal == refusals::kBusy && request.may_wait)
         return pause_until(question.asked + kUnsentMax, error_of(*refusal));
     if (refusal) return give_up(question, error_of(*refusal));
-    question.warnings = std::move(found.warnings);
+    question.warnings = found.warnings;
     ++question.attempts;
-    ++open_at_[to.host.id];
-    question.tried.hosts.insert(to.host.id);
-    question.open.push_back({attempt, to, now});
+    ++open_at_[attempt.host.id];
+    // Tickets begin anew in another network, and those of the former one are never accepted.
+    while (!unsent_.empty() && unsent_.back().ticket >= attempt.ticket) unsent_.pop_back();
+    unsent_.push_back({attempt.ticket, &question});
+    question.open.push_back(std::move(attempt));
     try_again_at(question, question.until);  // the flood may hold it back for longer
 }
 
-void OneReplyQuestions::handle_sent(Question& question, Number attempt,
-                                    const gossip::Event& accepted) {
+std::deque<OneReplyQuestions::Unsent>::iterator OneReplyQuestions::find_unsent(
+    gossip::PublishTicket ticket) {
+    if (unsent_.empty() || unsent_.front().ticket == ticket) return unsent_.begin();
+    const auto found = std::ranges::lower_bound(unsent_, ticket, {}, &Unsent::ticket);
+    return found != unsent_.end() && found->ticket == ticket ? found : unsent_.end();
+}
+
+void OneReplyQuestions::handle_accepted(const gossip::Event& accepted) {
+    const auto found = find_unsent(accepted.ticket);
+    if (found == unsent_.end()) return;
+    const Unsent unsent = *found;
+    unsent_.erase(found);
+    if (unsent.to_tell) asked_.tell_cancelled(accepted.id, *unsent.to_tell);
+    if (unsent.question != nullptr) handle_sent(*unsent.question, accepted);
+}
+
+void OneReplyQuestions::handle_sent(Question& question, const gossip::Event& accepted) {
     const Request& request = question.request;
     const Instant now = now_().monotonic;
-    Attempt& sent = *std::ranges::find(question.open, attempt, &Attempt::number);
-    sent.id = accepted.id;
+    const auto sent = std::ranges::find_if(question.open, [&](const Attempt& one) {
+        return !one.id && one.ticket == accepted.ticket;
+    });
+    sent->id = accepted.id;
+    by_id_.emplace(accepted.id, &question);
     if (!question.id) {
         question.id = accepted.id;
-        by_id_.emplace(accepted.id, question.number);
-        request.on_sent(accepted.id, sent.to.host, question.warnings);
+        question.call->handle_sent(accepted.id, sent->host, question.warnings);
     }
     // Silence for half of the time that is left brings in a second responder. The first answer
     // counts.
     if (request.may_retry && question.open.size() == 1)
         try_again_at(question, now + (question.until - now) / 2);
-    asked_.begin(accepted.id, request.topic, *request.asker, {sent.to.host}, now,
-                 {.selected_at = sent.selected_at,
-                  .until = question.until,
-                  .is_named = true,
-                  .needs_reminders = !accepted.is_direct,
-                  .on_outcome = [this, &question, attempt](const AskedQuestions::Outcome& outcome) {
-                      handle_outcome(question, attempt, outcome);
-                  }});
+    if (asked_.recent_ends().has_ended_since(sent->host.id, sent->selected_at))
+        return handle_outcome(question, sent, {"gone"});
+    sent->is_flooded = !accepted.is_direct;
+    if (sent->is_flooded)
+        asked_.begin(accepted.id, request.topic, reminding_, {sent->host}, now,
+                     {.selected_at = sent->selected_at, .until = question.until, .is_named = true});
 }
 
-void OneReplyQuestions::note_outcome(const std::string& topic, const Responders::Candidate& from,
+// An answer that comes late, twice or from another host is nobody's.
+bool OneReplyQuestions::handle_answer(const gossip::Delivery& answer) {
+    const auto found = by_id_.find(answer.letter->question);
+    if (found == by_id_.end()) return false;
+    Question& question = *found->second;
+    const auto attempt = std::ranges::find(question.open, found->first, &Attempt::id);
+    if (attempt == question.open.end() || attempt->host.id != answer.publisher) return true;
+    const Request& request = question.request;
+    handle_outcome(question, attempt,
+                   Outcome::of(answer).as_allowed_for(*request.asker, request.topic));
+    return true;
+}
+
+void OneReplyQuestions::handle_gone(const crypto::NodeId& host) {
+    if (!open_at_.contains(host)) return;
+    std::vector<gossip::MessageId> affected;
+    for (const auto& [at, question] : tries_)
+        for (const Attempt& attempt : question->open)
+            if (attempt.id && attempt.host.id == host) affected.push_back(*attempt.id);
+    for (const gossip::MessageId& id : affected) {
+        const auto found = by_id_.find(id);
+        if (found == by_id_.end()) continue;  // its question has ended with the other attempt
+        Question& question = *found->second;
+        handle_outcome(question, std::ranges::find(question.open, id, &Attempt::id), {"gone"});
+    }
+}
+
+void OneReplyQuestions::note_outcome(const std::string& topic, const Attempt& attempt,
                                      std::string_view status) {
-    const crypto::NodeId& host = from.host.id;
+    const crypto::NodeId& host = attempt.host.id;
     const Instant now = now_().monotonic;
     const bool has_answered = status == "ok" || status == "error";
-    count_down(open_at_, host);
     responders_.note(host, topic, has_answered);
     if (has_answered) balancer_.note_reply(host, topic);
     if (status == "silent") balancer_.note_silence(host, topic, now);
-    if (status == "ok") balancer_.note_success(host, from.pattern);
-    if (status == "error" || status == "nobody") balancer_.note_failure(host, from.pattern, now);
+    if (status == "ok") balancer_.note_success(host, attempt.pattern);
+    if (status == "error" || status == "nobody") balancer_.note_failure(host, attempt.pattern, now);
+}
+
+// The attempt is open no more.
+void OneReplyQuestions::close(const Question& question, const Attempt& attempt) {
+    count_down(open_at_, attempt.host.id);
+    if (attempt.id && attempt.id != question.id) by_id_.erase(*attempt.id);
+    if (attempt.is_flooded) asked_.cancel(*attempt.id, false, now_().monotonic);
 }
 
 // Called while the node delivers, so the next attempt is left to serve().
-void OneReplyQuestions::handle_outcome(Question& question, Number attempt,
-                                       const AskedQuestions::Outcome& outcome) {
+void OneReplyQuestions::handle_outcome(Question& question, Attempts attempt,
+                                       const Outcome& outcome) {
     const Instant now = now_().monotonic;
-    const auto ended = std::ranges::find(question.open, attempt, &Attempt::number);
-    const Responders::Candidate from = std::move(ended->to);
-    question.open.erase(ended);
+    const Attempt from = std::move(*attempt);
+    question.open.erase(attempt);
+    close(question, from);
     const std::string_view status = outcome.status;
     const std::string_view text = text_of(outcome.payload);
     note_outcome(question.request.topic, from, status);
     const bool is_unstarted = status == "nobody";
     const bool is_lost = status == "gone" || (status == "error" && text == OutgoingAnswer::kEnded);
     if (!is_unstarted && !(is_lost && question.request.may_retry)) {
-        AskedQuestions::conclude(*question.id, *question.request.asker, from.host,
-                                 {status, outcome.payload, outcome.headers}, now - question.asked);
+        conclude(question, from.host, {status, outcome.payload, outcome.headers});
         return end(question, true);
     }
+    question.tried.hosts.insert(from.host.id);
     // A program that has ended may have been replaced.
     if (status == "error")
         question.tried.exhausted.erase(from.host.id);
@@ -192,13 +241,12 @@ void OneReplyQuestions::handle_outcome(Question& question, Number attempt,
 
 // An attempt that was never sent has no id, and the asker needs one for the outcome.
 void OneReplyQuestions::time_out(Question& question) {
-    const Request& request = question.request;
-    const MeantHost& host = question.open.front().to.host;
-    const gossip::MessageId id =
-        question.id.value_or(gossip::MessageId{{}, static_cast<std::uint32_t>(question.number)});
-    if (!question.id) request.on_sent(id, host, question.warnings);
-    AskedQuestions::conclude(id, *request.asker, host, {"silent"},
-                             now_().monotonic - question.asked);
+    const auto sent =
+        std::ranges::find_if(question.open, [](const Attempt& one) { return one.id.has_value(); });
+    if (sent != question.open.end()) return handle_outcome(question, sent, {"silent"});
+    const MeantHost& host = question.open.front().host;
+    if (!question.id) question.call->handle_sent(id_of(question), host, question.warnings);
+    conclude(question, host, {"silent"});
     end(question, true);
 }
 
@@ -206,45 +254,68 @@ void OneReplyQuestions::time_out(Question& question) {
 void OneReplyQuestions::give_up(Question& question, const ApiError& error) {
     if (!question.open.empty()) return try_again_at(question, question.until);
     if (const std::optional<Failure>& failure = question.failure)
-        AskedQuestions::conclude(
-            *question.id, *question.request.asker, failure->host,
-            {failure->status, bytes_of(failure->text), {}, failure->is_retryable},
-            now_().monotonic - question.asked);
+        conclude(question, failure->host,
+                 {failure->status, bytes_of(failure->text), {}, failure->is_retryable});
     else
-        question.request.on_refused(error);
+        question.call->handle_refusal(error);
     end(question, false);
+}
+
+void OneReplyQuestions::conclude(Question& question, const MeantHost& host,
+                                 const Outcome& outcome) {
+    question.call->handle_outcome({id_of(question), host, outcome.status,
+                                   now_().monotonic - question.asked, outcome.payload,
+                                   outcome.headers, outcome.is_retryable});
 }
 
 // An attempt that is still open has lost to a faster one, or its asker has stopped waiting.
 void OneReplyQuestions::end(Question& question, bool tells_hosts) {
-    const Instant now = now_().monotonic;
     for (const Attempt& attempt : question.open) {
-        count_down(open_at_, attempt.to.host.id);
-        balancer_.note_silence(attempt.to.host.id, question.request.topic, now);
-        if (attempt.id) asked_.cancel(*attempt.id, tells_hosts, now);
-        if (!attempt.id && tells_hosts) cancelled_unsent_.insert(attempt.number);
+        const Instant now = now_().monotonic;
+        close(question, attempt);
+        balancer_.note_silence(attempt.host.id, question.request.topic, now);
+        if (attempt.id) {
+            if (tells_hosts && AskedQuestions::is_worth_cancelling(question.until, now))
+                asked_.tell_cancelled(*attempt.id, attempt.host.id);
+        } else if (const auto unsent = find_unsent(attempt.ticket);
+                   unsent != unsent_.end() && unsent->question == &question) {
+            unsent->question = nullptr;
+            if (tells_hosts) unsent->to_tell = attempt.host.id;
+        }
     }
     try_again_at(question, std::nullopt);
     if (question.id) by_id_.erase(*question.id);
     count_down(counts_, question.request.asker);
     bytes_of_user_.at(question.request.asker->user()) -= question.request.size;
-    questions_.erase(Number(question.number));
+    questions_.erase(Key(question.key));
 }
 
 void OneReplyQuestions::cancel(const gossip::MessageId& id, const Program& asker) {
     const auto found = by_id_.find(id);
     if (found == by_id_.end()) return;
-    Question& question = questions_.at(found->second);
-    if (question.request.asker == &asker) end(question, true);
+    Question& question = *found->second;
+    if (question.request.asker == &asker && question.id == id) cancel(question);
+}
+
+void OneReplyQuestions::cancel_by_tag(std::uint64_t tag, const Program& asker) {
+    const auto found = questions_.find({&asker, tag});
+    if (found != questions_.end() && found->second.request.tag == tag) cancel(found->second);
+}
+
+void OneReplyQuestions::cancel(Question& question) {
+    if (question.request.needs_end)
+        question.call->handle_refusal({"cancelled", "it was cancelled"});
+    end(question, true);
 }
 
 void OneReplyQuestions::cancel_all(const Program& asker, bool is_gone) {
-    if (count_of(asker) == 0) return;
-    for (auto next = questions_.begin(); next != questions_.end();) {
+    for (auto next = questions_.lower_bound({&asker, 0});
+         next != questions_.end() && next->first.first == &asker;) {
         Question& question = (next++)->second;
         const Request& request = question.request;
-        if (request.asker != &asker || !(is_gone || request.ends_with_connection)) continue;
-        if (!is_gone && !question.id) request.on_refused({"cancelled", "the connection has ended"});
+        if (!is_gone && !request.ends_with_connection) continue;
+        if (!is_gone && (!question.id || request.needs_end))
+            question.call->handle_refusal({"cancelled", "the connection has ended"});
         end(question, request.ends_with_connection);
     }
 }
@@ -252,12 +323,11 @@ void OneReplyQuestions::cancel_all(const Program& asker, bool is_gone) {
 // Each try ends the question or puts the next one later than now.
 void OneReplyQuestions::serve() {
     const Instant now = now_().monotonic;
-    while (!tries_.empty() && tries_.begin()->first <= now)
-        try_next(questions_.at(tries_.begin()->second));
+    while (!tries_.empty() && tries_.begin()->first.first <= now) try_next(*tries_.begin()->second);
 }
 
 std::optional<Instant> OneReplyQuestions::next_deadline() const {
-    return tries_.empty() ? std::nullopt : std::optional(tries_.begin()->first);
+    return tries_.empty() ? std::nullopt : std::optional(tries_.begin()->first.first);
 }
 
 }  // namespace hearsay::host

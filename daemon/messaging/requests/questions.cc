@@ -23,7 +23,7 @@ bool Questions::take(const gossip::Delivery& delivery) {
     if (kind == Kind::question)
         handle_question(delivery);
     else if (kind == Kind::answer)
-        asked_.handle_answer(delivery, now_().monotonic);
+        handle_answer(delivery);
     else if (kind != Kind::reminder)
         return false;
     else if (delivery.letter->is_cancel)
@@ -37,6 +37,15 @@ bool Questions::take(const gossip::Delivery& delivery) {
 void Questions::handle_event(const gossip::Event& event) {
     asked_.recent_ends().handle_event(event, now_().monotonic);
     responders_.handle_event(event);
+}
+
+void Questions::handle_gone(const crypto::NodeId& host) {
+    for_one_.handle_gone(host);
+    asked_.handle_gone(host, now_().monotonic);
+}
+
+void Questions::handle_answer(const gossip::Delivery& delivery) {
+    if (!for_one_.handle_answer(delivery)) asked_.handle_answer(delivery, now_().monotonic);
 }
 
 void Questions::handle_cancellation(const gossip::Delivery& delivery) {
@@ -59,6 +68,7 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.is_again = delivery.letter->is_again;
     question.headers.assign(delivery.headers().begin(), delivery.headers().end());
     question.is_direct = delivery.is_direct;
+    question.is_signed = delivery.is_signed;
     question.is_named =
         delivery.is_direct || delivery.letter->epoch != 0 || delivery.letter->resent;
     question.may_have_run = delivery.may_repeat;
@@ -97,11 +107,13 @@ std::optional<Refusal> Questions::send(const OutgoingAnswer& answer, const gossi
         delivery.publisher = letter.asker;
         delivery.letter = &letter;
         delivery.payload = payload;
-        asked_.handle_answer(delivery, now);
+        handle_answer(delivery);
         return std::nullopt;
     }
-    gossip::PublishOptions options{
-        letter_lifetime(answer.until - now), letter, program, {}, answer.recipients()};
+    gossip::PublishOptions options{letter_lifetime(answer.until - now), letter, program};
+    // A short answer to all hosts' question goes back the way that came, which needs no handshake.
+    if (answer.is_named || gossip::is_long_answer(letter, payload.size()))
+        options.recipients = {&letter.asker, 1};
     // An answer does not carry it, but a direct link needs to know how urgent that is.
     options.letter->patience_ms = static_cast<std::uint32_t>(
         std::max(answer.until - now, Duration{}) / std::chrono::milliseconds(1));
@@ -127,7 +139,9 @@ void Questions::note_new_patterns() {
 }
 
 void Questions::announce() {
-    if (std::exchange(have_patterns_changed_, false)) responders_.announce(answering_.patterns());
+    if (!std::exchange(have_patterns_changed_, false)) return;
+    node_.require_signed_questions(answering_.needs_signed_questions());
+    responders_.announce(answering_.patterns());
 }
 
 void Questions::stop_listening(const Program& program) {

@@ -27,6 +27,8 @@ public:
     // False: it is a message, and no question, answer or reminder.
     bool take(const gossip::Delivery& delivery);
     void handle_event(const gossip::Event& event);
+    // It has failed, left or been banned.
+    void handle_gone(const crypto::NodeId& host);
     // Publishes the answer as this letter and payload, which are sealed if it is. If this host has
     // asked itself, nobody else need hear it, and `ticket` stays 0.
     std::optional<Refusal> send(const OutgoingAnswer& answer, const gossip::Letter& letter,
@@ -56,6 +58,7 @@ public:
 
 private:
     void handle_question(const gossip::Delivery& delivery);
+    void handle_answer(const gossip::Delivery& delivery);
     void handle_cancellation(const gossip::Delivery& delivery);
     void answer(IncomingQuestion question);
     void note_new_patterns();

@@ -161,10 +161,10 @@ const Responders::Choice& Responders::choice_for(const SelectionWords& words, bo
         choices_until_ = now + kChoiceLifetime;
         are_announcements_stale_ = true;
     }
-    const auto [entry, is_new] =
-        choices_.try_emplace({words.to, words.where, words.except, is_sealed});
-    if (is_new || entry->second.error) entry->second = select(words, is_sealed);
-    return entry->second;
+    const auto key = std::tie(words.to, words.where, words.except, is_sealed);
+    const auto found = choices_.find(key);
+    if (found != choices_.end() && !found->second.error) return found->second;
+    return choices_[key] = select(words, is_sealed);
 }
 
 bool Responders::has_successor(std::string_view topic) {
@@ -183,10 +183,13 @@ bool Responders::ignores_draining(const crypto::NodeId& asker) {
     });
 }
 
-Responders::Candidates Responders::find(const std::string& topic, const SelectionWords& words,
-                                        bool is_sealed, const Tried& tried) {
+const Responders::Candidates& Responders::find(const std::string& topic,
+                                               const SelectionWords& words, bool is_sealed,
+                                               const Tried& tried) {
     const Choice& choice = choice_for(words, is_sealed);
-    Candidates found{{}, {}, choice.warnings, choice.error};
+    Candidates& found = found_;
+    found.hosts.clear();  // keeps its memory
+    found = {std::move(found.hosts), {}, choice.warnings, choice.error};
     if (found.error) return found;
     read_announcements();
     const Instant now = now_().monotonic;
@@ -206,7 +209,7 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
         if (knowledge == Knowledge::does_not_answer || rank > best) continue;
         if (rank < best) found.hosts.clear();
         best = rank;
-        found.hosts.push_back({one.host, std::string(pattern)});
+        found.hosts.push_back({&one.host, pattern});
     }
     if (found.hosts.empty()) found.stage = node_.sync().values;
     return found;

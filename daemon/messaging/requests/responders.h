@@ -13,8 +13,9 @@ namespace hearsay::host {
 class Responders {
 public:
     struct Candidate {
-        MeantHost host;
-        std::string pattern;  // of its announcement that matches; the topic if it announces none
+        const MeantHost* host = nullptr;
+        std::string_view
+            pattern;  // of its announcement that matches; the topic if it announces none
     };
     // What is known of the hosts that a selection means.
     struct Candidates {
@@ -42,8 +43,9 @@ public:
     std::optional<Instant> next_deadline() const { return due_; }
 
     // A host that has been tried comes after those that have not, and a draining one comes last.
-    Candidates find(const std::string& topic, const SelectionWords& words, bool is_sealed,
-                    const Tried& tried);
+    // The result is valid until the next call of any method but note().
+    const Candidates& find(const std::string& topic, const SelectionWords& words, bool is_sealed,
+                           const Tried& tried);
     // Whether another host that is not draining has announced a pattern that matches this text.
     bool has_successor(std::string_view topic);
     // Whether that host chooses responders without regard to draining.
@@ -88,8 +90,9 @@ private:
     bool are_announcements_stale_ = true;
     Instant read_again_at_{};
     std::map<std::pair<crypto::NodeId, std::string>, bool> shown_;
-    std::map<std::tuple<Words, Words, Words, bool>, Choice> choices_;
+    std::map<std::tuple<Words, Words, Words, bool>, Choice, std::less<>> choices_;
     Instant choices_until_{};
+    Candidates found_;
 };
 
 }  // namespace hearsay::host

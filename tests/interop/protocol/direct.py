@@ -21,6 +21,12 @@ def segment(number, batch, index):
     return struct.pack("<IIH", number, len(batch), index) + batch[index * SEGMENT_SIZE:][:SEGMENT_SIZE]
 
 
+def unsigned_plaintext(number, body, index):
+    """Extra 62, with its head and its zeros. The batch is the body alone."""
+    frame = segment(number, body, index)
+    return struct.pack("<HB5x", len(frame), 62) + frame + bytes(-len(frame) % 8)
+
+
 def uid_of(sender, nonce):
     return hash_of(label("hearsay/v1/direct/id"), sender, struct.pack("<Q", nonce))[:16]
 

@@ -109,6 +109,7 @@ void Daemon::handle_outputs(const gossip::Outputs& outputs) {
             continue;
         }
         messaging_.queues().handle_accepted(event);
+        messaging_.questions().for_one().handle_accepted(event);
         if (const auto waiting = on_accepted_.extract(event.ticket)) waiting.mapped()(event);
     }
 }

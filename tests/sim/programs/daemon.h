@@ -60,6 +60,9 @@ public:
     void set_readers(std::set<std::string> patterns) override {
         engine_.set_readers(std::move(patterns), now());
     }
+    void require_signed_questions(bool is_required) override {
+        engine_.require_signed_questions(is_required);
+    }
     bool look_back(std::span<const std::string> patterns,
                    const gossip::ReplayStart& start) override {
         return engine_.look_back(patterns, start, now());

@@ -60,15 +60,12 @@ void Responder::reply(Connection& connection, const gossip::MessageId& id) {
 
 std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Letter letter,
                                            std::span<const crypto::NodeId> recipients,
-                                           Duration patience, Daemon::OnAccepted on_sent) {
+                                           Duration patience, gossip::PublishTicket& ticket) {
     letter.kind = gossip::Letter::Kind::question;
     letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
-    gossip::PublishTicket ticket = 0;
-    const auto refusal = connection.daemon().publish(
+    return connection.daemon().publish(
         kRequestTopic, bytes_of(payload_of(*number_, plan_.size)),
         {host::letter_lifetime(patience), std::move(letter), 1, {}, recipients}, ticket);
-    if (!refusal) connection.daemon().when_accepted(ticket, std::move(on_sent));
-    return refusal;
 }
 
 void Asker::begin(Connection& connection) {
@@ -81,6 +78,32 @@ void Asker::begin(Connection& connection) {
     plan_.is_for_one ? ask_one(connection, std::move(words)) : ask_all(connection, words);
 }
 
+class Asker::Call final : public host::OneReplyCall {
+public:
+    Call(Asker& asker, Connection& connection) : asker_(asker), connection_(connection) {}
+
+    std::optional<gossip::Refusal> send(const host::MeantHost& to, Duration patience, bool is_again,
+                                        gossip::PublishTicket& ticket) override {
+        gossip::Letter letter;
+        letter.to = {crypto::to_text(to.id)};
+        letter.is_for_one = true;
+        letter.is_again = is_again;
+        return asker_.send(connection_, std::move(letter), {&to.id, 1}, patience, ticket);
+    }
+    void handle_sent(const gossip::MessageId& id, const host::MeantHost&,
+                     const std::vector<std::string>&) override {
+        asker_.cancel_later(connection_, id);
+    }
+    void handle_refusal(const host::ApiError&) override { asker_.note_refusal(); }
+    void handle_outcome(const host::HostAnswer& answer) override {
+        host::AskedQuestions::conclude(connection_, answer);
+    }
+
+private:
+    Asker& asker_;
+    Connection& connection_;
+};
+
 void Asker::ask_one(Connection& connection, host::SelectionWords words) {
     host::OneReplyQuestions::Request one{.asker = &connection,
                                          .topic = kRequestTopic,
@@ -88,19 +111,8 @@ void Asker::ask_one(Connection& connection, host::SelectionWords words) {
                                          .size = plan_.size,
                                          .timeout = plan_.timeout,
                                          .may_retry = plan_.may_retry};
-    one.send = [this, &connection](const host::MeantHost& to, Duration patience, bool is_again,
-                                   Daemon::OnAccepted on_sent) {
-        gossip::Letter letter;
-        letter.to = {crypto::to_text(to.id)};
-        letter.is_for_one = true;
-        letter.is_again = is_again;
-        return send(connection, std::move(letter), {&to.id, 1}, patience, std::move(on_sent));
-    };
-    one.on_sent = [this, &connection](const gossip::MessageId& id, const auto&, const auto&) {
-        cancel_later(connection, id);
-    };
-    one.on_refused = [this](const auto&) { note_refusal(); };
-    connection.daemon().messaging().questions().for_one().ask(std::move(one));
+    connection.daemon().messaging().questions().for_one().ask(
+        std::move(one), std::make_unique<Call>(*this, connection));
 }
 
 void Asker::ask_all(Connection& connection, const host::SelectionWords& words) {
@@ -121,7 +133,9 @@ void Asker::ask_all(Connection& connection, const host::SelectionWords& words) {
             {selected_at, now + plan_.timeout, !plan_.to.empty(), !accepted.is_direct});
         cancel_later(connection, accepted.id);
     };
-    if (send(connection, letter, named, plan_.timeout, on_sent)) note_refusal();
+    gossip::PublishTicket ticket = 0;
+    if (send(connection, letter, named, plan_.timeout, ticket)) return note_refusal();
+    connection.daemon().when_accepted(ticket, on_sent);
 }
 
 void Asker::cancel_later(Connection& connection, const gossip::MessageId& id) {

@@ -39,6 +39,8 @@ public:
         : SimulatedProgram(around, request.asker), plan_(std::move(request)) {}
 
 private:
+    class Call;
+
     bool wants_connection() const override { return !number_; }
     void begin(Connection& connection) override;
     void handle(Connection& connection, const Connection::Item& item) override;
@@ -46,7 +48,7 @@ private:
     void ask_all(Connection& connection, const host::SelectionWords& words);
     std::optional<gossip::Refusal> send(Connection& connection, gossip::Letter letter,
                                         std::span<const crypto::NodeId> recipients,
-                                        Duration patience, Daemon::OnAccepted on_sent);
+                                        Duration patience, gossip::PublishTicket& ticket);
     void cancel_later(Connection& connection, const gossip::MessageId& id);
     void note_refusal();
     RequestHistory& request() { return around_.history.requests[*number_]; }

@@ -22,10 +22,15 @@ public:
         for (std::size_t host = 0; host < kHosts; ++host)
             if (host == kHosts - 1 || one_in(2)) add_responder(host);
         network_.run_for(2s);
-        static constexpr std::array kFaults{
-            &RequestStory::block_pairs,  &RequestStory::crash,   &RequestStory::restart,
-            &RequestStory::lose_packets, &RequestStory::pause,   &RequestStory::end_responder,
-            &RequestStory::idle,         &RequestStory::overload};
+        static constexpr std::array kFaults{&RequestStory::block_pairs,
+                                            &RequestStory::crash,
+                                            &RequestStory::restart,
+                                            &RequestStory::lose_packets,
+                                            &RequestStory::pause,
+                                            &RequestStory::end_responder,
+                                            &RequestStory::idle,
+                                            &RequestStory::overload,
+                                            &RequestStory::require_signatures};
         for (int i = 0; i < 5; ++i) {
             ask_for(random_.between(100ms, 1s));
             (this->*kFaults.at(random_.below(kFaults.size())))();
@@ -96,6 +101,14 @@ private:
         network_.kill(host, one_in(3) ? Stop::power_cut : Stop::crash_members_kept);
         ask_for(one_in(2) ? random_.between(1ms, 100ms) : random_.between(0s, 3s));
         network_.restart(host);
+    }
+    // As when a handler begins to answer there.
+    void require_signatures() {
+        const std::size_t host = any_host();
+        hosts_.trace("host " + std::to_string(host) + " needs signed requests");
+        ask_some();
+        if (Daemon* const daemon = hosts_.daemon(host)) daemon->require_signed_questions(true);
+        ask_for(random_.between(100ms, 1s));
     }
     void restart() {
         const std::size_t host = any_host();
@@ -225,6 +238,46 @@ TEST_CASE("hosts that have no part in a request see nothing of it", "[sim][progr
     CHECK(service.network.counter_total(Counter::direct_flooded) == 0);
     CHECK(service.network.counter_total(Counter::batches_published) == 0);
     CHECK(bystander()[Counter::direct_links_opened] == before[Counter::direct_links_opened]);
+}
+
+TEST_CASE("a request costs no signature, and one where a handler answers",
+          "[sim][programs][requests]") {
+    Service service({{}});
+    const auto signatures_for = [&](std::size_t count) {
+        const std::uint64_t before = service.network.counter_total(Counter::batches_verified);
+        service.ask(count, 50ms, {0, true});
+        return service.network.counter_total(Counter::batches_verified) - before;
+    };
+    signatures_for(1);
+    CHECK(signatures_for(40) == 0);
+    service.hosts.daemon(1)->require_signed_questions(true);
+    signatures_for(40);
+    CHECK(service.network.counter_total(Counter::refused_unsigned) == 1);
+    CHECK(signatures_for(40) == 40);
+    CHECK(service.count([](const RequestHistory& one) {
+        return one.answers == 1 && one.runs.at(1) == 1;
+    }) == 121);
+}
+
+TEST_CASE("replies to a request for all hosts are not flooded, whatever their size",
+          "[sim][programs][requests]") {
+    constexpr std::size_t kHosts = 13;
+    Options options = ethernet(kHosts, base_seed());
+    options.host(0).is_firewalled = GENERATE(false, true);
+    Service service(std::vector<Responder::Habits>(kHosts - 1), options);
+    service.ask(1, 0s, {0, false, true, 5s, {}, 1000});
+    CHECK(service.requests.back().answers == kHosts - 1);
+    if (options.host(0).is_firewalled) return;
+    for (std::size_t size = 780; size <= 1020; size += 8) {
+        CAPTURE(size);
+        const std::uint64_t checks = service.network.counter_total(Counter::batches_verified);
+        service.ask(1, 0s, {0, false, true, 2s, {}, size});
+        CHECK(service.requests.back().answers == kHosts - 1);
+        // The request itself is checked by every host. A short reply is on its way back.
+        const std::size_t each = size < 900 ? 3 : 0;
+        CHECK(service.network.counter_total(Counter::batches_verified) - checks <=
+              (1 + each) * (kHosts - 1));
+    }
 }
 
 TEST_CASE("after a crash new requests are answered, whatever the asker's clock says",

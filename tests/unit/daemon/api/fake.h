@@ -178,6 +178,10 @@ public:
     bool allows(const crypto::NodeId&, std::string_view) const override { return true; }
     bool allows_former(const crypto::NodeId&, std::string_view) const override { return false; }
     void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
+    bool needs_signed_questions = false;
+    void require_signed_questions(bool is_required) override {
+        needs_signed_questions = is_required;
+    }
     std::set<std::string> readers;
     bool look_back(std::span<const std::string>, const gossip::ReplayStart&) override {
         return false;

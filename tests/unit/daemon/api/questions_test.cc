@@ -11,6 +11,7 @@ using namespace std::chrono_literals;
 struct QuestionFixture : Fixture {
     Conversation program{hub, Peer{kAnn, kAnn, {}}};
     gossip::Letter letter;
+    bool is_signed = true;
 
     // What comes in: one line and its payload each.
     std::vector<std::pair<Json, std::string>> events(Conversation& from) {
@@ -37,6 +38,7 @@ struct QuestionFixture : Fixture {
         delivery.topic = topic;
         delivery.payload = bytes_of(payload);
         delivery.letter = &letter;
+        delivery.is_signed = is_signed;
         hub.handle_delivery(delivery);
         if (hub.has_letters()) hub.serve_letters();
     }
@@ -102,6 +104,61 @@ TEST_CASE("what a program leaves unanswered goes to the next, or is told", "[que
     fixture.hub.serve_letters();
     REQUIRE(fixture.target.published.size() == 1);
     CHECK(fixture.target.published[0].letter->outcome == gossip::Letter::Outcome::failed);
+}
+
+TEST_CASE("a question without a signature never reaches hearsay-handlers", "[questions]") {
+    QuestionFixture fixture;
+    const std::string answer = R"({"op":"answer","topics":["load"],"limit":1})"
+                               "\n";
+    fixture.say(fixture.program, answer);
+    fixture.question(1, "load");
+    fixture.is_signed = false;
+    fixture.question(2, "load");
+    fixture.is_signed = true;
+    fixture.question(3, "load");
+    CHECK_FALSE(fixture.target.needs_signed_questions);
+    fixture.ask(R"({"op":"client.name","name":"hearsay-handlers"})");
+    fixture.send(R"({"op":"answer","topics":["load"]})"
+                 "\n");
+    CHECK(fixture.target.needs_signed_questions);
+    fixture.program.receive_end();
+    fixture.hub.serve_letters();
+    std::set<std::string> handed;
+    for (const auto& [line, payload] : fixture.events(fixture.conversation))
+        if (line.contains("question")) handed.insert(line["question"].get<std::string>());
+    CHECK(handed == std::set{QuestionFixture::id(1), QuestionFixture::id(3)});
+    REQUIRE(fixture.target.published.size() == 1);
+    CHECK(fixture.target.published[0].letter->question.index == 2);
+    CHECK(fixture.target.published[0].letter->is_unstarted);
+    fixture.conversation.receive_end();
+    CHECK_FALSE(fixture.target.needs_signed_questions);
+}
+
+TEST_CASE("in short lines a number always stands for the host of its last peer event",
+          "[questions]") {
+    PeerNumbers numbers(1);
+    std::map<std::size_t, Json> known;
+    std::mt19937 bits(1);
+    std::size_t events = 0;
+    constexpr std::size_t kRounds = 6000;
+    for (std::size_t round = 0; round < kRounds; ++round) {
+        crypto::NodeId host;
+        const auto which = bits() % (round % 2 == 0 ? 3 : 3 * PeerNumbers::kCountMax);
+        host.bytes[0] = static_cast<std::uint8_t>(which);
+        host.bytes[1] = static_cast<std::uint8_t>(which >> 8);
+        const std::string name = "n" + std::to_string(round / 500);
+        std::string line;
+        const std::size_t number = numbers.introduce(host, name, name, line);
+        if (bits() % 50 == 0) {
+            numbers.repeat(host);
+            continue;
+        }
+        if (!line.empty()) known[number] = Json::parse(line), ++events;
+        REQUIRE(number <= PeerNumbers::kCountMax);
+        REQUIRE(known[number]["host"] == crypto::to_text(host));
+        REQUIRE(known[number]["name"] == name);
+    }
+    CHECK(events < kRounds * 6 / 10);
 }
 
 TEST_CASE("an answer over 1 MiB is refused, and the asker hears it", "[questions]") {

@@ -114,7 +114,7 @@ TEST_CASE("the fast path reads what the slow path reads") {
     for (int round = 0; round < 50'000; ++round) {
         const std::string line = random_line(random_bits);
         ApiRequest fast;
-        if (!parse_publish_fast(line, api_operations(), fast)) continue;
+        if (!parse_api_request_fast(line, api_operations(), fast)) continue;
         ++taken;
         ApiRequest slow;
         const auto problem = parse_api_request_slow(line, api_operations(), slow);
@@ -127,23 +127,82 @@ TEST_CASE("the fast path reads what the slow path reads") {
 
 TEST_CASE("ordinary publish lines take the fast path") {
     ApiRequest request;
-    CHECK(parse_publish_fast(R"({"op":"publish","id":1,"topic":"deploy","size":9})",
-                             api_operations(), request));
-    CHECK(parse_publish_fast(R"({"op": "publish", "topic": "a b", "sizes": [1, 2]})",
-                             api_operations(), request));
-    CHECK(parse_publish_fast(R"({"size":0,"wait":false,"lifetime":5,"topic":"t","op":"publish"})",
-                             api_operations(), request));
+    CHECK(parse_api_request_fast(R"({"op":"publish","id":1,"topic":"deploy","size":9})",
+                                 api_operations(), request));
+    CHECK(parse_api_request_fast(R"({"op": "publish", "topic": "a b", "sizes": [1, 2]})",
+                                 api_operations(), request));
+    CHECK(
+        parse_api_request_fast(R"({"size":0,"wait":false,"lifetime":5,"topic":"t","op":"publish"})",
+                               api_operations(), request));
     const PublishRequest publish{TypedRequest(request)};
     CHECK(publish.lifetime == std::chrono::seconds(5));
     CHECK_FALSE(publish.send.wait);
 }
 
+TEST_CASE("any operation with keys of any type is read alike on both paths") {
+    const std::vector<std::string> values{"true",
+                                          "false",
+                                          "0",
+                                          "7",
+                                          "9.0",
+                                          "0.1",
+                                          "4.998123456789",
+                                          "1000000",
+                                          "1000001",
+                                          "1.",
+                                          "1e2",
+                                          "-1",
+                                          "07",
+                                          "null",
+                                          R"("x")",
+                                          R"("op")",
+                                          R"("")",
+                                          "[]",
+                                          R"(["a", "b"])",
+                                          R"(["a",])",
+                                          "[1]"};
+    const auto seed = GENERATE(take(1, random(1, 1'000'000)));
+    CAPTURE(seed);
+    std::mt19937 bits(static_cast<unsigned>(seed));
+    std::set<std::string_view> taken;
+    for (int round = 0; round < 60'000; ++round) {
+        const ApiOperation& op = api_operations()[bits() % api_operations().size()];
+        std::vector<std::string> members{R"("op":")" + std::string(op.name) + '"'};
+        const auto add = [&](std::string_view key) {
+            members.push_back('"' + std::string(key) + "\":" + pick(bits, values));
+        };
+        if (op.payloads != ApiOperation::Payloads::none) members.emplace_back(R"("size":1)");
+        for (const ApiKey& key : op.handler.keys)
+            if (key.is_needed && key.fallback == ApiValue(std::string()))
+                members.push_back('"' + std::string(key.name) + R"(":"x")");
+            else if (key.is_needed || bits() % op.handler.keys.size() == 0)
+                add(key.name);
+        if (bits() % 4 == 0) add(pick(bits, {"channel", "id", "api", "sizes", "timeout", "op"}));
+        std::shuffle(members.begin(), members.end(), bits);
+        std::string line;
+        for (const std::string& member : members) line += (line.empty() ? "{" : ",") + member;
+        ApiRequest fast;
+        if (!parse_api_request_fast(line += '}', api_operations(), fast)) continue;
+        taken.insert(op.name);
+        ApiRequest slow;
+        if (parse_api_request_slow(line, api_operations(), slow) || fast != slow) FAIL(line);
+    }
+    CHECK(taken.size() > api_operations().size() * 9 / 10);
+    for (const std::string_view line :
+         {R"({"id":1,"one":true,"op":"ask","size":0,"timeout":0.25,"to":["a"],"topic":"t"})",
+          R"({"op":"reply","channel":7,"question":"ab/0","size":4})"}) {
+        ApiRequest request;
+        CHECK(parse_api_request_fast(line, api_operations(), request));
+    }
+}
+
 TEST_CASE("storage reused from line to line keeps nothing of the line before") {
     ApiRequest request;
-    REQUIRE(parse_publish_fast(R"({"op":"publish","id":1,"topic":"a","sizes":[1,2],"wait":false})",
-                               api_operations(), request));
     REQUIRE(
-        parse_publish_fast(R"({"op":"publish","topic":"b","size":3})", api_operations(), request));
+        parse_api_request_fast(R"({"op":"publish","id":1,"topic":"a","sizes":[1,2],"wait":false})",
+                               api_operations(), request));
+    REQUIRE(parse_api_request_fast(R"({"op":"publish","topic":"b","size":3})", api_operations(),
+                                   request));
     CHECK(request.id.empty());
     CHECK(request.values.size() == 1);
     CHECK(request.sizes == std::vector<std::uint64_t>{3});

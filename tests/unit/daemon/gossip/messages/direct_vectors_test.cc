@@ -5,6 +5,7 @@
 #include "tests/catch.h"
 #include "tests/support/paths.h"
 #include "wire/direct.h"
+#include "wire/plaintext.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -38,6 +39,14 @@ TEST_CASE("golden: what a direct link carries", "[direct]") {
     CHECK(wire::direct_signed_bytes(fixed_from<crypto::NetworkId>(0x10),
                                     {sender, recipient, kSession, 3},
                                     body) == direct_vector("signed"));
+    Bytes frame;
+    wire::encode_segment(3, body, 0, frame);
+    alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;
+    wire::PlaintextWriter writer(plain);
+    writer.add_extra(wire::Extra::unsigned_segment, frame);
+    CHECK(std::ranges::equal(writer.written(), direct_vector("unsigned_plaintext")));
+    CHECK(std::ranges::equal(wire::decode_segment(frame, false).value().bytes, body));
+    CHECK_FALSE(wire::decode_segment(frame));  // too short for a signature
     body.insert(body.begin(), wire::kSegmentSize, 0);
     Bytes segment;
     wire::encode_segment(3, body, 1, segment);

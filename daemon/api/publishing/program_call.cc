@@ -1,0 +1,62 @@
+#include "daemon/api/publishing/program_call.h"
+
+#include "daemon/api/answers/selecting.h"
+#include "daemon/node/sealing.h"
+
+namespace hearsay::host {
+
+ProgramCall::ProgramCall(NodeMessages& node, SocketProgram& client, Asked asked)
+    : node_(node), client_(client), asked_(std::move(asked)), is_short_(client.has_short_lines()) {
+    client_.output().begin_pending();
+}
+
+// Each attempt is sealed anew, for its host alone. For one recipient that is done in place.
+std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patience, bool is_again,
+                                         gossip::PublishTicket& ticket) {
+    gossip::PublishOptions options{
+        letter_lifetime(patience), asked_.letter, asked_.program, {}, {&host.id, 1}};
+    gossip::Letter& letter = *options.letter;
+    letter.to.push_back(crypto::to_text(host.id));
+    letter.is_for_one = true;
+    letter.is_again = is_again;
+    letter.patience_ms = static_cast<std::uint32_t>(patience / std::chrono::milliseconds(1));
+    if (!asked_.is_sealed) return node_.publish(asked_.topic, asked_.payload, options, ticket);
+    const NodeStatus status = node_.status();
+    auto sealed = seal_letter({status.whole_network_id, status.id, asked_.topic, letter, {host.id}},
+                              asked_.payload);
+    if (!sealed) return sealed.error();
+    letter = std::move(sealed->letter);
+    return node_.publish(asked_.topic, sealed->payload, options, ticket);
+}
+
+void ProgramCall::handle_sent(const gossip::MessageId& id, const MeantHost& host,
+                              const std::vector<std::string>& warnings) {
+    is_sent_ = true;
+    client_.output().end_pending();
+    warnings_ = warnings;
+    if (!asked_.key_warning.empty()) warnings_.push_back(asked_.key_warning);
+    if (is_short_) return;
+    std::string line;
+    ApiReply reply(line, asked_.id, true);
+    reply.json().key("question").text(message_id_text(id));
+    write_meant(reply.json(), {host}, false);
+    if (asked_.is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
+    write_warnings(reply.json(), warnings_);
+    reply.end();
+    client_.output().reply(line);
+}
+
+void ProgramCall::handle_refusal(const ApiError& error) {
+    std::string line;
+    append_error(line, asked_.id, node_.status().network ? error : error_of(refusals::kNoNetwork));
+    client_.output().reply(line);
+    if (!is_sent_) client_.output().end_pending();
+}
+
+void ProgramCall::handle_outcome(const HostAnswer& answer) {
+    if (!is_short_) return AskedQuestions::conclude(client_, answer);
+    if (!client_.hand_short_answer(asked_.id, answer, warnings_))
+        client_.hand_short_answer(asked_.id, AskedQuestions::without_room(answer), warnings_);
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,120 @@
+"""The short lines of the local API, on the socket of real daemons."""
+import json
+import socket
+import unittest
+
+from support.harness import Case, key_of
+from support.waiting import eventually
+
+
+def send(api, payload=None, **request):
+    if payload is not None:
+        request["size"] = len(payload)
+    api.sock.sendall(json.dumps(request).encode() + b"\n" + (payload or b""))
+
+
+class ShortLines(Case):
+    def setUp(self):
+        super().setUp()
+        self.a, self.b = self.network_of("a", "b")
+        self.asker, self.responder = self.connect(self.a), self.connect(self.b)
+        self.responder.call("answer", topics=["price"], limit=8)
+        eventually(lambda: self.a.call("get", keys=["hearsay/answers"])["values"], "the announcement")
+
+    def connect(self, daemon):
+        api = self.enterContext(daemon.api())
+        api.call("short")
+        return api
+
+    def ask(self, number, op="ask", **keys):
+        send(self.asker, b"?", op=op, id=number, topic="price", one=True, **{"timeout": 60, **keys})
+
+    def question(self):
+        return self.responder.next_event("question")[0]["question"]
+
+    def assert_no_more(self, api):
+        send(api, op="ping", id="last")
+        self.assertEqual(api.read()[0].get("id"), "last")
+
+    def test_a_request_is_one_line_in_each_direction_and_hosts_are_named_once(self):
+        for number in range(3):
+            self.ask(number, headers={"n": str(number)})
+            if number == 0:
+                asker = self.responder.read()[0]
+                self.assertEqual(asker, {"event": "peer", "peer": asker["peer"], "host": key_of(self.a),
+                                         "short": key_of(self.a)[:16], "name": "a", "label": "a"})
+            question, payload = self.responder.read()
+            self.assertEqual(list(question),
+                             ["event", "question", "topic", "peer", "created", "timeout", "headers", "size"])
+            self.assertEqual((question["peer"], question["headers"], payload),
+                             (asker["peer"], {"n": str(number)}, b"?"))
+            send(self.responder, b"42", op="reply", id=number, question=question["question"], headers={"k": "v"})
+            if number == 0:
+                responder = self.asker.read()[0]
+                self.assertEqual((responder["event"], responder["host"], responder["name"]),
+                                 ("peer", key_of(self.b), "b"))
+            reply, payload = self.asker.read()
+            self.assertGreater(reply.pop("took"), 0)
+            self.assertEqual((reply, payload), ({"id": number, "ok": True, "status": "ok", "peer": responder["peer"],
+                                                 "headers": {"k": "v"}, "size": 2}, b"42"))
+        self.assert_no_more(self.asker)
+        self.assert_no_more(self.responder)
+
+    def reply(self):
+        while "event" in (line := self.asker.read())[0]:
+            self.assertEqual(line[0]["event"], "peer")
+        return line
+
+    def test_every_end_of_a_request_is_its_one_reply(self):
+        self.ask(1, "ask.sealed", to=[key_of(self.b)], lifetime=5)
+        send(self.responder, b"no", op="reply", question=self.question(), failed=True)
+        reply, payload = self.reply()
+        self.assertEqual((reply["id"], reply["status"], payload), (1, "error", b"no"))
+        self.assertIn("lifetime", reply["warnings"][0])
+        self.ask(2, timeout=0.3)
+        self.assertEqual({key: value for key, value in self.reply()[0].items() if key in ("id", "status")},
+                         {"id": 2, "status": "silent"})
+        send(self.asker, b"", op="ask", id=3, topic="other", one=True)
+        self.assertEqual(self.reply()[0]["error"]["code"], "no_responders")
+        self.assert_no_more(self.asker)
+
+    def test_a_request_is_cancelled_by_its_id_and_only_by_its_asker(self):
+        self.ask(7)
+        question = self.question()
+        self.connect(self.a).call("cancel", ask=7)
+        self.assert_no_more(self.asker)
+        for ends in (True, False):
+            send(self.asker, op="cancel", id=8, ask=7)
+            if ends:
+                reply = self.reply()[0]
+                self.assertEqual((reply["id"], reply["error"]["code"]), (7, "cancelled"))
+            self.assertEqual(self.reply()[0], {"id": 8, "ok": True})
+        self.assertEqual(self.responder.next_event("cancelled")[0]["question"], question)
+        send(self.responder, b"late", op="reply", id="late", question=question)
+        failure = self.responder.read()[0]
+        self.assertEqual((failure["id"], failure["error"]["code"]), ("late", "no_such_question"))
+
+    def test_the_end_of_the_input_cancels_only_what_asked_for_that(self):
+        self.ask(1, while_connected=True)
+        self.question()
+        self.ask(2)
+        stays = self.question()
+        self.asker.sock.shutdown(socket.SHUT_WR)
+        reply = self.reply()[0]
+        self.assertEqual((reply["id"], reply["error"]["code"]), (1, "cancelled"))
+        send(self.responder, b"42", op="reply", question=stays)
+        self.responder.sock.shutdown(socket.SHUT_WR)
+        self.assertEqual(self.reply()[1], b"42")
+        for api in (self.asker, self.responder):
+            self.assertEqual([event for event in iter(api.read_event, None) if "ok" in event[0]], [])
+
+    def test_a_request_to_many_keeps_its_events(self):
+        asked = self.asker.call("ask", b"", topic="price", to=["b"], timeout=60)
+        send(self.responder, b"42", op="reply", question=self.question())
+        answer = self.asker.read()[0]
+        self.assertEqual((answer["event"], answer["question"], answer["name"]), ("answer", asked["question"], "b"))
+        self.assertEqual(self.asker.read()[0]["event"], "asked")
+
+
+if __name__ == "__main__":
+    unittest.main()
