@@ -2,7 +2,9 @@
 asked right after one of the 16 was killed; until it is named.
 
 On each node a program answers over a connection of its own, for serf as for hearsay: all of them are
-this process, which answers one after the other, and whose time is in the figures."""
+this process, which answers one after the other, and whose time is in the figures.
+
+Last, what a reply of 1 kB costs all of 13 nodes together, when all are asked and when they are named."""
 import json
 import os
 import select
@@ -18,6 +20,8 @@ NODES = 16
 QUESTIONS = {"hearsay": 500, "serf": 100}
 LIMIT_SECONDS = 5
 KILLED = 5
+COST_NODES = 13
+COST_QUESTIONS = 50
 
 
 class Lines:
@@ -50,7 +54,8 @@ class Lines:
 
 
 class AskHearsay:
-    def __init__(self, system):
+    def __init__(self, system, reply=b"0.5"):
+        self.reply, self.keys = reply, {}
         self.programs = [Lines(connect(host.socket, 5)) for host in system.hosts]
         for program in self.programs:
             program.say(op="answer", topics=["load"])
@@ -58,14 +63,14 @@ class AskHearsay:
         self.asker = Lines(connect(system.hosts[0].socket, 5))
 
     def ask(self):
-        self.asker.say(b"", op="ask", topic="load", timeout=LIMIT_SECONDS)
+        self.asker.say(b"", op="ask", topic="load", timeout=LIMIT_SECONDS, **self.keys)
 
     def serve(self, connection):
         """Answers what is asked; the events."""
         try:
             for event in connection.read():
                 if event.get("event") == "question":
-                    connection.say(b"0.5", op="reply", question=event["question"])
+                    connection.say(self.reply, op="reply", question=event["question"])
                 yield event
         except ConnectionError:
             self.programs.remove(connection)
@@ -166,6 +171,30 @@ def measure_killed(system, asking):
     return sorted(took)
 
 
+def measure_cost(lab, namespace):
+    """Rows with the bytes sent and the signatures checked for each reply of another node, its request included."""
+    system = Hearsay(lab, namespace, COST_NODES)
+
+    def totals():
+        counters = [host.ask(op="status")["counters"] for host in system.hosts]
+        return [sum(one[name] for one in counters) for name in ("bytes_sent", "batches_verified")]
+
+    try:
+        system.start()
+        asking = AskHearsay(system, bytes(1000))
+        for asked, keys in (("all", {}), ("named", {"to": [host.name for host in system.hosts]})):
+            asking.keys = keys
+            measure(system, asking, 5)  # for the links
+            before = totals()
+            _, missing = measure(system, asking, COST_QUESTIONS)
+            sent, checks = ((after - former) / (COST_QUESTIONS * (COST_NODES - 1))
+                            for after, former in zip(totals(), before))
+            yield {"name": "ask", "system": f"1 kB, {asked}", "nodes": COST_NODES, "questions": COST_QUESTIONS,
+                   "missing": missing, "bytes_per_reply": sent, "checks_per_reply": checks}
+    finally:
+        system.close()
+
+
 def run(lab, namespace):
     rows = []
     for make, ask in [(Hearsay, AskHearsay)] + ([(Serf, AskSerf)] if Serf.is_installed() else []):
@@ -182,7 +211,7 @@ def run(lab, namespace):
                 rows[-1]["killed_s"] = measure_killed(system, asking)[-1]
         finally:
             system.close()
-    return rows
+    return rows + list(measure_cost(lab, namespace))
 
 
 def targets(rows):
@@ -191,6 +220,8 @@ def targets(rows):
     yield f"all answers came: {hearsay['missing']} missing", hearsay["missing"] == 0
     yield f"a killed one named within 2.5 s: {hearsay['killed_s']:.2f} s", hearsay["killed_s"] < 2.5
     yield f"p99 below 50 ms: {hearsay['p99_ms']:.1f} ms", hearsay["p99_ms"] < 50
+    to_all, named = (by_system[f"1 kB, {asked}"]["bytes_per_reply"] for asked in ("all", "named"))
+    yield f"a reply costs as if its host were named: {to_all:.0f} and {named:.0f} bytes", to_all < 1.2 * named
     if serf:
         factor = serf["p50_ms"] / hearsay["p50_ms"]
         yield f"serf slower: {factor:.1f} times, {serf['missing']} answers missing", factor > 1
