@@ -14,6 +14,7 @@ const (
 	overdueAfter = 100 * time.Millisecond
 	// A reply has its question's id as its own, and a failure has this before it.
 	failurePrefix = "!"
+	pingID        = "ping"
 )
 
 // Question is what a Handler answers.
@@ -47,10 +48,17 @@ type Responder struct {
 	handler  Handler
 	running  chan struct{} // a semaphore; nil without a Concurrency
 	handlers sync.WaitGroup
+	open     *openQuestions // of the current connection; belongs to the goroutine that reads it
+}
 
-	// These are about the current connection, and belong to the goroutine that reads it.
-	open    map[string]context.CancelFunc // questions whose reply the daemon has not taken yet
+// openQuestions are those of one connection that have no reply yet. The daemon need not acknowledge
+// a reply, so a responder that drains learns by a ping that its last one has not been refused.
+type openQuestions struct {
+	on      *conn
+	mutex   sync.Mutex
+	cancels map[string]context.CancelFunc
 	hasLeft bool
+	pings   int // without a reply
 }
 
 // Answer returns once the daemon has registered the patterns. It calls the handler in a new
@@ -69,7 +77,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler,
 	topics = append([]string{}, topics...)
 	r.stream = stream{client: c, handle: r.handle, optional: []string{"limit"}, request: func() request {
 		return request{"op": "answer", "topics": topics, "limit": limit}
-	}}
+	}, takesShortLines: true}
 	if err := r.stream.start(ctx); err != nil {
 		return nil, err
 	}
@@ -110,62 +118,108 @@ func (r *Responder) Close() error {
 }
 
 func (r *Responder) handle(on *conn, f *frame) error {
+	if r.open == nil || r.open.on != on {
+		r.open = &openQuestions{on: on, cancels: map[string]context.CancelFunc{}}
+	}
+	open := r.open
+	open.mutex.Lock()
+	defer open.mutex.Unlock()
 	switch f.Event {
 	case "":
-		r.noteReply(on, f)
+		r.noteReply(open, f)
 	case "question":
-		var event struct {
-			Question
-			Timeout float64
-		}
-		if err := f.decode(&event); err != nil {
+		event := &questionEvent{Question: Question{ID: f.Question, Payload: f.payload, Publisher: f.peer.ID,
+			Host: f.peer.Host, ReplyHeaders: Headers{}}}
+		if err := readMembers(f.line, event.target); err != nil {
 			return err
 		}
-		event.Payload, event.ReplyHeaders = f.payload, Headers{}
-		ctx, cancel := context.WithTimeout(on.ctx, time.Duration(event.Timeout*float64(time.Second)))
-		r.open[event.ID] = cancel
+		ctx, cancel := context.WithTimeout(on.ctx, time.Duration(event.timeout*float64(time.Second)))
+		open.cancels[event.ID] = cancel
 		r.handlers.Add(1)
 		go func() {
 			defer r.handlers.Done()
 			defer cancel()
-			r.respond(ctx, on, &event.Question)
+			r.respond(ctx, open, &event.Question)
 		}()
 	case "cancelled":
-		if cancel := r.open[f.Question]; cancel != nil {
+		if cancel := open.cancels[f.Question]; cancel != nil {
 			cancel()
 		}
-	}
-	if r.hasLeft && len(r.open) == 0 {
-		r.stream.cancel()
 	}
 	return nil
 }
 
-func (r *Responder) noteReply(on *conn, f *frame) {
+type questionEvent struct {
+	Question
+	timeout float64
+}
+
+func (q *questionEvent) target(key []byte) any {
+	switch string(key) {
+	case "topic":
+		return &q.Topic
+	case "headers":
+		return &q.Headers
+	case "publisher":
+		return &q.Publisher
+	case "sealed":
+		return &q.Sealed
+	case "timeout":
+		return &q.timeout
+	}
+	return q.Host.target(key)
+}
+
+// noteReply needs the mutex of open.
+func (r *Responder) noteReply(open *openQuestions, f *frame) {
 	id := strings.Trim(string(f.ID), `"`) // no id here needs an escape
 	isRefused := f.Error != nil && f.Error.Code != "no_such_question"
 	if isRefused {
 		r.stream.client.logf("an answer was refused: %s", f.Error.Message)
 	}
 	switch {
-	case id == "" && !isRefused: // of a new connection
-		r.open, r.hasLeft = map[string]context.CancelFunc{}, false
 	case id == string(leaveID):
-		r.hasLeft = true
-	case isRefused && r.open[id] != nil:
-		go fail(on, id, f.Error.err()) // or the asker would wait until its timeout
-	default:
-		delete(r.open, strings.TrimPrefix(id, failurePrefix))
+		open.hasLeft = true
+		open.pingIfDone()
+	case id == pingID:
+		if open.pings--; open.pings == 0 && len(open.cancels) == 0 {
+			r.stream.cancel()
+		}
+	case isRefused && id != "" && !strings.HasPrefix(id, failurePrefix): // the asker would wait until its timeout
+		open.cancels[failurePrefix+id] = nil
+		go func() {
+			defer open.remove(failurePrefix + id)
+			fail(open.on, id, f.Error.err())
+		}()
+	}
+}
+
+func (o *openQuestions) remove(id string) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	delete(o.cancels, id)
+	o.pingIfDone()
+}
+
+// pingIfDone needs the mutex. It never blocks, as the daemon may wait for the reader.
+func (o *openQuestions) pingIfDone() {
+	if o.hasLeft && len(o.cancels) == 0 {
+		o.pings++
+		// This fails only when the connection has ended, which ends the drain too.
+		go func() { _ = o.on.send(o.on.ctx, request{"op": "ping", "id": pingID}, nil) }()
 	}
 }
 
 // respond replies exactly once, also to a cancelled question, since only that frees its place.
-func (r *Responder) respond(ctx context.Context, on *conn, question *Question) {
+func (r *Responder) respond(ctx context.Context, open *openQuestions, question *Question) {
 	id := question.ID
 	var overdue *time.Timer
 	if r.running == nil { // handlers that never return must not use up the default places
 		deadline, _ := ctx.Deadline()
-		overdue = time.AfterFunc(time.Until(deadline)+overdueAfter, func() { fail(on, id, context.DeadlineExceeded) })
+		overdue = time.AfterFunc(time.Until(deadline)+overdueAfter, func() {
+			fail(open.on, id, context.DeadlineExceeded)
+			open.remove(id)
+		})
 	}
 	answer, err := r.run(ctx, question)
 	if overdue != nil && !overdue.Stop() {
@@ -177,22 +231,22 @@ func (r *Responder) respond(ctx context.Context, on *conn, question *Question) {
 	if err == nil {
 		reply := request{"op": "reply", "id": id, "question": id, "size": len(answer)}
 		reply.setHeaders(question.ReplyHeaders)
-		err = on.send(on.ctx, reply, answer)
+		err = open.on.send(open.on.ctx, reply, answer)
 	}
 	if err != nil {
-		fail(on, id, err)
+		fail(open.on, id, err)
 	}
+	open.remove(id)
 }
 
 // run has to wait only if the daemon is older than 0.4.0, which ignores the limit, or if handlers
 // of an earlier connection still run.
 func (r *Responder) run(ctx context.Context, question *Question) ([]byte, error) {
 	if r.running != nil {
-		select {
-		case r.running <- struct{}{}:
-			defer func() { <-r.running }()
-		case <-ctx.Done():
+		if err := acquire(ctx, r.running); err != nil {
+			return nil, err
 		}
+		defer func() { <-r.running }()
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}

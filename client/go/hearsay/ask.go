@@ -128,14 +128,28 @@ func hasTimedOut(ctx context.Context, answers []Answer) bool {
 }
 
 func (c *Client) note(f *frame, answers *Answers) error {
-	if f.Event == "answer" {
-		answers.Answers = append(answers.Answers, Answer{Payload: f.payload})
-		return f.decode(&answers.Answers[len(answers.Answers)-1])
-	}
 	if err := c.check(f); err != nil {
 		return err
 	}
-	return f.decode(answers)
+	if f.Event != "answer" && f.number == nil {
+		return f.decode(answers)
+	}
+	answers.Answers = append(answers.Answers, Answer{Payload: f.payload, HostID: f.peer.ID, Host: f.peer.Host})
+	return readMembers(f.line, answers.Answers[len(answers.Answers)-1].target)
+}
+
+func (a *Answer) target(key []byte) any {
+	switch string(key) {
+	case "status":
+		return &a.Status
+	case "headers":
+		return &a.Headers
+	case "host":
+		return &a.HostID
+	case "retryable":
+		return &a.Retryable
+	}
+	return a.Host.target(key)
 }
 
 // collect returns the reply to a question and its events; with an error, those so far. It calls
@@ -144,7 +158,7 @@ func collect(ctx context.Context, m *mux, r request, payload []byte, release fun
 	if m.canCancel {
 		r["while_connected"] = true
 	}
-	x, err := m.begin(ctx, r, payload, true)
+	x, err := m.begin(ctx, r, payload, !m.isShort || r["one"] == nil)
 	if err != nil {
 		release()
 		return nil, err

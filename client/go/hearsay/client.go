@@ -42,6 +42,7 @@ type Client struct {
 	// Backpressure stalls a whole connection, so publishing and asking have their own.
 	publishing, asking, control, listening lane
 
+	outbox  outbox
 	turns   turns
 	sockets chan struct{} // a semaphore of the streams that have their own
 	// When the loss of a connection was last logged, in Unix seconds. Thousands of streams notice it.
@@ -94,16 +95,29 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 
 // Close ends all calls, subscriptions, workers, responders and watches of the client. First close
 // durable subscriptions and drain workers and responders, so that their last work is not lost.
+// It waits up to 30 seconds for the messages of Post, and returns what Flush would.
 func (c *Client) Close() error {
+	c.outbox.change(func() { c.outbox.isClosed = true })
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	_ = c.outbox.awaitPosted(ctx) // what is left then fails with ErrClosed
 	c.close()
-	return nil
+	return c.Flush(context.Background())
 }
 
 // Headers travel with a payload, such as "traceparent" and "content-type". Names arrive in lower
 // case. There can be 16, of 2,048 bytes together, or 12,288 with "baggage" and "tracestate".
 type Headers map[string]string
 
-// PublishOptions configures Publish.
+func (h Headers) clone() Headers {
+	copied := make(Headers, len(h))
+	for name, value := range h {
+		copied[name] = value
+	}
+	return copied
+}
+
+// PublishOptions configures Publish and Post.
 type PublishOptions struct {
 	Headers Headers
 	// To selects hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows the
@@ -135,7 +149,24 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 }
 
 func (c *Client) publish(ctx context.Context, r request, payload []byte, o PublishOptions) (Enqueued, error) {
-	r["op"], r["size"], r["wait"] = "publish", len(payload), !o.NoWait
+	r["size"] = len(payload)
+	if err := r.setPublishing(o); err != nil {
+		return Enqueued{}, err
+	}
+	if err := c.outbox.awaitPosted(ctx); err != nil {
+		return Enqueued{}, err
+	}
+	var reply struct {
+		Enqueued
+		TooOld []string `json:"too_old"`
+	}
+	err := c.call(ctx, c.publishing, r, payload, &reply)
+	c.logTooOld(reply.TooOld)
+	return reply.Enqueued, err
+}
+
+func (r request) setPublishing(o PublishOptions) error {
+	r["op"], r["wait"] = "publish", !o.NoWait
 	r.setSeconds("lifetime", o.Lifetime)
 	r.setHeaders(o.Headers)
 	r.setSeconds("delay", o.Delay)
@@ -144,24 +175,29 @@ func (c *Client) publish(ctx context.Context, r request, payload []byte, o Publi
 		o.Copies = 1 // a daemon without queues refuses this key, but would ignore a delay
 	}
 	setNonZero(r, "copies", o.Copies)
-	if err := r.setRecipients(o.To, o.Sealed); err != nil {
-		return Enqueued{}, err
+	return r.setRecipients(o.To, o.Sealed)
+}
+
+func (c *Client) logTooOld(hosts []string) {
+	if len(hosts) > 0 {
+		c.logf("too old for this message, and left out: %s", strings.Join(hosts, ", "))
 	}
-	var reply struct {
-		Enqueued
-		TooOld []string `json:"too_old"`
-	}
-	err := c.call(ctx, c.publishing, r, payload, &reply)
-	if len(reply.TooOld) > 0 {
-		c.logf("too old for this message, and left out: %s", strings.Join(reply.TooOld, ", "))
-	}
-	return reply.Enqueued, err
 }
 
 // Host identifies a member of the network.
 type Host struct {
 	Name  string // self-declared, and not always unique
 	Label string // the name, made unique, for display
+}
+
+func (h *Host) target(key []byte) any {
+	switch string(key) {
+	case "name":
+		return &h.Name
+	case "label":
+		return &h.Label
+	}
+	return nil
 }
 
 // Member is a host as this one sees it.

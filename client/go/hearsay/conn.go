@@ -7,67 +7,17 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
-// The daemon reads no longer line, and would take its payload for further requests.
-const lineMax = 64 << 10
-
-// request has the keys of one operation of docs/reference/API.md.
-type request map[string]any
-
-func (r request) encode(payload []byte) ([]byte, error) {
-	for key, value := range r {
-		if !isUTF8(value) { // encoding/json would change such text without a word
-			return nil, &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
-		}
-	}
-	line, err := r.marshal()
-	if err != nil {
-		return nil, err
-	}
-	if len(line) > lineMax {
-		return nil, &Error{"line_too_long", "a request has at most 64 KiB without its payload"}
-	}
-	return append(append(line, '\n'), payload...), nil
-}
-
-// marshal puts "op" first. A daemon reports the first thing that it does not know, and an older one
-// has to say "unknown_op" of a new operation, not "bad_request" of one of its keys.
-func (r request) marshal() ([]byte, error) {
-	op := r["op"]
-	delete(r, "op")
-	defer func() { r["op"] = op }()
-	head, err := json.Marshal(request{"op": op})
-	if err != nil || len(r) == 0 {
-		return head, err
-	}
-	rest, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
-	head[len(head)-1] = ','
-	return append(head, rest[1:]...), nil
-}
-
-func isUTF8(value any) bool {
-	var texts []string
-	switch value := value.(type) {
-	case string:
-		return utf8.ValidString(value)
-	case []string:
-		texts = value
-	case Headers:
-		for _, text := range value {
-			texts = append(texts, text)
-		}
-	}
-	return utf8.ValidString(strings.Join(texts, " "))
-}
-
-// namingID is the id of the request that names a connection. Nobody waits for its reply, which is
-// "unknown_op" from an old daemon.
-const namingID = `"client.name"`
+const (
+	// Senders wait while so many bytes are waiting to be written. The daemon reads as many at a time.
+	unsentMax = 64 << 10
+	// The ids of requests whose replies nobody waits for. An old daemon answers them with "unknown_op".
+	namingID = `"client.name"`
+	shortID  = `"short"`
+)
 
 // namingRequest returns nil for no name.
 func namingRequest(name string) ([]byte, error) {
@@ -91,8 +41,38 @@ type frame struct {
 	Error    *errorReply
 	Warnings []string
 	Size     int
+	number   json.RawMessage // of its peer, in a short line
+	peer     peer
 	line     []byte
 	payload  []byte
+}
+
+// peer is the host that a short line names by a number.
+type peer struct {
+	ID string `json:"host"`
+	Host
+}
+
+func (f *frame) target(key []byte) any {
+	switch string(key) {
+	case "id":
+		return &f.ID
+	case "event":
+		return &f.Event
+	case "question":
+		return &f.Question
+	case "channel":
+		return &f.Channel
+	case "error":
+		return &f.Error
+	case "warnings":
+		return &f.Warnings
+	case "size":
+		return &f.Size
+	case "peer":
+		return &f.number
+	}
+	return nil
 }
 
 func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
@@ -100,16 +80,33 @@ func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
 // conn is one connection. One goroutine may read, and any number may send.
 type conn struct {
 	socket  io.ReadWriteCloser
-	channel int // its number, if the socket is one
-	reader  *bufio.Reader
-	out     chan []byte
+	channel int             // its number, if the socket is one
 	ctx     context.Context // ends with the connection
 	close   context.CancelFunc
+
+	reader *bufio.Reader
+	peers  map[string]peer // nil unless the daemon has agreed to short lines
+
+	mutex             sync.Mutex
+	unsent            []byte
+	hasUnsent, isRoom signal
+	first             chan struct{} // held by the sender that is next, while there is no room
+}
+
+// signal wakes one goroutine, now or when it next waits.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
 }
 
 // newConn takes over the socket, and closes it when ctx ends.
 func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *conn {
-	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize), out: make(chan []byte)}
+	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize),
+		hasUnsent: make(signal, 1), isRoom: make(signal, 1), first: make(chan struct{}, 1)}
 	c.ctx, c.close = context.WithCancel(ctx)
 	go func() {
 		<-c.ctx.Done()
@@ -119,15 +116,24 @@ func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *co
 	return c
 }
 
-// write has its own goroutine, so that a caller who gives up leaves no half request behind.
+// write has its own goroutine, so that a caller who gives up leaves no half request behind, and
+// all that has been sent meanwhile takes one system call.
 func (c *conn) write() {
+	var data []byte
 	for {
 		select {
-		case data := <-c.out:
-			// The reader meets the same failure, after any reason that the daemon has sent.
-			_, _ = c.socket.Write(data)
+		case <-c.hasUnsent:
 		case <-c.ctx.Done():
 			return
+		}
+		c.mutex.Lock()
+		data, c.unsent = c.unsent, data[:0]
+		c.mutex.Unlock()
+		c.isRoom.raise()
+		// The reader meets the same failure, after any reason that the daemon has sent.
+		_, _ = c.socket.Write(data)
+		if cap(data) > 2*unsentMax { // a large payload does not stay for good
+			data = nil
 		}
 	}
 }
@@ -143,27 +149,74 @@ func (c *conn) send(ctx context.Context, r request, payload []byte) error {
 }
 
 func (c *conn) sendBytes(ctx context.Context, data []byte) error {
-	select {
-	case c.out <- data:
-		return nil
-	case <-c.ctx.Done():
+	if c.ctx.Err() != nil {
 		return ErrDisconnected
-	case <-ctx.Done():
-		return ctx.Err()
 	}
+	// The first round waits for its turn, and the later ones for room.
+	for turn, room := c.first, signal(nil); !c.add(data); turn, room = nil, c.isRoom {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-c.first }()
+		case <-room:
+		case <-c.ctx.Done():
+			return ErrDisconnected
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// add reports whether there was room.
+func (c *conn) add(data []byte) bool {
+	c.mutex.Lock()
+	before := len(c.unsent)
+	if before < unsentMax {
+		c.unsent = append(c.unsent, data...)
+	}
+	c.mutex.Unlock()
+	if before == 0 {
+		c.hasUnsent.raise()
+	}
+	return before < unsentMax
+}
+
+// askForShortLines waits for no reply: read understands both forms.
+func (c *conn) askForShortLines() {
+	_ = c.send(c.ctx, request{"op": "short", "id": json.RawMessage(shortID)}, nil) // the reader meets the same failure
 }
 
 func (c *conn) read() (*frame, error) {
+	for {
+		f, err := c.readFrame()
+		switch {
+		case err != nil:
+			return nil, err
+		case string(f.ID) == namingID:
+		case string(f.ID) == shortID:
+			if f.Error == nil {
+				c.peers = map[string]peer{}
+			}
+		case f.Event == "peer" && c.peers != nil:
+			if err := f.decode(&f.peer); err != nil {
+				return nil, err
+			}
+			c.peers[string(f.number)] = f.peer
+		default:
+			f.peer = c.peers[string(f.number)]
+			return f, nil
+		}
+	}
+}
+
+func (c *conn) readFrame() (*frame, error) {
 	line, err := c.reader.ReadBytes('\n')
 	if err != nil {
 		return nil, ErrDisconnected
 	}
 	f := &frame{line: line}
-	if err := f.decode(f); err != nil || f.Size < 0 {
+	if err := readMembers(line, f.target); err != nil || f.Size < 0 {
 		return nil, fmt.Errorf("hearsay: the socket does not speak the local API: %.80q", line)
-	}
-	if string(f.ID) == namingID {
-		return c.read()
 	}
 	f.payload = make([]byte, f.Size)
 	if _, err := io.ReadFull(c.reader, f.payload); err != nil {

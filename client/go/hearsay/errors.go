@@ -47,6 +47,10 @@ func (r *errorReply) err() error {
 // Retryable reports whether the failed call did nothing and may succeed after a pause. It is
 // false for ErrDisconnected: repeat that call only if doing it twice is harmless.
 func Retryable(err error) bool {
+	var posted *PostError
+	if errors.As(err, &posted) { // other messages have been sent
+		return false
+	}
 	var sent *errorReply
 	if errors.As(err, &sent) {
 		return *sent.Retryable

@@ -355,6 +355,29 @@ func TestSealedMessagesAndQuestions(t *testing.T) {
 	equal(t, string(answers.Answers[0].Payload), "true")
 }
 
+func TestAPostedMessageIsACopyWithOptionsOfItsOwn(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	messages := must(client.Subscribe(ctx, []string{"t"}, nil))
+	payload, options := []byte{0}, &hearsay.PublishOptions{Headers: hearsay.Headers{}}
+	for ; payload[0] < 200; payload[0]++ {
+		options.Headers["n"] = fmt.Sprint(`"{[:,é`, payload[0]/2, `\`)
+		equal(t, client.Post(ctx, "t", payload, options), nil)
+	}
+	for i := byte(0); i < 200; i++ {
+		message := must(messages.Next(ctx))
+		equal(t, []any{message.Payload[0], message.Headers["n"]}, []any{i, fmt.Sprint(`"{[:,é`, i/2, `\`)})
+	}
+	equal(t, client.CreateQueue(ctx, "q", []string{"job"}, nil), nil)
+	inParallel(40, func(i int) { _ = client.Post(ctx, "job", nil, &hearsay.PublishOptions{JobID: fmt.Sprint(i % 2)}) })
+	equal(t, client.Flush(ctx), nil)
+	jobs, _, _ := client.Jobs(ctx, "q", nil)
+	equal(t, len(jobs), 2)
+	equal(t, code(client.Post(ctx, "t", make([]byte, 2<<20), nil)), "payload_too_large")
+	equal(t, client.Close(), nil)
+	equal(t, client.Post(ctx, "t", nil, nil), hearsay.ErrClosed)
+}
+
 func TestBadInputSendsNothing(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client := hosts[0].Client()

@@ -15,6 +15,7 @@ const noQuestion = "00000000000000000000000000000000/0"
 type mux struct {
 	*conn
 	canCancel bool // set by probe
+	isShort   bool // likewise
 	mutex     sync.Mutex
 	lastID    int
 	open      map[string]*exchange
@@ -26,9 +27,9 @@ type mux struct {
 // exchange is one request and what has come for it. The mutex of its mux guards it.
 type exchange struct {
 	key        string // the id of the request, and after the reply that of its question
-	isQuestion bool
+	isQuestion bool   // events follow its reply
 	frames     []*frame
-	replied    chan struct{}
+	replied    chan struct{} // of a question
 	complete   chan struct{}
 }
 
@@ -78,7 +79,7 @@ func (m *mux) route(f *frame) {
 		return
 	}
 	x.frames = append(x.frames, f)
-	if isReply {
+	if isReply && x.isQuestion {
 		close(x.replied)
 	}
 	if isReply && x.isQuestion && f.Error == nil {
@@ -92,11 +93,14 @@ func (m *mux) route(f *frame) {
 
 // begin sends a request. Unless the exchange completes, the caller must forget or cancel it.
 func (m *mux) begin(ctx context.Context, r request, payload []byte, isQuestion bool) (*exchange, error) {
-	x := &exchange{isQuestion: isQuestion, replied: make(chan struct{}), complete: make(chan struct{})}
+	x := &exchange{isQuestion: isQuestion, complete: make(chan struct{})}
+	if isQuestion {
+		x.replied = make(chan struct{})
+	}
 	m.mutex.Lock()
 	m.lastID++
 	x.key = strconv.Itoa(m.lastID)
-	r["id"], m.open[x.key] = json.Number(x.key), x
+	r["id"], m.open[x.key] = m.lastID, x
 	m.mutex.Unlock()
 	if err := m.send(ctx, r, payload); err != nil && err != ErrDisconnected { // wait has the reason
 		m.forget(x)
@@ -132,11 +136,18 @@ func (m *mux) forget(x *exchange) bool {
 }
 
 // cancel ends a question in the daemon, once the reply has told its id.
+// In the short form it goes by the id of the request.
 func (m *mux) cancel(x *exchange) {
+	// Sending fails only when the connection has ended, which cancels the question too.
+	if !x.isQuestion {
+		if m.forget(x) {
+			_ = m.send(m.ctx, request{"op": "cancel", "id": 0, "ask": json.Number(x.key)}, nil)
+		}
+		return
+	}
 	select {
 	case <-x.replied:
 		if m.forget(x) {
-			// This fails only when the connection has ended, which cancels the question too.
 			_ = m.send(m.ctx, request{"op": "cancel", "id": 0, "question": x.key}, nil)
 		}
 	case <-m.done:
@@ -148,6 +159,10 @@ func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, erro
 	if err != nil {
 		return nil, err
 	}
+	return m.reply(ctx, x)
+}
+
+func (m *mux) reply(ctx context.Context, x *exchange) (*frame, error) {
 	frames, err := m.wait(ctx, x)
 	if err != nil {
 		m.forget(x)
@@ -156,9 +171,12 @@ func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, erro
 	return frames[0], nil
 }
 
-// probe finds out whether the daemon can cancel a question. Call it before the mux is shared.
+// probe finds out whether the daemon can cancel a question, and has short lines. Call it before the
+// mux is shared.
 func (m *mux) probe(ctx context.Context) error {
+	m.askForShortLines()
 	reply, err := m.call(ctx, request{"op": "cancel", "question": noQuestion}, nil)
 	m.canCancel = err == nil && (reply.Error == nil || reply.Error.Code != "unknown_op")
+	m.isShort = err == nil && m.peers != nil
 	return err
 }

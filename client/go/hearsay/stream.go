@@ -23,6 +23,8 @@ type stream struct {
 	onLoss func()
 	// awaitsSync makes start wait while the host has not caught up, and so cannot judge the request.
 	awaitsSync bool
+	// takesShortLines asks the daemon for them.
+	takesShortLines bool
 
 	ctx     context.Context // ends with the stream
 	cancel  context.CancelFunc
@@ -84,6 +86,9 @@ func (s *stream) connect() (*conn, *frame, error) {
 	c, err := s.client.connectStream(s.ctx)
 	if err != nil {
 		return nil, nil, err
+	}
+	if s.takesShortLines {
+		c.askForShortLines()
 	}
 	r := s.request()
 	reply, err := s.client.begin(c, r)

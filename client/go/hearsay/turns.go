@@ -23,12 +23,10 @@ func (t turns) take(ctx context.Context, size int) (release func(), err error) {
 	if size > payloadMax { // the daemon will refuse it
 		size = payloadMax
 	}
-	select {
-	case t.first <- struct{}{}:
-		defer func() { <-t.first }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := acquire(ctx, t.first); err != nil {
+		return nil, err
 	}
+	defer func() { <-t.first }()
 	taken := 0
 	release = func() {
 		for i := 0; i < taken; i++ {
@@ -36,13 +34,30 @@ func (t turns) take(ctx context.Context, size int) (release func(), err error) {
 		}
 	}
 	for taken == 0 || taken*turnUnit < size {
-		select {
-		case t.units <- struct{}{}:
-			taken++
-		case <-ctx.Done():
+		if err := acquire(ctx, t.units); err != nil {
 			release()
-			return nil, ctx.Err()
+			return nil, err
 		}
+		taken++
 	}
 	return release, nil
+}
+
+// acquire takes a place of a semaphore. It tries without the context first, whose channel is made
+// only when somebody asks for it.
+func acquire(ctx context.Context, semaphore chan<- struct{}) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -1,0 +1,246 @@
+package hearsay
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	batchMax = 1024 // messages of one request, in the daemon
+	// Post waits while so many messages or bytes are waiting. As many again can be under way.
+	postedMax      = 8 * batchMax
+	postedBytesMax = 4 << 20
+	// Close waits so long for the daemon to answer for the posted messages.
+	closeWait = 30 * time.Second
+)
+
+// PostError says that messages of Post were refused, or that their connection ended before the
+// daemon had answered. None is sent again.
+type PostError struct {
+	Count int   // of those messages
+	Err   error // the first cause
+}
+
+func (e *PostError) Error() string {
+	return fmt.Sprintf("hearsay: %d posted messages may not have been published: %v", e.Count, e.Err)
+}
+
+func (e *PostError) Unwrap() error { return e.Err }
+
+// Post is like Publish, but copies the message into a buffer and returns. It is sent at once in the
+// background, together with others and in order, also before that of a later Publish. Post waits
+// only while 8,192 messages or 4 MiB are waiting. If it fails, this message is not sent.
+//
+// What goes wrong later is logged, and returned by Flush or Close. Call one of them before the
+// program ends, or the last messages are lost.
+func (c *Client) Post(ctx context.Context, topic string, payload []byte, options *PublishOptions) error {
+	if len(payload) > payloadMax {
+		return &Error{"payload_too_large", fmt.Sprintf("a payload has at most 1 MiB, not %d bytes", len(payload))}
+	}
+	o := &c.outbox
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if err := o.await(ctx, func() bool { return o.count < postedMax && o.bytes < postedBytesMax }); err != nil {
+		return err
+	}
+	if o.isClosed {
+		return ErrClosed
+	}
+	b, err := o.batchFor(topic, options)
+	if err != nil {
+		return err
+	}
+	b.sizes, b.payloads = append(b.sizes, len(payload)), append(b.payloads, payload...)
+	o.count, o.bytes = o.count+1, o.bytes+len(payload)
+	if o.posted++; !o.isSending {
+		o.isSending = true
+		go c.sendPosted()
+	}
+	return nil
+}
+
+// Flush waits until the daemon has answered for all messages that have been posted so far. It
+// returns a *PostError for those that have failed since the last one, whoever has posted them.
+func (c *Client) Flush(ctx context.Context) error {
+	if err := c.outbox.awaitPosted(ctx); err != nil {
+		return err
+	}
+	c.outbox.mutex.Lock()
+	defer c.outbox.mutex.Unlock()
+	if failure := c.outbox.failure; failure != nil {
+		c.outbox.failure = nil
+		return failure
+	}
+	return nil
+}
+
+// outbox has the messages of Post. One goroutine at a time sends all that wait, and takes the next
+// when the daemon has answered. So a lone message leaves at once, and a loop fills its requests.
+type outbox struct {
+	mutex               sync.Mutex
+	waiting             []*batch
+	count, bytes        int    // of the waiting messages
+	posted, answered    uint64 // of all messages so far
+	isSending, isClosed bool
+	failure             *PostError
+	changed             chan struct{} // nil unless somebody waits
+}
+
+// batch is messages in a row with one topic and the same options, which share a request.
+type batch struct {
+	request  request
+	topic    string
+	options  string // the encoded request; empty without options
+	sizes    []int
+	payloads []byte
+}
+
+// batchFor needs the mutex.
+func (o *outbox) batchFor(topic string, options *PublishOptions) (*batch, error) {
+	var last *batch
+	if len(o.waiting) > 0 {
+		last = o.waiting[len(o.waiting)-1]
+	}
+	hasRoom := last != nil && len(last.sizes) < batchMax
+	if hasRoom && options == nil && last.options == "" && last.topic == topic {
+		return last, nil
+	}
+	b, chosen := &batch{request: request{"topic": topic}, topic: topic}, orZero(options)
+	chosen.Headers = chosen.Headers.clone() // the caller may change them before they are sent
+	if err := b.request.setPublishing(chosen); err != nil {
+		return nil, err
+	}
+	line, err := b.request.encode(nil)
+	if err != nil {
+		return nil, err
+	}
+	if options != nil {
+		b.options = string(line)
+	}
+	if hasRoom && options != nil && last.options == b.options && chosen.JobID == "" { // an id is for one message
+		return last, nil
+	}
+	if last != nil && !hasRoom { // a loop will fill this one too
+		b.sizes, b.payloads = make([]int, 0, batchMax), make([]byte, 0, len(last.payloads))
+	}
+	o.waiting = append(o.waiting, b)
+	return b, nil
+}
+
+// await needs the mutex, and lets go of it while it waits.
+func (o *outbox) await(ctx context.Context, condition func() bool) error {
+	for !condition() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if o.changed == nil {
+			o.changed = make(chan struct{})
+		}
+		changed := o.changed
+		o.mutex.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		o.mutex.Lock()
+	}
+	return nil
+}
+
+func (o *outbox) awaitPosted(ctx context.Context) error {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	posted := o.posted
+	return o.await(ctx, func() bool { return o.answered >= posted })
+}
+
+func (o *outbox) change(apply func()) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	apply()
+	if o.changed != nil {
+		close(o.changed)
+		o.changed = nil
+	}
+}
+
+func (c *Client) sendPosted() {
+	for o := &c.outbox; ; {
+		var batches []*batch
+		o.change(func() {
+			batches, o.waiting, o.count, o.bytes = o.waiting, nil, 0, 0
+			o.isSending = len(batches) > 0
+		})
+		if len(batches) == 0 {
+			return
+		}
+		c.sendBatches(batches)
+	}
+}
+
+// sendBatches sends all before it waits for the first reply, since each may have a single message.
+func (c *Client) sendBatches(batches []*batch) {
+	m, err := c.muxOf(c.ctx, c.publishing)
+	replies := make([]func() (*frame, error), len(batches))
+	for i, b := range batches {
+		if err == nil && m.ctx.Err() != nil { // the rest waits for the next daemon
+			m, err = c.muxOf(c.ctx, c.publishing)
+		}
+		replies[i] = b.send(c.ctx, m, err)
+	}
+	for i, b := range batches {
+		failed, err := c.countFailed(len(b.sizes), replies[i])
+		isFirst := false
+		c.outbox.change(func() {
+			c.outbox.answered += uint64(len(b.sizes))
+			if isFirst = err != nil && c.outbox.failure == nil; isFirst {
+				c.outbox.failure = &PostError{Err: err}
+			}
+			if err != nil {
+				c.outbox.failure.Count += failed
+			}
+		})
+		if isFirst { // the program may not flush for a long time
+			c.logf("posted messages may not have been published: %v", err)
+		}
+	}
+}
+
+// send returns a function that waits for the reply. err says why there is no connection.
+func (b *batch) send(ctx context.Context, m *mux, err error) func() (*frame, error) {
+	if len(b.sizes) == 1 {
+		b.request["size"] = b.sizes[0]
+	} else {
+		b.request["sizes"] = b.sizes
+	}
+	var x *exchange
+	if err == nil {
+		x, err = m.begin(ctx, b.request, b.payloads, false)
+	}
+	return func() (*frame, error) {
+		if err != nil {
+			return nil, err
+		}
+		return m.reply(ctx, x)
+	}
+}
+
+func (c *Client) countFailed(count int, reply func() (*frame, error)) (int, error) {
+	f, err := reply()
+	if err != nil {
+		return count, c.explain(c.ctx, err)
+	}
+	var refused int
+	var tooOld []string
+	targets := map[string]any{"refused": &refused, "too_old": &tooOld}
+	if err := readMembers(f.line, func(key []byte) any { return targets[string(key)] }); err != nil {
+		return count, err
+	}
+	c.logTooOld(tooOld)
+	if refused == 0 { // an error is about all of them
+		refused = count
+	}
+	return refused, c.check(f)
+}
