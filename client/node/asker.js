@@ -22,6 +22,8 @@ class Asker {
   #turns = new Turns(OPEN_BYTES_MAX);
   /** @type {WeakMap<Multiplexer, Promise<Line>>} Each daemon's reply to a trial of `cancel`. */
   #probes = new WeakMap();
+  /** @type {Multiplexer | undefined} The last that could be shared. */
+  #ready;
 
   /** @param {import("./stream").Context} context @param {() => Promise<Multiplexer>} shared opens it if need be */
   constructor(context, shared) {
@@ -35,28 +37,38 @@ class Asker {
    */
   async ask(request, payload, signal) {
     let frames;
-    while (!frames) frames = await this.#collect(request, payload, signal);
+    while (!frames) {
+      signal?.throwIfAborted();
+      const shared = this.#ready?.isOpen ? this.#ready : await this.#open();
+      request.while_connected = shared ? true : undefined;
+      frames = await (shared ? this.#collect(shared, request, payload, signal)
+        : this.#turns.run(PAYLOAD_MAX, () => this.#collectAlone(request, payload, signal)));
+    }
     const tooOld = check(this.#context, frames[0].line).too_old;
-    const answers = frames.filter(({ line }) => line.event === "answer").map(answerOf);
+    const answers = frames.filter(({ line }) => line.status).map(answerOf);
     return { answers, missing: frames[frames.length - 1].line.missing, tooOld };
+  }
+
+  /** Returns nothing if the daemon cannot cancel a question. */
+  async #open() {
+    const shared = await this.#shared();
+    if (!this.#probes.has(shared)) {
+      shared.connection.askForShortLines();
+      this.#probes.set(shared, shared.call({ op: "cancel", question: NO_QUESTION }));
+    }
+    return this.#ready = (await this.#probes.get(shared))?.error?.code === "unknown_op" ? undefined : shared;
   }
 
   /**
    * Returns nothing if the daemon has gone before the question was sent.
-   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   * @param {Multiplexer} shared @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
    */
-  async #collect(request, payload, signal) {
-    signal?.throwIfAborted();
-    const shared = await this.#shared();
-    if (!this.#probes.has(shared)) this.#probes.set(shared, shared.call({ op: "cancel", question: NO_QUESTION }));
-    if ((await this.#probes.get(shared))?.error?.code === "unknown_op") {
-      return this.#turns.run(PAYLOAD_MAX, () => this.#collectAlone(request, payload, signal));
-    }
+  #collect(shared, request, payload, signal) {
     const weight = Math.min(Math.max(payload.length, OPEN_BYTES_MAX / OPEN_MAX), PAYLOAD_MAX);
     return this.#turns.run(weight, () => {
       signal?.throwIfAborted();
       if (!shared.isOpen) return undefined;
-      const frames = shared.ask({ ...request, while_connected: true }, payload, signal);
+      const frames = shared.ask(request, payload, signal);
       // The write fails at once if the daemon has gone while this program was busy.
       return shared.isOpen ? frames : void frames.catch(() => {});
     });
@@ -82,7 +94,8 @@ class Asker {
 }
 
 /** @param {Frame} frame @returns {import("./index").Answer} */
-function answerOf({ line: { status, headers = {}, host, name, label, retryable = false }, payload }) {
+function answerOf({ line, payload, peer: { host, name, label } = line }) {
+  const { status, headers = {}, retryable = false } = line;
   return { status, payload, headers, host, name, label, retryable };
 }
 

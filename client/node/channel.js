@@ -41,9 +41,9 @@ class Channel extends Connection {
     carrier.channels.set(channel, pipe);
   }
 
-  /** @type {Connection["send"]} */
-  send(request, payload) {
-    super.send({ ...request, channel: this.number }, payload);
+  /** @type {Connection["encode"]} */
+  encode(request) {
+    return super.encode({ ...request, channel: this.number });
   }
 
   async nextChunk() {

@@ -7,14 +7,19 @@ const { inspect } = require("node:util");
 const { HearsayError, refusalOf } = require("./errors");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/reference/API.md. */
-/** @typedef {{line: Line, payload: Buffer}} Frame */
+/** @typedef {{line: Line, payload: Buffer, peer?: Line}} Frame A short line has its host in `peer`. */
 /** @typedef {{take: (frame: Frame) => void, reject: (error: unknown) => void}} Waiter */
 
 const LINE_MAX = 64 << 10;
+const NEWLINE = 10;
+const SURROGATE = /\p{Surrogate}/u;
 const RETRY_PAUSE_MS = 100;
 const NO_PAYLOAD = Buffer.alloc(0);
-// Of the request that names a connection. Nobody waits for its reply, which is `unknown_op` from an old daemon.
+// Of requests whose replies nobody waits for. An old daemon answers them with `unknown_op`.
 const NAMING_ID = "client.name";
+const SHORT_ID = "short";
+// Requests are gathered for no longer, so that the daemon works on the first while the program makes the rest.
+const GATHER_MS = 1;
 
 /** One connection. It reads only when asked to, so a slow reader pushes back on the daemon. */
 class Connection {
@@ -46,6 +51,18 @@ class Connection {
     setMaxListeners(0, this.life.signal); // each job of a worker may listen
     this.chunks = socket[Symbol.asyncIterator]();
     this.buffer = NO_PAYLOAD;
+    this.begin = 0; // of the next frame in the buffer
+    this.missing = 1; // bytes of that frame, at least
+    /** @type {Map<number, Line> | undefined} The hosts of short lines, if the daemon has agreed to those. */
+    this.peers = undefined;
+    /** @type {Buffer[] | undefined} What waits for the end of this turn. */
+    this.gathered = undefined;
+    this.writtenAt = 0;
+  }
+
+  /** It waits for no reply: both forms are read. */
+  askForShortLines() {
+    this.send({ op: "short", id: SHORT_ID });
   }
 
   /** @param {string} [name] of the program, if it has one */
@@ -56,21 +73,45 @@ class Connection {
 
   /** @param {Line} request @param {Buffer} payload */
   send(request, payload = NO_PAYLOAD) {
-    // The daemon would take the payload of a line that it cannot read for further requests.
-    const line = Buffer.from(JSON.stringify(request, (key, value) => {
-      if (typeof value === "string" && /\p{Surrogate}/u.test(value)) {
-        throw new HearsayError("bad_request", `"${key}" is text with half a surrogate pair`);
-      }
-      // JSON would turn these into null or leave them out, and the daemon would use its default.
-      if (typeof value === "number" ? !Number.isFinite(value) : ["function", "symbol"].includes(typeof value)) {
-        throw new HearsayError("bad_request", `"${key}" cannot be ${inspect(value)}`);
-      }
-      return value;
-    }) + "\n");
+    this.gathered?.push(this.encode(request), payload);
+    this.write(this.gathered?.splice(0) ?? [this.encode(request), payload]);
+  }
+
+  /**
+   * The first request of a turn of the event loop is written at once, and the others together at its end.
+   * @param {Line} request @param {Buffer} payload
+   */
+  sendSoon(request, payload) {
+    if (this.gathered && performance.now() - this.writtenAt < GATHER_MS) {
+      this.gathered.push(this.encode(request), payload);
+      return;
+    }
+    this.send(request, payload);
+    this.writtenAt = performance.now();
+    if (this.gathered) return;
+    /** @type {Buffer[]} */
+    const gathered = (this.gathered = []);
+    process.nextTick(() => {
+      this.gathered = undefined;
+      this.write(gathered);
+    });
+  }
+
+  /** @param {Buffer[]} parts */
+  write(parts) {
+    if (parts.length > 0) this.socket.write(Buffer.concat(parts));
+  }
+
+  /**
+   * Refuses what the daemon could not read: it would take the payload for further requests.
+   * @param {Line} request
+   */
+  encode(request) {
+    const line = Buffer.from(JSON.stringify(request, isPlain(request) ? undefined : checked) + "\n");
     if (line.length > LINE_MAX) {
       throw new HearsayError("line_too_long", "a request has at most 64 KiB without its payload");
     }
-    this.socket.write(Buffer.concat([line, payload]));
+    return line;
   }
 
   /**
@@ -78,25 +119,50 @@ class Connection {
    * @returns {Promise<Frame>}
    */
   async read() {
-    let end;
-    while ((end = this.buffer.indexOf("\n")) < 0) await this.fill(this.buffer.length + 1);
-    const line = parse(this.buffer.toString("utf8", 0, end));
-    const next = end + 1 + (line.size ?? 0);
-    if (this.buffer.length < next) await this.fill(next);
-    const payload = Buffer.from(this.buffer.subarray(end + 1, next)); // a view would pin the whole buffer
-    this.buffer = this.buffer.subarray(next);
-    return line.id === NAMING_ID ? this.read() : { line, payload };
+    for (;;) {
+      const frame = this.take();
+      if (frame) return frame;
+      await this.fill();
+    }
   }
 
-  /** @param {number} size that the buffer is to reach */
-  async fill(size) {
-    const parts = [this.buffer];
-    for (let missing = size - this.buffer.length; missing > 0;) {
+  /** @returns {Frame | undefined} the next one, if all of it is in the buffer */
+  take() {
+    for (let frame; (frame = this.cut());) {
+      const { line } = frame;
+      if (line.id === SHORT_ID) this.peers = line.ok ? new Map() : undefined;
+      else if (line.event === "peer") this.peers?.set(line.peer, line);
+      else if (line.id !== NAMING_ID) return frame;
+    }
+    return undefined;
+  }
+
+  /** @returns {Frame | undefined} */
+  cut() {
+    const { buffer, begin } = this;
+    const end = buffer.indexOf(NEWLINE, begin);
+    this.missing = 1;
+    if (end < 0) return undefined;
+    const line = parse(buffer.toString("utf8", begin, end));
+    const next = end + 1 + (line.size ?? 0);
+    this.missing = next - buffer.length;
+    if (this.missing > 0) return undefined;
+    this.begin = next;
+    const payload = Buffer.allocUnsafe(next - end - 1); // a view would pin the whole buffer
+    buffer.copy(payload, 0, end + 1, next);
+    return { line, payload, peer: this.peers?.get(line.peer) };
+  }
+
+  /** Reads what take() has found missing. */
+  async fill() {
+    const parts = this.begin < this.buffer.length ? [this.buffer.subarray(this.begin)] : [];
+    for (let { missing } = this; missing > 0;) {
       const chunk = await this.nextChunk();
       parts.push(chunk);
       missing -= chunk.length;
     }
-    this.buffer = Buffer.concat(parts);
+    this.buffer = parts.length === 1 ? parts[0] : Buffer.concat(parts);
+    this.begin = 0;
   }
 
   /** @returns {Promise<Buffer>} */
@@ -107,6 +173,7 @@ class Connection {
   }
 
   close() {
+    this.write(this.gathered?.splice(0) ?? []);
     this.socket.destroy();
     this.life.abort();
   }
@@ -133,7 +200,7 @@ class Multiplexer {
 
   async dispatch() {
     for (;;) {
-      const frame = await this.connection.read();
+      const frame = this.connection.take() ?? await this.connection.read();
       const { line } = frame;
       // A refusal of the whole connection, such as too_many_clients.
       if (line.id === undefined && line.error) throw refusalOf(line.error);
@@ -144,44 +211,56 @@ class Multiplexer {
     }
   }
 
-  /** @param {Line} request @param {Buffer | undefined} payload @param {Waiter} waiter of the reply */
-  send(request, payload, waiter) {
+  /**
+   * Gives the request its id.
+   * @param {Line} request @param {Waiter} waiter of the reply @param {(request: Line) => void} send
+   */
+  begin(request, waiter, send) {
     if (!this.isOpen) throw this.error ?? new HearsayError("unavailable", "the daemon has just gone");
-    this.connection.send({ ...request, id: ++this.lastId }, payload);
-    this.waiting.set(this.lastId, waiter);
+    request.id = ++this.lastId;
+    send(request);
+    this.waiting.set(request.id, waiter);
   }
 
   /** @param {Line} request @param {Buffer} [payload] @returns {Promise<Line>} */
   call(request, payload) {
-    return new Promise((resolve, reject) => this.send(request, payload, { take: ({ line }) => resolve(line), reject }));
+    return new Promise((resolve, reject) => this.begin(request, { take: ({ line }) => resolve(line), reject },
+      (numbered) => this.connection.send(numbered, payload)));
   }
 
   /**
-   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id.
+   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id. In the short
+   * form, a question to one responder has only a reply, and is cancelled by the id of its request.
    * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @returns {Promise<Frame[]>}
    */
   ask(request, payload, signal) {
     let stopListening = () => {};
-    return new Promise((resolve, reject) => {
+    /** @type {Promise<Frame[]>} */
+    const outcome = new Promise((resolve, reject) => {
+      const cancelOnAbort = (/** @type {"ask" | "question"} */ key, /** @type {number | string} */ id) => {
+        stopListening = onAbort(signal, () => {
+          this.waiting.delete(id);
+          this.connection.send({ op: "cancel", id: 0, [key]: id });
+          reject(signal?.reason);
+        });
+      };
       /** @type {Frame[]} */
       const frames = [];
       const take = (/** @type {Frame} */ frame) => {
         const { ok, event, question } = frame.line;
         frames.push(frame);
-        if (ok && !event) {
+        if (ok && !event && question) {
           this.waiting.set(question, { take, reject });
-          stopListening = onAbort(signal, () => {
-            this.waiting.delete(question);
-            this.connection.send({ op: "cancel", id: 0, question });
-            reject(signal?.reason);
-          });
+          cancelOnAbort("question", question);
         } else if (!event || event === "asked") {
           this.waiting.delete(question);
           resolve(frames);
         }
       };
-      this.send(request, payload, { take, reject });
-    }).finally(() => stopListening());
+      this.begin(request, { take, reject }, (numbered) => this.connection.sendSoon(numbered, payload));
+      if (signal && request.one && this.connection.peers) cancelOnAbort("ask", request.id);
+    });
+    return signal ? outcome.finally(() => stopListening()) : outcome;
   }
 
   /** @param {unknown} error for the requests that wait */
@@ -193,6 +272,30 @@ class Multiplexer {
     for (const input of this.channels.values()) input.push(null);
     this.channels.clear();
   }
+}
+
+/**
+ * Whether checked() has nothing to refuse. JSON.stringify() is several times faster without it.
+ * @param {unknown} value @returns {boolean}
+ */
+function isPlain(value) {
+  if (typeof value === "string") return !SURROGATE.test(value);
+  if (typeof value !== "object") return value === undefined || typeof value === "boolean" || Number.isFinite(value);
+  if (value?.constructor !== Object && !Array.isArray(value)) return false;
+  for (const key in value) if (!isPlain(/** @type {Line} */ (value)[key])) return false;
+  return true;
+}
+
+/** @param {string} key @param {unknown} value */
+function checked(key, value) {
+  if (typeof value === "string" && SURROGATE.test(value)) {
+    throw new HearsayError("bad_request", `"${key}" is text with half a surrogate pair`);
+  }
+  // JSON would turn these into null or leave them out, and the daemon would use its default.
+  if (typeof value === "number" ? !Number.isFinite(value) : ["function", "symbol"].includes(typeof value)) {
+    throw new HearsayError("bad_request", `"${key}" cannot be ${inspect(value)}`);
+  }
+  return value;
 }
 
 /** @param {string} text @returns {Line} */
@@ -233,8 +336,9 @@ function onAbort(signal, listener) {
  * @template T @param {Promise<T>} promise @param {AbortSignal} [signal] @returns {Promise<T>}
  */
 function abortable(promise, signal) {
+  if (!signal) return promise;
   return new Promise((resolve, reject) => {
-    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal?.reason)));
+    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
   });
 }
 

@@ -35,6 +35,7 @@ export class HearsayError extends Error {
    * - `disconnected`: the reply never came, and the request may have been carried out
    * - `no_answer`: of askOne(); `answer` says how it ended, and the responder may have started unless it is `retryable`
    * - `overdue`, `cancelled`: the reason of a job's signal after `runMaxMs`, or after queues.cancel() with `stop`
+   * - `post_failed`: of flush() and close(); `count` messages of post() were refused or cut off, the first by `cause`
    * - `closed`: close() has been called
    * - `protocol`: the socket does not speak the local API
    */
@@ -42,6 +43,8 @@ export class HearsayError extends Error {
   /** The call did nothing, and may succeed after a pause. */
   readonly retryable: boolean;
   readonly answer?: Answer;
+  readonly count?: number;
+  readonly cause?: unknown;
 }
 
 /** Thrown by the handler of a job, it fails the job without another attempt. */
@@ -399,6 +402,12 @@ export interface Queues {
 export interface Client {
   /** Returns the message's id once the daemon has accepted it. Await it to follow backpressure. */
   publish(topic: string, payload: Payload, options?: PublishOptions): Promise<string>;
+  /**
+   * Like publish(), but it copies the message into a buffer, which is sent in order at the end of this turn of the
+   * event loop. Await it: it waits while the daemon has not answered for 16,384 messages or 8 MiB. What goes wrong
+   * later is a warning, and is thrown by flush() or close(). No message is sent twice.
+   */
+  post(topic: string, payload: Payload, options?: Omit<PublishOptions, "signal">): Promise<void>;
   /** In a pattern, * matches any run of characters and ? matches one. The signal also ends the loop. */
   subscribe(topics: string | string[], options?: SubscribeOptions): Promise<Subscription>;
   readonly queues: Queues;
@@ -429,13 +438,14 @@ export interface Client {
   /** Any operation that has neither a payload nor events, such as "status". Returns its reply. */
   call(op: string, keys?: Record<string, unknown>, options?: Abortable): Promise<Record<string, any>>;
   /**
-   * Waits until the daemon has answered all that has been published, set or called so far, and saved all
-   * confirmations. It throws the first failure among them.
+   * Waits until the daemon has answered all that has been published, posted, set or called so far, and saved all
+   * confirmations. It throws the first failure among them, or `post_failed` for the posts since it last did.
    */
   flush(options?: Abortable): Promise<void>;
   /**
    * Closes its subscriptions, watches and registrations, and fails calls that are under way. Drain workers and
    * responders first, and flush(). In a handler that has called drain(), it takes effect when the handler has returned.
+   * It waits up to 30 seconds for the messages of post(), and throws `post_failed` as flush() does.
    */
   close(): Promise<void>;
 }

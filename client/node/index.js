@@ -2,12 +2,14 @@
 // index.d.ts documents what this module exports.
 
 const { setMaxListeners } = require("node:events");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { Asker } = require("./asker");
 const { Connector } = require("./channel");
 const { Connection, Multiplexer, abortable } = require("./connection");
 const { HearsayError, PermanentFailure } = require("./errors");
 const { drainOfCaller } = require("./handlers");
-const { bytesOf, checkOptions, headersOf } = require("./options");
+const { PAYLOAD_MAX, bytesOf, checkOptions, headersOf } = require("./options");
+const { Outbox } = require("./outbox");
 const { queuesOf } = require("./queues");
 const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
@@ -21,6 +23,8 @@ const { Worker } = require("./worker");
 /** @typedef {import("./connection").Frame} Frame */
 
 const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
+const PUBLISH_OPTIONS = ["to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "copies"];
+const CLOSE_WAIT_MS = 30000; // for the daemon to answer for the posted messages
 
 /** @type {import("./index").connect} */
 async function connect(options = {}) {
@@ -49,6 +53,7 @@ class Client {
   /** @type {Set<Promise<unknown>>} Calls that have no reply yet. */
   #underWay = new Set();
   #asker;
+  #outbox;
 
   /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
   constructor({ socket, name, restartWaitMs = 30000, onWarning }, first) {
@@ -60,6 +65,8 @@ class Client {
     const connector = new Connector(this.#context, () => this.#multiplexer("listening"));
     this.#lanes.control.open = new Multiplexer(first);
     this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
+    this.#outbox = new Outbox((request, payload, onReply) => this.#send("publishing", request, payload)
+      .then((reply) => (onReply(reply), this.#checkPublished(reply))), warn);
     this.queues = queuesOf(this, this.#context, (...given) => this.#publish(...given));
     setMaxListeners(0, this.#closing.signal);
   }
@@ -71,19 +78,39 @@ class Client {
 
   /** @type {import("./queues").Publish} */
   async #publish(keys, payload, options) {
-    checkOptions(options, "to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "copies", "signal");
-    const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId, signal } = options;
-    // A daemon without queues refuses `copies`, but would ignore a delay.
-    const { copies = delayMs === undefined && jobId === undefined ? undefined : 1 } = options;
+    checkOptions(options, ...PUBLISH_OPTIONS, "signal");
     const bytes = bytesOf(payload);
-    const request = {
-      op: sealed ? "publish.sealed" : "publish", ...keys, size: bytes.length, headers: headersOf(headers),
-      lifetime: seconds(lifetimeMs), wait, delay: seconds(delayMs), job_id: jobId, copies, ...selection(to, sealed),
-    };
-    const reply = await this.#call("publishing", request, bytes, signal);
+    const request = { ...publishRequest(keys, options), size: bytes.length };
+    this.#outbox.send();
+    return this.#track(this.#send("publishing", request, bytes, options.signal)
+      .then((reply) => this.#checkPublished(reply)));
+  }
+
+  /** @param {Line} reply */
+  #checkPublished(reply) {
+    check(this.#context, reply);
     if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
     return reply;
   }
+
+  /**
+   * Not async, which would cost more than all else.
+   * @type {Api["post"]}
+   */
+  post = (topic, payload, options) => {
+    try {
+      this.#closing.signal.throwIfAborted();
+      const bytes = payload instanceof Uint8Array ? payload : bytesOf(payload);
+      if (bytes.length > PAYLOAD_MAX) {
+        throw new HearsayError("payload_too_large", `a payload has at most 1 MiB, not ${bytes.length} bytes`);
+      }
+      if (options === undefined) return this.#outbox.add(topic, undefined, bytes);
+      checkOptions(options, ...PUBLISH_OPTIONS);
+      return this.#outbox.add(topic, publishRequest({}, options), bytes);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
 
   /** @type {Api["subscribe"]} */
   async subscribe(topics, options = {}) {
@@ -167,35 +194,42 @@ class Client {
   async call(op, keys = {}, options = {}) {
     checkOptions(options, "signal");
     const { signal } = options;
-    return this.#call("control", { ...keys, op }, undefined, signal);
+    return this.#track(this.#send("control", { ...keys, op }, undefined, signal)
+      .then((reply) => check(this.#context, reply)));
   }
 
   /** @type {Api["flush"]} */
   flush = async (options = {}) => {
     checkOptions(options, "signal");
     const all = [...this.#underWay, ...[...this.#subscriptions].map((subscription) => subscription.flush())];
-    await abortable(Promise.allSettled(all).then(() => Promise.all(all)), options.signal);
+    await abortable(Promise.allSettled([...all, this.#outbox.answered()]).then(() => Promise.all(all)), options.signal);
+    this.#outbox.check();
   };
 
   async close() {
     // The job or question of a handler that has drained its own worker or responder is still to be settled.
     const drained = drainOfCaller();
-    if (drained) drained.then(() => this.#close());
+    if (drained) drained.then(() => this.#close()).catch((error) => this.#context.warn(error.message));
     else await this.#close();
   }
 
   async #close() {
     const results = await Promise.allSettled([...this.#subscriptions].map((subscription) => subscription.close()));
+    // Posted messages that are left after this wait fail with the connection.
+    if (!this.#outbox.isEmpty) {
+      await Promise.race([this.#outbox.answered(), sleep(CLOSE_WAIT_MS, null, { ref: false })]);
+    }
     this.#closing.abort(new HearsayError("closed", "the client has been closed"));
     for (const lane of Object.values(this.#lanes)) lane.open?.close(this.#closing.signal.reason);
     for (const result of results) {
       if (result.status === "rejected") this.#context.warn(`confirmed messages may come again: ${result.reason}`);
     }
+    await this.#outbox.answered();
+    this.#outbox.check();
   }
 
-  /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
-  async #call(kind, request, payload, signal) {
-    const reply = this.#send(kind, request, payload, signal);
+  /** @param {Promise<Line>} reply that flush() is to wait for */
+  async #track(reply) {
     this.#underWay.add(reply);
     try {
       return await reply;
@@ -207,9 +241,11 @@ class Client {
   /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
   async #send(kind, request, payload, signal) {
     const lane = this.#lanes[kind];
-    const open = lane.open?.isOpen && !lane.opening ? lane.open : await abortable(this.#multiplexer(kind), signal);
+    // Always with a signal, so that all calls wait alike and keep their order.
+    const open = lane.open?.isOpen && !lane.opening ? lane.open
+      : await abortable(this.#multiplexer(kind), signal ?? this.#closing.signal);
     signal?.throwIfAborted();
-    return check(this.#context, await abortable(open.call(request, payload), signal));
+    return abortable(open.call(request, payload), signal);
   }
 
   /** @param {string} kind */
@@ -228,14 +264,30 @@ class Client {
   }
 
   /** @param {Line} keys @param {import("./index").Payload} payload @param {import("./index").AskOptions} options */
-  #ask(keys, payload, { to, sealed, headers, timeoutMs, signal }) {
+  #ask({ topic, one, retry }, payload, { to, sealed, headers, timeoutMs, signal }) {
     const bytes = bytesOf(payload);
+    // It has all keys that are set later, since an object that is spread or grows takes several times as long.
     const request = {
-      op: sealed ? "ask.sealed" : "ask", ...keys, size: bytes.length, headers: headersOf(headers),
-      timeout: seconds(timeoutMs), ...selection(to, sealed),
+      op: sealed ? "ask.sealed" : "ask", id: 0, topic, one, retry, size: bytes.length, headers: headersOf(headers),
+      timeout: seconds(timeoutMs), while_connected: undefined,
     };
+    if (to !== undefined || sealed) Object.assign(request, selection(to, sealed));
     return abortable(this.#asker.ask(request, bytes, signal), signal);
   }
+}
+
+/**
+ * All but its size.
+ * @param {Line} keys @param {import("./index").PublishOptions} options
+ */
+function publishRequest(keys, options) {
+  const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId } = options;
+  // A daemon without queues refuses `copies`, but would ignore a delay.
+  const { copies = delayMs === undefined && jobId === undefined ? undefined : 1 } = options;
+  return {
+    op: sealed ? "publish.sealed" : "publish", ...keys, headers: headersOf(headers), lifetime: seconds(lifetimeMs),
+    wait, delay: seconds(delayMs), job_id: jobId, copies, ...selection(to, sealed),
+  };
 }
 
 // What a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.

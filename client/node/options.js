@@ -54,11 +54,13 @@ function bytesOf(payload) {
  * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. None is left out, for older daemons.
  * @param {import("./index").HeadersInit} [headers]
  */
-function headersOf(headers = {}) {
+function headersOf(headers) {
+  if (headers === undefined) return undefined;
   const entries = Symbol.iterator in headers ? /** @type {Map<string, string>} */ (headers) : Object.entries(headers);
   const given = [...entries].filter(([, value]) => value !== undefined);
+  if (given.length === 0) return undefined;
   if (new Map(given).size < given.length) throw new HearsayError("bad_headers", "a header is given twice");
-  return given.length > 0 ? Object.fromEntries(given) : undefined;
+  return Object.fromEntries(given);
 }
 
 module.exports = { PAYLOAD_MAX, bytesOf, checkOptions, headersOf };

@@ -18,16 +18,40 @@ const CONCURRENCY_DEFAULT = 64;
 const OVERDUE_AFTER_MS = 100; // a reply this long after the deadline is certainly late, so the asker never sees it
 const FAILURE_PREFIX = "!"; // a reply has its question's id as its own, and a failure has this before it
 
+/**
+ * A question that has no reply yet. Its signal is made when it is asked for, since that takes longer than all else.
+ */
+class Wait {
+  isOver = false; // nobody waits for the answer
+  /** @type {AbortController | undefined} */
+  #controller;
+
+  get signal() {
+    this.#controller ??= new AbortController();
+    if (this.isOver) this.#controller.abort();
+    return this.#controller.signal;
+  }
+
+  end() {
+    this.isOver = true;
+    this.#controller?.abort();
+  }
+}
+
+/**
+ * What is open on one connection. The daemon need not acknowledge a reply, so a responder that drains learns by a ping
+ * that its last one has not been refused.
+ * @typedef {{connection: Connection, waits: Map<string, Wait>, hasLeft: boolean, pings: number}} Open
+ */
+
 /** Answers questions. It replies exactly once to each, also to a cancelled one, since only that frees its place. */
 class Responder {
   #stream;
   #handler;
   #turns; // only with a concurrency
   #handlers = new Handlers();
-  // These two are about the current connection.
-  /** @type {Map<string, AbortController>} Questions whose reply the daemon has not taken yet. */
-  #open = new Map();
-  #hasLeft = false;
+  /** @type {Open | undefined} Of the current connection. */
+  #open;
 
   /**
    * @param {import("./stream").Context} context @param {string[]} topics
@@ -42,6 +66,7 @@ class Responder {
       throw new HearsayError("bad_request", "`concurrency` is a whole number from 1 to 16,384");
     }
     this.#stream = new Stream(context, () => ({ op: "answer", topics, limit }), signal, "limit");
+    this.#stream.takesShortLines = true;
     this.#handler = handler;
     this.#turns = concurrency === undefined ? undefined : new Turns(concurrency);
   }
@@ -61,80 +86,107 @@ class Responder {
   /** @param {Frame} frame */
   #handle(frame) {
     const connection = /** @type {Connection} */ (this.#stream.connection);
+    const open = this.#open?.connection === connection ? this.#open : (this.#open = openOn(connection));
     const { event, question } = frame.line;
-    if (event === "question") {
-      this.#handlers.start(() => this.#respond(connection, frame));
-    } else if (event === "cancelled") {
-      this.#open.get(question)?.abort();
-    } else if (!event) {
-      this.#noteReply(connection, frame.line);
-    }
-    if (this.#hasLeft && this.#open.size === 0) this.#stream.close();
+    if (event === "question") this.#handlers.start(() => this.#respond(open, frame));
+    else if (event === "cancelled") open.waits.get(question)?.end();
+    else if (!event) this.#noteReply(open, frame.line);
   }
 
-  /** @param {Connection} connection @param {import("./connection").Line} line */
-  #noteReply(connection, { id, error }) {
+  /** @param {Open} open @param {import("./connection").Line} line */
+  #noteReply(open, { id, error }) {
     const isRefused = error && error.code !== "no_such_question";
     if (isRefused) this.#stream.context.warn(`an answer was refused: ${error.message}`);
-    if (id === undefined && !error) this.#open.clear(); // a new connection
-    else if (id === "leave") this.#hasLeft = true;
-    else if (isRefused && this.#open.has(id)) fail(connection, id, error.message); // or the asker would wait in vain
-    else this.#open.delete(id?.replace(FAILURE_PREFIX, ""));
+    if (id === "leave") {
+      open.hasLeft = true;
+      pingIfDone(open);
+    } else if (id === "ping") {
+      if (--open.pings === 0) this.#stream.close();
+    } else if (isRefused && id !== undefined && !id.startsWith(FAILURE_PREFIX)) {
+      fail(open, id, error.message); // or the asker would wait in vain
+    }
   }
 
-  /** @param {Connection} connection @param {Frame} frame */
-  async #respond(connection, { line, payload }) {
-    const { question: id, topic, headers = {}, publisher, name, label, sealed = false } = line;
+  /** @param {Open} open @param {Frame} frame */
+  async #respond(open, { line, payload, peer }) {
+    const { question: id, topic, headers = {}, publisher = peer?.host, sealed = false } = line;
+    const { name, label } = peer ?? line;
     const timeoutMs = line.timeout * 1000;
-    const waiting = new AbortController();
+    const wait = new Wait();
     /** @type {Question} */
     const question = {
       id, topic, payload, headers, publisher, name, label, sealed, replyHeaders: {},
-      signal: waiting.signal, deadline: new Date(Date.now() + timeoutMs),
+      deadline: new Date(Date.now() + timeoutMs),
+      get signal() {
+        return wait.signal;
+      },
+      set signal(value) {
+        Object.defineProperty(this, "signal", { value, writable: true, enumerable: true, configurable: true });
+      },
     };
-    this.#open.set(id, waiting);
-    const stopListening = onAbort(connection.life.signal, () => waiting.abort());
+    open.waits.set(id, wait);
     let isOverdue = false;
     let timer = setTimeout(() => {
-      waiting.abort();
+      wait.end();
       if (this.#turns) return;
       // Handlers that never return must not use up the default places.
       timer = setTimeout(() => {
         isOverdue = true;
-        fail(connection, id, "the deadline has passed");
+        fail(open, id, "the deadline has passed");
       }, OVERDUE_AFTER_MS).unref();
     }, timeoutMs).unref();
     try {
-      const answer = bytesOf(await this.#run(question));
+      const answer = bytesOf(await this.#run(question, wait));
       if (answer.length > PAYLOAD_MAX) throw new RangeError(`an answer has at most 1 MiB, not ${answer.length} bytes`);
-      const reply = { op: "reply", id, question: id, size: answer.length, headers: headersOf(question.replyHeaders) };
-      if (!isOverdue) connection.send(reply, answer);
+      const request = { op: "reply", id, question: id, size: answer.length, headers: headersOf(question.replyHeaders) };
+      if (!isOverdue) reply(open, request, answer);
     } catch (error) {
-      if (!isOverdue) fail(connection, id, error instanceof Error ? error.message : inspect(error));
+      if (!isOverdue) fail(open, id, error instanceof Error ? error.message : inspect(error));
     }
     clearTimeout(timer);
-    stopListening();
   }
 
   /**
    * It has to wait only if the daemon is older than 0.4.0, which ignores the limit, or if handlers of an earlier
    * connection still run.
-   * @param {Question} question
+   * @param {Question} question @param {Wait} wait
    */
-  #run(question) {
+  #run(question, wait) {
     const handler = this.#handler;
     if (!this.#turns) return handler(question);
     return this.#turns.run(1, () => {
-      question.signal.throwIfAborted();
+      if (wait.isOver) wait.signal.throwIfAborted();
       return handler(question);
     });
   }
 }
 
-/** @param {Connection} connection @param {string} question @param {string} text */
-function fail(connection, question, text) {
+/** @param {Connection} connection @returns {Open} */
+function openOn(connection) {
+  /** @type {Map<string, Wait>} */
+  const waits = new Map();
+  onAbort(connection.life.signal, () => waits.forEach((wait) => wait.end()));
+  return { connection, waits, hasLeft: false, pings: 0 };
+}
+
+/** @param {Open} open @param {import("./connection").Line} request @param {Buffer} payload */
+function reply(open, request, payload) {
+  open.connection.sendSoon(request, payload);
+  open.waits.delete(request.question);
+  pingIfDone(open);
+}
+
+/** @param {Open} open @param {string} question @param {string} text */
+function fail(open, question, text) {
   const bytes = Buffer.from(text).subarray(0, PAYLOAD_MAX);
-  connection.send({ op: "reply", id: FAILURE_PREFIX + question, question, size: bytes.length, failed: true }, bytes);
+  reply(open, { op: "reply", id: FAILURE_PREFIX + question, question, size: bytes.length, failed: true }, bytes);
+}
+
+/** @param {Open} open */
+function pingIfDone(open) {
+  if (!open.hasLeft || open.waits.size > 0) return;
+  open.pings++;
+  open.connection.send({ op: "ping", id: "ping" });
 }
 
 module.exports = { Responder };

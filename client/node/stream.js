@@ -49,6 +49,7 @@ class Stream {
     this.request = request;
     this.signal = signal;
     this.optional = optional;
+    this.takesShortLines = false;
     this.isClosed = false; // by close(), so that its loop ends without an error
     this.life = new AbortController();
     /** @type {(() => void)[]} */
@@ -76,6 +77,7 @@ class Stream {
     this.connection?.close();
     this.connection = await this.context.connect(this.life.signal);
     this.life.signal.throwIfAborted();
+    if (this.takesShortLines) this.connection.askForShortLines();
     const request = this.request();
     this.connection.send(request);
     let reply = await this.read();

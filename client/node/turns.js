@@ -3,8 +3,8 @@
 /** A weighted semaphore, first come first served. */
 class Turns {
   #free;
-  #last = Promise.resolve();
-  #wake = () => {};
+  /** @type {Set<{weight: number, start: () => void}>} In order. */
+  #waiting = new Set();
 
   /** @param {number} capacity */
   constructor(capacity) {
@@ -16,15 +16,23 @@ class Turns {
    * @template T @param {number} weight at most the capacity @param {() => T | Promise<T>} task @returns {Promise<T>}
    */
   async run(weight, task) {
-    await (this.#last = this.#last.then(async () => {
-      while (this.#free < weight) await new Promise((resolve) => (this.#wake = () => resolve(null)));
-      this.#free -= weight;
-    }));
+    if (this.#waiting.size === 0 && weight <= this.#free) this.#free -= weight;
+    else await new Promise((resolve) => this.#waiting.add({ weight, start: () => resolve(null) }));
     try {
       return await task();
     } finally {
-      this.#free += weight;
-      this.#wake();
+      this.#release(weight);
+    }
+  }
+
+  /** @param {number} weight */
+  #release(weight) {
+    this.#free += weight;
+    for (const next of this.#waiting) {
+      if (next.weight > this.#free) return;
+      this.#free -= next.weight;
+      this.#waiting.delete(next);
+      next.start();
     }
   }
 }

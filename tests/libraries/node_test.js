@@ -229,11 +229,38 @@ withHosts("bad input sends nothing", 1, async (client) => {
   assert.deepEqual(await client.values("*"), []);
 });
 
+withHosts("a posted message is a copy, with options of its own", 1, async (client) => {
+  const messages = await client.subscribe("t");
+  const [payload, headers] = [Buffer.alloc(1), {}];
+  for (let number = 0; number < 6; number++) {
+    headers.n = `${number >> 1}`;
+    await client.post("t", payload.fill(number), { headers });
+  }
+  const got = [];
+  for await (const message of messages) if (got.push(`${message.payload[0]}${message.headers.n}`) === 6) break;
+  assert.deepEqual(got, ["00", "10", "21", "31", "42", "52"]);
+  await client.queues.create("q", "job");
+  for (const jobId of "aabb") await client.post("job", "", { jobId });
+  await client.flush();
+  assert.equal((await client.queues.jobs("q")).jobs.length, 2);
+  await assert.rejects(client.post("t", Buffer.alloc(2 << 20)), { code: "payload_too_large" });
+  await client.close();
+  await assert.rejects(client.post("t", ""), { code: "closed" });
+});
+
+withHosts("an exit before flush() says what it may have lost", 1, async (_, alpha) => {
+  const program = `require(${JSON.stringify(require.resolve("../../client/node"))})
+    .connect({ socket: process.argv[1] }).then((client) => client.post("t", "")).then(process.exit)`;
+  const { stderr } = require("node:child_process").spawnSync(process.execPath, ["-e", program, alpha.socket]);
+  assert.match(`${stderr}`, /exiting before flush\(\): 1 posted messages/);
+});
+
 withHosts("an option is honoured or refused", 1, async (client, alpha) => {
   const calls = {
     connect: (options) => alpha.connect(options),
     startNetwork: (options) => startNetwork(options).then((network) => network.close()),
     publish: (options) => client.publish("t", "", options),
+    post: (options) => client.post("t", "", options),
     subscribe: (options) => client.subscribe("t", options),
     work: (options) => client.work("workers", "t", () => {}, options),
     ask: (options) => client.ask("t", "", options),

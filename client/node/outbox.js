@@ -1,0 +1,145 @@
+"use strict";
+
+const { HearsayError } = require("./errors");
+
+/** @typedef {import("./connection").Line} Line */
+/** @typedef {{request: Line, options?: string, sizes: number[], bytes: Buffer, length: number}} Batch */
+
+const BATCH_MAX = 1024; // messages of one request, in the daemon
+const BATCH_BYTES = 128 << 10; // of one request, unless a single message has more; a guess
+// post() waits while the daemon has not answered for so many messages or bytes.
+const POSTED_MAX = 16 * BATCH_MAX;
+const POSTED_BYTES_MAX = 8 << 20;
+const RESOLVED = Promise.resolve();
+
+/**
+ * The messages of post(). Those in a row with one topic and the same options share a request, which leaves when it is
+ * full or the current turn of the event loop ends.
+ */
+class Outbox {
+  /** @type {Set<Outbox>} Those that are not empty. */
+  static #busy = new Set();
+  #call;
+  #warn;
+  /** @type {Batch | undefined} */
+  #batch;
+  #count = 0; // of the messages without an answer
+  #bytes = 0;
+  /** @type {Set<Promise<void>>} */
+  #underWay = new Set();
+  /** @type {{promise?: Promise<void>, resolve?: () => void}} Of the callers that wait for room. */
+  #room = {};
+  #failed = 0; // messages since the last flush
+  /** @type {unknown} */
+  #cause;
+
+  /**
+   * @param {(request: Line, payload: Buffer, onReply: (reply: Line) => void) => Promise<unknown>} call
+   * @param {(text: string) => void} warn
+   */
+  constructor(call, warn) {
+    this.#call = call;
+    this.#warn = warn;
+  }
+
+  /**
+   * Resolves when there is room for another.
+   * @param {string} topic @param {Line | undefined} keys of its request, if it has options
+   * @param {Uint8Array} payload is copied
+   */
+  add(topic, keys, payload) {
+    const options = keys && JSON.stringify(keys);
+    let batch = this.#batch;
+    if (!batch || batch.request.topic !== topic || batch.options !== options ||
+        batch.length + payload.length > BATCH_BYTES) {
+      batch = this.#begin({ op: "publish", topic, ...keys }, options, payload.length);
+    }
+    if (batch.length + payload.length > batch.bytes.length) {
+      batch.bytes = Buffer.concat([batch.bytes], Math.min(BATCH_BYTES, 8 * (batch.length + payload.length)));
+    }
+    batch.bytes.set(payload, batch.length);
+    batch.length += payload.length;
+    this.#count++;
+    this.#bytes += payload.length;
+    if (batch.sizes.push(payload.length) === BATCH_MAX || batch.request.job_id !== undefined) this.send();
+    if (this.#hasRoom()) return RESOLVED;
+    return this.#room.promise ??= new Promise((resolve) => (this.#room.resolve = resolve));
+  }
+
+  /** Passes on what has been added, so that a later request follows it. */
+  send = () => {
+    if (!this.#batch) return;
+    const { request, sizes, bytes, length } = this.#batch;
+    this.#batch = undefined;
+    let refused = 0;
+    /** @type {Promise<void>} */
+    const sent = this.#call({ ...request, ...(sizes.length > 1 ? { sizes } : { size: length }) },
+      bytes.subarray(0, length), (reply) => (refused = reply.refused))
+      .catch((error) => this.#noteFailure(refused || sizes.length, error))
+      .then(() => this.#noteAnswer(sent, sizes.length, length));
+    this.#underWay.add(sent);
+  };
+
+  /** Resolves when the daemon has answered for all that has been added so far. */
+  answered() {
+    this.send();
+    return Promise.all(this.#underWay);
+  }
+
+  /** Throws for the messages that have failed since it last did. */
+  check() {
+    const count = this.#failed;
+    if (count === 0) return;
+    this.#failed = 0;
+    const text = `${count} posted messages may not have been published: ${/** @type {Error} */ (this.#cause).message}`;
+    throw Object.assign(new HearsayError("post_failed", text), { count, cause: this.#cause });
+  }
+
+  get isEmpty() {
+    return this.#count === 0;
+  }
+
+  /** @param {Line} request @param {string | undefined} options @param {number} size of its first message */
+  #begin(request, options, size) {
+    this.send();
+    Outbox.#busy.add(this);
+    process.nextTick(this.send);
+    /** @type {number[]} */
+    const sizes = [];
+    return this.#batch = { request, options, sizes, bytes: Buffer.allocUnsafe(size), length: 0 };
+  }
+
+  #hasRoom() {
+    return this.#count < POSTED_MAX && this.#bytes < POSTED_BYTES_MAX;
+  }
+
+  /** @param {number} count @param {Error} error */
+  #noteFailure(count, error) {
+    const isFirst = this.#failed === 0;
+    this.#failed += count;
+    if (!isFirst) return;
+    this.#cause = error;
+    this.#warn(`posted messages may not have been published: ${error.message}`); // a flush may be far off
+  }
+
+  /** @param {Promise<void>} sent @param {number} count @param {number} bytes */
+  #noteAnswer(sent, count, bytes) {
+    this.#underWay.delete(sent);
+    this.#count -= count;
+    this.#bytes -= bytes;
+    if (this.isEmpty) Outbox.#busy.delete(this);
+    if (!this.#hasRoom()) return;
+    this.#room.resolve?.();
+    this.#room = {};
+  }
+
+  /** After process.exit() nothing can be awaited, and process.emitWarning() no longer prints. */
+  static reportExit() {
+    const count = [...Outbox.#busy].reduce((sum, outbox) => sum + outbox.#count, 0);
+    if (count > 0) console.error(`hearsay: exiting before flush(): ${count} posted messages may not be published`);
+  }
+}
+
+process.on("exit", Outbox.reportExit);
+
+module.exports = { Outbox };
