@@ -12,6 +12,7 @@ import sys
 import threading
 import time
 import unittest
+import unittest.mock
 
 from support.documents import ROOT
 from support.harness import HEARSAYD
@@ -61,6 +62,44 @@ class Requests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([call.result() for call in calls], [str(number) for number in range(300)])
         self.assertEqual(os.waitpid(child, 0)[1], 0)
         eventually(lambda: self.connections() == before, "the connections to close")
+
+    def count_connections(self):
+        """A list that gets an entry for each new connection. A busy machine must not make one seem idle."""
+        opened, connect = [], hearsay._Connection.__init__
+        self.threads.submit((questions := self.questions()).run, lambda question: question.payload)
+        self.addCleanup(questions.drain)
+        self.enterContext(unittest.mock.patch.object(
+            hearsay._Connection, "__init__", lambda *given: opened.append(connect(*given))))
+        for module in hearsay._ask_alone, hearsay._ask_one:
+            self.enterContext(unittest.mock.patch.object(module, "_LINGER", 1))
+        return opened
+
+    def test_a_loop_keeps_its_connection_which_no_child_or_later_daemon_gets(self):
+        opened, before = self.count_connections(), self.connections()
+        self.assertEqual([self.ask(str(number)) for number in range(50)], [str(number) for number in range(50)])
+        self.assertLessEqual(len(opened), 2)
+        if (child := os.fork()) == 0:
+            opened.clear()
+            os._exit(int((self.ask("child"), len(opened)) != ("child", 1)))
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        eventually(lambda: self.connections() == before, "the connection to close")
+        self.assertEqual([self.ask("a"), self.ask("b")], ["a", "b"])
+        self.host.kill()
+        self.assertRaises(hearsay.NotRunning, self.ask, timeout=0.1)  # and not Closed, which is not retryable
+
+    def test_tasks_keep_their_connection_and_their_loop_leaves_none(self):
+        async def ask(count):
+            for _ in range(count):
+                await hearsay.ask_one_async("work", path=self.path)
+
+        opened, before = self.count_connections(), self.connections()
+        asyncio.run(ask(50))
+        self.assertEqual(len(opened), 1)
+        eventually(lambda: self.connections() == before, "the connection to close with its loop")
+        for _ in range(5):
+            self.addCleanup((forgotten := asyncio.new_event_loop()).close)
+            forgotten.run_until_complete(ask(2))
+        eventually(lambda: self.connections() == before + 1, "only the last one to be left")
 
     async def test_a_task_is_cancelled_alone_before_or_after_its_request_has_an_id(self):
         questions = self.questions()
@@ -179,7 +218,9 @@ class OlderDaemon(unittest.IsolatedAsyncioTestCase):
         async def accept(reader, writer):
             state = {}
             async for line in reader:
-                for said in talk(json.loads(line), state):
+                request = json.loads(line)
+                unknown = {"id": request.get("id"), "ok": False, "error": {"code": "unknown_op", "message": ""}}
+                for said in [unknown] if request["op"] in ("short", "cancel") else talk(request, state):
                     writer.write(json.dumps(said).encode() + b"\n")
             writer.close()
 
@@ -190,9 +231,6 @@ class OlderDaemon(unittest.IsolatedAsyncioTestCase):
 
     async def test_each_request_has_a_connection_of_its_own(self):
         def talk(request, state):
-            if request["op"] == "cancel":
-                yield {"id": request["id"], "ok": False, "error": {"code": "unknown_op", "message": ""}}
-                return
             state[question := str(request["id"])] = None
             yield {"event": "answer", "question": question, "status": "ok", "host": "", "name": "", "label": "",
                    "took": len(state)}

@@ -3,16 +3,18 @@ from __future__ import annotations
 
 import collections
 import copy
+import dataclasses
 import functools
 import os
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, cast
 
-from ._ask import AnswerList, Answers
+from ._ask import AnswerList
+from ._ask_alone import _ask_alone
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._background import _background_loop
-from ._connection import _reached, _socket_path
+from ._connection import _LINGER, _reached, _socket_path
 from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
 from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings
 from ._records import Answer, _answer_of
@@ -25,11 +27,12 @@ if TYPE_CHECKING:
 _OPEN_MAX = 16384   # requests on one connection
 _TIMEOUT_MIN = 0.1  # seconds; the daemon refuses less
 _TIMEOUT_DEFAULT = 10.0  # the daemon's
+_WATCH_PAUSE = 1.0  # seconds between two looks for requests that a daemon which hangs has not answered
 # Only a daemon that knows this operation has room for many requests, and their answers, on one connection.
 _PROBE = {"op": "cancel", "question": "0" * 32 + "/0"}
 
-# So many blocking calls at a time have a connection of their own, which is quicker and needs no thread. Each takes
-# an entry from here. Unlike a semaphore, that is safe in a signal handler and over a fork.
+# So many blocking calls at a time have a connection of their own, which is quicker than a hand-over to a thread.
+# Each takes an entry from here. Unlike a semaphore, that is safe in a signal handler and over a fork.
 _own_connections = [None] * 8
 
 
@@ -54,8 +57,7 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
         pass
     else:
         try:
-            with Answers(request, data, path) as answers:
-                return _only_answer(answers, topic)
+            return _only_answer(filter(None, [_ask_alone(request, data, _socket_path(path))]), topic)
         except NotRunning:
             if _socket_path(path) not in _reached:
                 raise
@@ -83,8 +85,8 @@ def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, ti
                      headers: Mapping[str, str] | None, retry: bool) -> dict[str, Any]:
     if isinstance(timeout, float) and 0 < timeout < _TIMEOUT_MIN:  # the rest of a caller's own deadline
         timeout = _TIMEOUT_MIN
-    return {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry,
-            "while_connected": True}
+    return {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "while_connected": True,
+            **({} if retry is False else {"retry": retry})}
 
 
 def _only_answer(answers: Iterable[Answer], topic: str) -> Answer:
@@ -118,78 +120,118 @@ async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,
     return cast(AnswerList, outcome)
 
 
-class _Asker:
-    """The open requests of one connection. It closes with the last one, so an idle process takes none of the daemon's
-    connections, and nothing is left over when a loop ends."""
+@dataclasses.dataclass
+class _Call:
+    request: dict[str, Any]
+    payload: bytes
+    began: float
+    number: int = 0          # its id, once it has been sent
+    has_reply: bool = False  # from then on the daemon keeps the deadline
 
-    # The one that takes further requests, for each loop, socket and user.
+
+class _Asker:
+    """The open requests of one connection. It closes _LINGER after the last one, or with its loop, so an idle process
+    takes none of the daemon's connections."""
+
+    # The one that takes further requests, for each loop, socket and user. An idle one is its taker's, in any thread.
     _current: dict[_Key, _Asker] = {}
+    _idle: dict[_Key, _Asker] = {}
 
     @classmethod
     def shared(cls, key: _Key) -> _Asker:
-        if key not in cls._current or len(cls._current[key]._calls) >= _OPEN_MAX:
-            cls._current[key] = cls(key)
-        return cls._current[key]
+        asker = cls._current.get(key) or cls._idle.pop(key, None)
+        if asker is None or len(asker._calls) >= _OPEN_MAX or not (asker._calls or asker._connection.is_open()):
+            for other in list(cls._idle):  # a loop that is neither run nor closed keeps its timers for ever
+                if not other[0].is_running() and (stranded := cls._idle.pop(other, None)):
+                    stranded._connection.hang_up()
+            asker = cls(key)
+        cls._current[key] = asker
+        return asker
 
     def __init__(self, key: _Key) -> None:
         self._key, self._loop = key, key[0]
-        self._calls: set[_Outcome] = set()
+        self._calls: dict[_Outcome, _Call] = {}
         self._can_share = False
-        self._deferred: dict[_Outcome, Callable[[], None]] = {}  # until the probe is answered
+        self._deferred: list[_Outcome] = []  # until the probe is answered
         self._by_question: dict[str, tuple[_Outcome, dict[str, Any], dict[str, Any]]] = {}  # with request and reply
         # Answers, and their end, may overtake the reply that names their question.
         self._answers: dict[str, AnswerList] = collections.defaultdict(AnswerList)
         self._ends: dict[str, dict[str, Any]] = {}
-        self._connection = _AsyncConnection(self._loop, key[1], self._note_event, self._fail_all)
+        self._connection = _AsyncConnection(self._loop, key[1], self._note_event, self._fail_all, True)
+        self._is_lingering, self._idle_since = False, 0.0
+        self._watchdog = self._loop.call_later(_WATCH_PAUSE, self._give_up_overdue)
 
     async def ask(self, request: dict[str, Any], payload: bytes) -> AnswerList | Exception | None:
         outcome: _Outcome = self._loop.create_future()
-        self._calls.add(outcome)
-        timer = self._loop.call_later(ANSWER_TIMEOUT, self._give_up, outcome)
-        send = functools.partial(self._connection.send, request, payload,
-                                 functools.partial(self._note_reply, request, outcome, timer))
+        call = self._calls[outcome] = _Call(request, payload, time.monotonic())
         try:
             if self._can_share or len(self._calls) == 1:
-                send()
+                self._send(outcome, call)
             else:
                 if not self._deferred:
                     self._connection.send(_PROBE, b"", self._note_probe)
-                self._deferred[outcome] = send
+                self._deferred.append(outcome)
             return await outcome
         finally:
-            timer.cancel()
-            self._calls.remove(outcome)
-            if not self._calls:  # closing cancels what is left
-                self._retire()
-                self._connection.close()
+            outcome.cancel()  # if it has not been awaited
+            del self._calls[outcome]
+            if not self._calls:
+                self._note_idle()
+            if call.number and not call.has_reply and "one" in request:  # a daemon before 0.5.0 refuses this
+                self._connection.send({"op": "cancel", "ask": call.number}, b"", lambda _: None)
 
-    def _retire(self) -> None:
-        """It takes no further request."""
-        if self._current.get(self._key) is self:
-            del self._current[self._key]
+    def _send(self, outcome: _Outcome, call: _Call) -> None:
+        call.number = self._connection.send(call.request, call.payload,
+                                            functools.partial(self._note_reply, outcome, call), len(self._calls) > 1)
+
+    def _note_idle(self) -> None:
+        self._idle_since = time.monotonic()
+        if not self._connection.lines.is_agreed or self._current.get(self._key) is not self:
+            self._close()  # which cancels what is left
+            return
+        self._idle[self._key] = self._current.pop(self._key)
+        if not self._is_lingering:
+            self._is_lingering = True
+            self._loop.call_later(_LINGER, _Linger(self))
+
+    def _end_lingering(self) -> None:
+        self._is_lingering = not self._calls and time.monotonic() - self._idle_since < _LINGER
+        if self._is_lingering:
+            self._loop.call_later(_LINGER, _Linger(self))
+        elif not self._calls:
+            self._close()
+
+    def _close(self) -> None:
+        for askers in self._current, self._idle:
+            if askers.get(self._key) is self:
+                askers.pop(self._key, None)
+        self._watchdog.cancel()
+        self._connection.close()
 
     def _note_probe(self, reply: dict[str, Any]) -> None:
         self._can_share = reply["ok"] or reply["error"]["code"] != "unknown_op"
-        for outcome, send in self._deferred.items():
+        for outcome in self._deferred:
             try:
                 if not self._can_share:
                     _settle(outcome, None)
                 elif not outcome.done():
-                    send()
+                    self._send(outcome, self._calls[outcome])
             except Exception as error:  # its request cannot be written as JSON
                 _settle(outcome, error)
         self._deferred.clear()
 
-    def _note_reply(self, request: dict[str, Any], outcome: _Outcome, timer: asyncio.TimerHandle,
-                    reply: dict[str, Any]) -> None:
-        timer.cancel()  # from here on the daemon keeps the deadline
+    def _note_reply(self, outcome: _Outcome, call: _Call, reply: dict[str, Any]) -> None:
+        call.has_reply = True
         try:
-            question = _checked(reply)["question"]
+            _tell_warnings(_checked(reply))
         except Refused as error:
-            _settle(outcome, _explained(error, request["op"]))
+            _settle(outcome, _explained(error, call.request["op"]))
             return
-        _tell_warnings(reply)
-        self._by_question[question] = outcome, request, reply
+        if "status" in reply:  # the short form
+            _settle(outcome, AnswerList([_answer_of(reply, reply.get("payloads", []))]))
+            return
+        question = reply["question"]
+        self._by_question[question] = outcome, call.request, reply
         outcome.add_done_callback(functools.partial(self._cancel_if_open, question))
         self._settle_if_ended(question)
 
@@ -221,10 +263,32 @@ class _Asker:
         if question in self._by_question:
             self._connection.send({"op": "cancel", "question": question}, b"", forget)
 
-    def _give_up(self, outcome: _Outcome) -> None:
-        _settle(outcome, NoAnswer(f"the daemon has not answered `ask` in {ANSWER_TIMEOUT:g} s"))
+    def _give_up_overdue(self) -> None:
+        self._watchdog = self._loop.call_later(_WATCH_PAUSE, self._give_up_overdue)
+        now = time.monotonic()
+        for outcome, call in self._calls.items():
+            if (beyond := now - call.began - ANSWER_TIMEOUT) < 0:
+                return  # and all later ones
+            # In the short form the reply comes with the answer.
+            timeout = call.request.get("timeout") if self._connection.lines.is_agreed and "one" in call.request else 0
+            if not call.has_reply and not (isinstance(timeout, (int, float)) and beyond < timeout):
+                _settle(outcome, NoAnswer(f"the daemon has not answered `ask` in {ANSWER_TIMEOUT:g} s"))
 
     def _fail_all(self, error: Error) -> None:
-        self._retire()
+        self._close()
         for outcome in self._calls:  # each raises an exception of its own
             _settle(outcome, copy.copy(error))
+
+
+class _Linger:
+    """The callback of an idle _Asker's timer. A loop that closes drops its timers, and tells nobody otherwise."""
+
+    def __init__(self, asker: _Asker) -> None:
+        self._asker = asker
+
+    def __call__(self) -> None:
+        self._asker._end_lingering()
+
+    def __del__(self) -> None:
+        if self._asker._loop.is_closed():
+            self._asker._close()

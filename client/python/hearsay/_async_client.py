@@ -14,10 +14,11 @@ from ._ask import AnswerList
 from ._ask_one import _ask_shared, _only_answer, _request_for_one
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._connection import _socket_path
-from ._errors import Closed, Error, Refused, _log
+from ._errors import Closed, Error, PostFailed, Refused, _log
 from ._feed import _AsyncListener
 from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _check_retry_delay, jobs_async
 from ._operations import _Operations
+from ._outbox import _ANSWERED, _Outbox
 from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained,
                         _request_of, _tell_warnings, _words)
 from ._records import Answer
@@ -46,7 +47,9 @@ class AsyncClient(_Operations):
     def __init__(self, path: str | None = None, *, restart_wait: float = ANSWER_TIMEOUT) -> None:
         self._path, self._restart_wait = _socket_path(path), restart_wait
         self._is_open = True
-        self._control, self._publishing = _Lane(self._path), _Lane(self._path)  # backpressure stalls a connection
+        self._outbox = _Outbox(self._path, restart_wait, ANSWER_TIMEOUT, True)
+        # Backpressure stalls a whole connection.
+        self._control, self._publishing = _Lane(self._path), _Lane(self._path, self._outbox)
         self._feeds: weakref.WeakSet[_AsyncListener[Any]] = weakref.WeakSet()
         self._services: set[Service] = set()
 
@@ -58,12 +61,14 @@ class AsyncClient(_Operations):
             raise
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, *raised: object) -> None:
+        with contextlib.suppress(PostFailed) if any(raised[:1]) else contextlib.nullcontext():  # the log has it too
+            await self.close()
 
     async def close(self) -> None:
         """Ends all that it has started, and cancels running handlers; drain them first to let them finish. The daemon
-        learns which messages of durable subscriptions are finished. Calls that still wait raise Closed."""
+        learns which messages of durable subscriptions are finished. Calls that still wait raise Closed. It waits for
+        the messages of post() as flush() does."""
         import asyncio
         self._is_open = False
         try:
@@ -74,6 +79,8 @@ class AsyncClient(_Operations):
                 feed.close()
             self._control.close()
             self._publishing.close()
+            self._outbox.is_open = False
+        await self.flush()
 
     async def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
         """Any operation of docs/reference/API.md that has one reply, as with Client.ask()."""
@@ -90,6 +97,9 @@ class AsyncClient(_Operations):
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         return await self.call(op, payload, **keys)
+
+    async def _await_outbox(self, until: bytes) -> None:
+        await self._outbox.wait_async(until)
 
     async def subscribe(self, *topics: str, name: str | None = None, since: str | float | None = None,
                         ordered: bool = False) -> AsyncSubscription:
@@ -226,10 +236,11 @@ class Worker(Service):
 
 
 class _Lane:
-    """One connection after the other for calls, which go out in the order in which they were made."""
+    """One connection after the other for calls, which go out in the order in which they were made, and after the
+    messages of `outbox`."""
 
-    def __init__(self, path: str) -> None:
-        self._path = path
+    def __init__(self, path: str, outbox: _Outbox | None = None) -> None:
+        self._path, self._outbox = path, outbox
         self._is_open = True
         self._connection: _AsyncConnection | None = None
         self._turn: asyncio.Lock | None = None  # Python 3.9 can make one only within its loop
@@ -240,6 +251,8 @@ class _Lane:
         self._turn = self._turn or asyncio.Lock()
         began, reply = time.monotonic(), asyncio.get_running_loop().create_future()
         async with self._turn:
+            if self._outbox is not None and not self._outbox.is_empty():
+                await self._outbox.wait_async(_ANSWERED)
             connection = await _when_running(self._connected, patience - (time.monotonic() - began))
             connection.send(request, payload, functools.partial(_settle, reply))
         self._waiting.add(reply)

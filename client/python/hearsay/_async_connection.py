@@ -2,11 +2,12 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._connection import _RETRY_PAUSE, _Connection
+from ._connection import _RETRY_PAUSE, _SHORT, _Connection, _ShortLines
 from ._errors import Closed, Error, NotRunning, Refused
 from ._protocol import _checked, _line_of
 from ._times import _deadline, _has_passed
@@ -17,6 +18,48 @@ if TYPE_CHECKING:
 _Line = dict[str, Any]
 _Made = TypeVar("_Made")
 
+_GATHERED_MAX = 32  # requests; the daemon works on them while the program makes more
+
+
+class _Writer:
+    """Writes to a connection in order, and never waits. All of it runs in the thread of `loop`."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, connection: _Connection) -> None:
+        self._loop, self.connection = loop, connection
+        self._gathered: list[bytes] = []
+        self._unsent: collections.deque[memoryview] = collections.deque()
+
+    def write(self, request: bytes, may_gather: bool = False) -> None:
+        """With `may_gather` it is written together with the others of this turn of the loop."""
+        self._gathered.append(request)
+        if not may_gather or len(self._gathered) >= _GATHERED_MAX:
+            self._flush()
+        elif len(self._gathered) == 1:
+            self._loop.call_soon(self._flush)
+
+    def close(self) -> None:
+        if not self._loop.is_closed():
+            self._flush()
+            self._loop.remove_writer(self.connection)
+
+    def _flush(self) -> None:
+        if not self._gathered:
+            return
+        data = memoryview(b"".join(self._gathered))
+        self._gathered.clear()
+        if self._unsent:
+            self._unsent.append(data)
+        elif rest := self.connection.send_some(data):
+            self._unsent.append(rest)
+            self._loop.add_writer(self.connection, self._write_rest)
+
+    def _write_rest(self) -> None:
+        while self._unsent:
+            if rest := self.connection.send_some(self._unsent.popleft()):
+                self._unsent.appendleft(rest)
+                return
+        self._loop.remove_writer(self.connection)
+
 
 class _AsyncConnection:
     """Gives each reply to the callback of its request, and each event to `on_event`, in the order in which they came.
@@ -26,30 +69,28 @@ class _AsyncConnection:
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, path: str, on_event: Callable[[_Line, list[bytes]], None],
-                 on_lost: Callable[[Error], None]) -> None:
+                 on_lost: Callable[[Error], None], asks_for_short_lines: bool = False) -> None:
         self._loop, self._on_event, self._on_lost = loop, on_event, on_lost
-        self._connection = _Connection(path, lambda line, payloads: [(line, payloads)])
+        self.lines = _ShortLines(_pair_of)
+        self._connection = _Connection(path, self.lines.__call__ if asks_for_short_lines else _pair_of)
+        self._writer = _Writer(loop, self._connection)
         self._ids = itertools.count(1)
         self._on_reply: dict[int, Callable[[_Line], None]] = {}
-        self._unsent: collections.deque[memoryview] = collections.deque()
         self._is_open = True
         loop.add_reader(self._connection, self._read)
+        if asks_for_short_lines:
+            self.write(_SHORT)
 
-    def send(self, request: _Line, payload: bytes, on_reply: Callable[[_Line], None]) -> None:
-        """`on_reply` also gets a refusal."""
+    def send(self, request: _Line, payload: bytes, on_reply: Callable[[_Line], None], may_gather: bool = False) -> int:
+        """Returns its id. `on_reply` also gets a refusal. What follows a reply is in its key `payloads`."""
         number = next(self._ids)
-        self.write(_line_of({"id": number, **request}, payload) + payload)
+        self.write(_line_of({"id": number, **request}, payload) + payload, may_gather)
         self._on_reply[number] = on_reply
+        return number
 
-    def write(self, request: bytes) -> None:
-        if not self._is_open:
-            return
-        data = memoryview(request)
-        if self._unsent:
-            self._unsent.append(data)
-        elif rest := self._connection.send_some(data):
-            self._unsent.append(rest)
-            self._loop.add_writer(self._connection, self._write)
+    def write(self, request: bytes, may_gather: bool = False) -> None:
+        if self._is_open:
+            self._writer.write(request, may_gather)
 
     def is_open(self) -> bool:
         """It looks first whether the daemon has gone, which the loop may not have noticed yet."""
@@ -57,20 +98,18 @@ class _AsyncConnection:
             self._read()
         return self._is_open
 
+    def hang_up(self) -> None:
+        """From any thread. If the loop runs again, it finds the connection lost."""
+        with contextlib.suppress(AttributeError):  # it has been closed
+            self._connection.end()
+
     def close(self) -> None:
         if self._is_open:
             self._is_open = False
             self._loop.remove_reader(self._connection)
-            self._loop.remove_writer(self._connection)
+            self._writer.close()
             self._connection.end()
-            del self._connection  # which frees the descriptor now
-
-    def _write(self) -> None:
-        while self._unsent:
-            if rest := self._connection.send_some(self._unsent.popleft()):
-                self._unsent.appendleft(rest)
-                return
-        self._loop.remove_writer(self._connection)
+            del self._connection, self._writer  # which frees the descriptor now
 
     def _read(self) -> None:
         taken: list[tuple[_Line, list[bytes]]] = []
@@ -86,12 +125,18 @@ class _AsyncConnection:
         if "event" in line:
             self._on_event(line, payloads)
         elif line.get("id") in self._on_reply:
+            if payloads:
+                line["payloads"] = payloads
             self._on_reply.pop(line["id"])(line)
         elif line.get("error", {}).get("code") != "no_such_channel":  # that channel has been told why
             error = line.get("error", {})
             if error.get("code") == "too_many_clients":  # before it has read any request
                 _checked(line)
             raise Closed(f"the daemon could not read a request: {error.get('message')}")
+
+
+def _pair_of(line: _Line, payloads: list[bytes]) -> list[Any]:
+    return [(line, payloads)]
 
 
 def _settle(outcome: asyncio.Future[Any], result: object) -> None:

@@ -1,18 +1,16 @@
 """The blocking client."""
 from __future__ import annotations
 
-import time
+import contextlib
 from types import TracebackType
 from typing import Any
 
-from ._connection import _RETRY_PAUSE, _ask_all, _Connection, _socket_path
-from ._errors import Closed, Error, NoAnswer, NotRunning, Refused
+from ._connection import _connect_within, _Connection, _holds_back, _socket_path
+from ._errors import Closed, NoAnswer, NotRunning, PostFailed, Refused
 from ._operations import _blocking, _Operations
+from ._outbox import _ANSWERED, _Outbox
 from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _bytes_of, _checked, _explained, _line_of, _request_of,
                         _tell_warnings)
-from ._times import _deadline, _has_passed
-
-_PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messages back
 
 
 class Client:
@@ -39,19 +37,20 @@ class Client:
         # One for each call that is under way at the same time, from threads or signal handlers.
         self._idle: list[_Connection] = []
         self._idle.append(self._connect())
+        self._outbox = _Outbox(self._path, 0.0 if reconnect is False else timeout, timeout, timeout == ANSWER_TIMEOUT)
 
     def close(self) -> None:
-        """Ends the connection; harmless when it has ended."""
-        self._is_open = False
-        while (connection := self._idle_one()) is not None:
-            connection.end()
+        """Ends the connection; harmless when it has ended. It waits for the messages of post() as flush() does."""
+        self._end()
+        self.flush()
 
     def __enter__(self) -> Client:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
                  trace: TracebackType | None) -> None:
-        self.close()
+        with contextlib.suppress(PostFailed) if kind else contextlib.nullcontext():  # the log has it too
+            self.close()
 
     def ask(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
         """Any operation of docs/reference/API.md, with its keys; returns the reply.
@@ -66,6 +65,8 @@ class Client:
         return reply
 
     publish = _blocking(_Operations.publish)
+    post = _blocking(_Operations.post)
+    flush = _blocking(_Operations.flush)
     recipients = _blocking(_Operations.recipients)
     select = _blocking(_Operations.select)
     runs = _blocking(_Operations.runs)
@@ -100,6 +101,9 @@ class Client:
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         return self._ask_newer(op, payload, **keys)
 
+    async def _await_outbox(self, until: bytes) -> None:
+        self._outbox.wait(until)
+
     def _ask_newer(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         """For what a daemon before 0.2.0 may not know."""
         try:
@@ -110,6 +114,8 @@ class Client:
     def _ask(self, request: dict[str, Any], payload: bytes) -> dict[str, Any]:
         """Sends a request and returns its reply, whether ok or not."""
         data = _line_of(request, payload) + payload
+        if request["op"] in _PUBLISH_OPS and not self._outbox.is_empty():
+            self._outbox.wait(_ANSWERED)
         connection = self._connection()
         try:
             connection.send(data, self._timeout, lambda: self._is_held(request))
@@ -127,27 +133,26 @@ class Client:
             # Its answer may still come, and would be taken for that to the next request.
             connection.end()
             if isinstance(error, (NoAnswer, Closed)) and self._reconnect is False:
-                self.close()
+                self._end()
             raise
         if request["op"] in _PUBLISH_OPS:
             self.slowed = reply.get("slowed", "")
         self._idle.append(connection)
         if not self._is_open:
-            self.close()  # meanwhile, by another thread
+            self._end()  # meanwhile, by another thread
         return reply
 
     def _is_held(self, request: dict[str, Any]) -> bool:
-        """Whether to wait on for a publish. A daemon that holds it back is as silent as one that hangs,
-        so it is asked on a second connection."""
+        """Whether to wait on for a publish."""
         from . import ANSWER_TIMEOUT  # a program may have set it
         if request["op"] not in _PUBLISH_OPS or request.get("wait") is False or self._timeout != ANSWER_TIMEOUT:
             return False
-        try:
-            status = _ask_all(self._path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
-        except Error:
-            return False
-        waiting = status.get("waiting", {})
-        return bool(waiting.get("for") or waiting.get("topics"))
+        return _holds_back(self._path)
+
+    def _end(self) -> None:
+        self._is_open = self._outbox.is_open = False
+        while (connection := self._idle_one()) is not None:
+            connection.end()
 
     def _connection(self) -> _Connection:
         """One that no other call uses."""
@@ -172,11 +177,4 @@ class Client:
             return None
 
     def _connect(self) -> _Connection:
-        deadline = _deadline(self._timeout)
-        while True:
-            try:
-                return _Connection(self._path, lambda line, _: [line] if "ok" in line else [])
-            except NotRunning:
-                if not self._reconnect or _has_passed(deadline):
-                    raise
-            time.sleep(_RETRY_PAUSE)
+        return _connect_within(self._path, self._timeout if self._reconnect else 0.0)

@@ -12,7 +12,7 @@ import weakref
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from ._errors import Closed, NoAnswer, NotRunning
+from ._errors import Closed, Error, NoAnswer, NotRunning
 from ._protocol import _checked, _line_of, _object_in
 from ._times import _deadline, _has_passed
 
@@ -22,10 +22,14 @@ On a host without that service, the socket of this user's `hearsayd --user` is t
 
 _READ_SIZE = 256 << 10
 _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
+_PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messages back
+# Seconds for which an idle connection waits for the next call. To connect after a longer pause costs under 1% of it.
+_LINGER = 0.02
 
 # Which process this is; to ask the system for every message would take longer.
 _process = os.getpid()
 
+_SHORT = _line_of({"op": "short", "id": "short"})
 _NAMING_ID = "client.name"  # of the request that names a connection
 _naming = b""  # that request; empty: this program has no name
 
@@ -68,6 +72,27 @@ os.register_at_fork(after_in_child=_note_fork)
 
 # What a line and its payloads mean to whoever reads them.
 _Items = Callable[[dict[str, Any], list[bytes]], list[Any]]
+
+
+class _ShortLines:
+    """The `items` of a connection that begins with _SHORT. It puts the host of each line back in."""
+
+    def __init__(self, items: _Items) -> None:
+        self.is_agreed: bool | None = None  # None: the daemon has not said yet
+        self._items = items
+        self._peers: dict[int, dict[str, str]] = {}
+
+    def __call__(self, line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
+        if line.get("event") == "peer":
+            self._peers[line["peer"]] = {"host": line["host"], "publisher": line["host"], "name": line["name"],
+                                         "label": line["label"]}
+        elif line.get("id") == "short":
+            self.is_agreed = line["ok"]
+        else:
+            if "peer" in line:
+                line.update(self._peers[line["peer"]])
+            return self._items(line, payloads)
+        return []
 
 
 class _Connection:
@@ -264,6 +289,28 @@ def _ask_all(path: str, requests: list[dict[str, Any]], timeout: float) -> dict[
         return replies
     finally:
         connection.end()
+
+
+def _connect_within(path: str, patience: float) -> _Connection:
+    """One whose items are the replies. It tries for so many seconds while there is no daemon."""
+    deadline = _deadline(patience)
+    while True:
+        try:
+            return _Connection(path, lambda line, _: [line] if "ok" in line else [])
+        except NotRunning:
+            if _has_passed(deadline):
+                raise
+        time.sleep(_RETRY_PAUSE)
+
+
+def _holds_back(path: str) -> bool:
+    """A daemon that holds messages back is as silent as one that hangs, so it is asked on a second connection."""
+    try:
+        status = _ask_all(path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
+    except Error:
+        return False
+    waiting = status.get("waiting", {})
+    return bool(waiting.get("for") or waiting.get("topics"))
 
 
 def _poll(descriptor: int, events: int, seconds: float) -> int:

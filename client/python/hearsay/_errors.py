@@ -60,6 +60,18 @@ class Unanswered(Error):
         return ": ".join(filter(None, (self.answer.label, self.answer.status, self.answer.text())))
 
 
+class PostFailed(Error):
+    """`count` messages of post() were refused, or their connection ended before the daemon had answered. `cause` is
+    the error of the first. None is sent again."""
+
+    def __init__(self, cause: Exception, count: int = 1) -> None:
+        super().__init__(cause, count)
+        self.count, self.cause = count, cause
+
+    def __str__(self) -> str:
+        return f"{self.count} posted messages may not have been published: {self.cause}"
+
+
 class PermanentFailure(Exception):
     """A handler raises it for a job that no further attempt can do. A queue keeps that job as failed."""
 

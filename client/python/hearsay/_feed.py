@@ -283,7 +283,7 @@ class _Feed(Generic[_Item]):
 
     def _connect(self) -> None:
         self._connection = None
-        connection = (_Channel if self._peers is _sharing else _Connection)(self._path, self._items)
+        connection = _Channel(self._path, self._items) if self._peers is _sharing else self._own_connection()
         if self._followed is not None:
             self._followed.begin_anew()
         connection.send(_line_of(self._request_now(), self._payload) + self._payload,
@@ -291,6 +291,9 @@ class _Feed(Generic[_Item]):
         self._connection = connection
         if not self._is_open:
             self.close()  # meanwhile, by another thread
+
+    def _own_connection(self) -> _Connection:
+        return _Connection(self._path, self._items)
 
     def _lose(self, error: Error, patience: float) -> None:
         if not self._is_open:

@@ -7,7 +7,9 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._errors import Refused, TooOld
-from ._protocol import _bytes_of, _headers, _parts_of, _selection, _tell_too_old, _topic, _words
+from ._outbox import _ANSWERED, _TAKEN, _head_of, _Outbox, _plain_head_of
+from ._protocol import (_bytes_of, _check_size, _headers, _parts_of, _request_of, _selection, _tell_too_old, _topic,
+                        _words)
 from ._records import Enqueued, Kept, Value, _kept_of, _value_of
 
 if TYPE_CHECKING:
@@ -32,7 +34,12 @@ def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any,
 
 
 class _Operations:
-    """Each method uses nothing of its object but _call(), since Client borrows it."""
+    """Each method uses nothing of its object but these three, since Client borrows it."""
+
+    _outbox: _Outbox
+
+    async def _await_outbox(self, until: bytes) -> None:
+        raise NotImplementedError
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         raise NotImplementedError
@@ -66,6 +73,35 @@ class _Operations:
         reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
                                **_job_keys(delay, job_id, copies, queue))
         return str(reply["message"])
+
+    async def post(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+                   to: str | Iterable[str] | None = None, sealed: bool = False,
+                   headers: Mapping[str, str] | None = None, delay: float | None = None, job_id: str | None = None,
+                   copies: int | None = None, queue: str | None = None) -> None:
+        """As publish(), but it puts the message into a buffer and returns. A thread sends it at once, together with
+        others and in order, also before that of a later publish(). This waits only while 8,192 messages or 4 MiB are
+        waiting.
+
+        What goes wrong later is logged, and raised by flush() or close(). A program that ends without them still waits
+        for its messages, unless a signal or os._exit() ends it.
+        """
+        data = _bytes_of(payload)
+        _check_size(data)
+        if lifetime is to is headers is delay is job_id is copies is queue is None and not sealed:
+            head = _plain_head_of(topic)
+        else:
+            head = _head_of(_request_of("publish.sealed" if sealed else "publish", b"", {
+                "topic": _topic(topic), "lifetime": lifetime, **_selection(to, sealed), **_headers(headers),
+                **_job_keys(delay, job_id, copies, queue)}))
+        while not self._outbox.add(head, data):
+            await self._await_outbox(_TAKEN)
+
+    async def flush(self) -> None:
+        """Waits until the daemon has answered for all messages that have been posted so far. Raises PostFailed for
+        those that have failed since it was last raised, whoever has posted them."""
+        if not self._outbox.is_empty():
+            await self._await_outbox(_ANSWERED)
+        self._outbox.check()
 
     async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: float | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,

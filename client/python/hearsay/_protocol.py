@@ -1,6 +1,8 @@
 """The requests of the local API, and what its replies mean."""
 from __future__ import annotations
 
+import bisect
+import itertools
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -19,19 +21,24 @@ _SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
 _NEWER_QUEUE_OPS = ("queue.set", "queue.pause", "queue.resume")  # since 0.5.0
 _NEWER_QUEUE_KEYS = ("to_queue", "stop", "now", "expires")
 
+# json.dumps() and json.loads() would make these anew, or look for the encoding, for each line.
+_encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode
+_decode = json.JSONDecoder().raw_decode
+
 
 def _line_of(request: dict[str, Any], payload: bytes = b"") -> bytes:
     """Refuses what the daemon could not read: it would take the payload for further requests."""
-    line = json.dumps(request, ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode()
+    line = _encode(request).encode()
     if len(line) > _LINE_MAX:
         raise Refused("line_too_long", "a request has at most 64 KiB without its payload")
-    sizes = request.get("sizes", [request.get("size", 0)])
-    if payload and sum(sizes) != len(payload):
-        raise ValueError(f"the payload has {len(payload)} bytes, not {sum(sizes)}")
+    if payload and len(payload) != (size := sum(request["sizes"]) if "sizes" in request else request.get("size", 0)):
+        raise ValueError(f"the payload has {len(payload)} bytes, not {size}")
     return line + b"\n"
 
 
 def _bytes_of(payload: bytes | str) -> bytes:
+    if type(payload) is bytes:
+        return payload
     if isinstance(payload, str):
         return payload.encode("utf-8")
     if isinstance(payload, bytes) or hasattr(payload, "__bytes__"):
@@ -44,16 +51,11 @@ def _bytes_of(payload: bytes | str) -> bytes:
 
 def _parts_of(payloads: list[bytes]) -> Iterator[list[bytes]]:
     """What goes into one request each."""
-    part: list[bytes] = []
-    size = 0
-    for payload in payloads:
-        if part and (len(part) == PUBLISH_MAX or size + len(payload) > _PUBLISH_BYTES):
-            yield part
-            part, size = [], 0
-        part.append(payload)
-        size += len(payload)
-    if part:
-        yield part
+    begin = 0
+    while part := payloads[begin:begin + PUBLISH_MAX]:
+        count = max(1, bisect.bisect(list(itertools.accumulate(map(len, part))), _PUBLISH_BYTES))
+        yield part[:count]
+        begin += count
 
 
 def _topic(topic: str) -> str:
@@ -75,6 +77,8 @@ def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
 
 def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str, Any]:
     """The keys of a request. A daemon that knows no `where` or `except` refuses them, and never selects more."""
+    if to is None and not sealed:
+        return {}
     words = _to_words(to, sealed)
     keys: dict[str, Any] = {"to": []} if words == [] else {}
     for word in words or ():
@@ -118,7 +122,7 @@ def _explained(error: Refused, op: str) -> Refused:
 
 def _object_in(line: bytes) -> dict[str, Any]:
     try:
-        head = json.loads(line)
+        head, _ = _decode(line.decode())
     except (json.JSONDecodeError, UnicodeDecodeError):
         head = None
     if not isinstance(head, dict):

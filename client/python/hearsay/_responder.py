@@ -5,19 +5,20 @@ import collections
 import contextlib
 import dataclasses
 import datetime
+import functools
 import math
 import queue
 import select
 import signal
 import threading
 import time
-import weakref
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
-from ._connection import _Connection
+from ._async_connection import _settle, _Writer
+from ._connection import _SHORT, _Connection, _ShortLines
 from ._errors import Closed, Error, _log
-from ._feed import _AsyncListener, _Feed, _Listener, _sharing
+from ._feed import _AsyncListener, _Feed, _Listener
 from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
 from ._records import _time_of
 from ._times import _deadline, _has_passed
@@ -94,7 +95,8 @@ class _Responder(_Feed[Question]):
         self._waits: dict[str, _Wait] = {}  # with a limit: of the questions without a reply
         self._unsent: collections.deque[tuple[_Connection, bytes]] = collections.deque()
         self._is_sending = False
-        self._unanswered = 0                # requests on this connection
+        # Requests on this connection. The daemon need not acknowledge a reply, so a ping tells how far it has got.
+        self._sent = self._pinged = self._taken = 0
         self._is_draining = self._is_drained = False
         self._drained_on: _Connection | None = None
         super().__init__({"op": "answer", "topics": _words(topics), **({} if limit is None else {"limit": limit})},
@@ -124,14 +126,10 @@ class _Responder(_Feed[Question]):
 
     # ---- handlers
 
-    @contextlib.contextmanager
-    def _answering_failure(self, question: Question) -> Iterator[None]:
-        try:
-            yield
-        except Exception as error:  # pylint: disable=broad-exception-caught
-            _log.exception("no answer to %s of %s", question.topic, question.label)
-            question.reply_headers.clear()
-            self.reply(question, f"{type(error).__name__}: {error}".encode(errors="replace")[:_ANSWER_MAX], failed=True)
+    def _reply_failure(self, question: Question, error: Exception) -> None:
+        _log.error("no answer to %s of %s", question.topic, question.label, exc_info=error)
+        question.reply_headers.clear()
+        self.reply(question, f"{type(error).__name__}: {error}".encode(errors="replace")[:_ANSWER_MAX], failed=True)
 
     def _skips(self, question: Question) -> bool:
         """If nobody waits for it, frees its place."""
@@ -155,20 +153,23 @@ class _Responder(_Feed[Question]):
             connection = self._connection
             if connection is None or not connection.is_ours():
                 return  # the daemon has forgotten this responder
-            self._unanswered += 1
-            self._unsent.append((connection, data))
-            # A signal handler that finds a reply half sent leaves its request to the call that it has interrupted.
-            while self._unsent and not self._is_sending:
-                try:
-                    self._is_sending = True
-                    if self._unsent:
-                        connection, data = self._unsent.popleft()
-                        connection.send(data, self._timeout)
-                except BaseException:  # half of it is on its way
-                    connection.end()
-                    raise
-                finally:
-                    self._is_sending = False
+            self._sent += 1
+            self._write(connection, data)
+
+    def _write(self, connection: _Connection, data: bytes) -> None:
+        self._unsent.append((connection, data))
+        # A signal handler that finds a reply half sent leaves its request to the call that it has interrupted.
+        while self._unsent and not self._is_sending:
+            try:
+                self._is_sending = True
+                if self._unsent:
+                    connection, data = self._unsent.popleft()
+                    connection.send(data, self._timeout)
+            except BaseException:  # half of it is on its way
+                connection.end()
+                raise
+            finally:
+                self._is_sending = False
 
     # ---- receiving
 
@@ -188,9 +189,14 @@ class _Responder(_Feed[Question]):
         return [question]
 
     def _connect(self) -> None:
-        self._unanswered = 0
+        self._sent = self._pinged = self._taken = 0
         self._waits.clear()
         super()._connect()
+
+    def _own_connection(self) -> _Connection:
+        connection = _Connection(self._path, _ShortLines(self._items))
+        connection.send(_SHORT, 0)
+        return connection
 
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
         while super()._take(taken, wants_reply):
@@ -214,7 +220,9 @@ class _Responder(_Feed[Question]):
         return super()._has_noted(item)
 
     def _note_answer(self, reply: dict[str, Any]) -> None:
-        self._unanswered -= 1
+        if isinstance(reply["id"], int):
+            self._taken = reply["id"]
+            return
         self._is_drained |= reply["id"] == "drain"  # no question follows this
         if reply["ok"] or reply["id"] == "unwanted":
             return
@@ -228,15 +236,23 @@ class _Responder(_Feed[Question]):
         deadline = _deadline(_LEAVE_TIMEOUT)
         try:
             with contextlib.suppress(Error):
-                while self._unanswered and (connection := self._connection) and connection.is_ours():
-                    if super()._take([], False):
-                        continue
-                    if not self._unanswered or _has_passed(deadline):
-                        break
+                while (connection := self._connection_to_await()) and not _has_passed(deadline):
                     if connection.wait(select.POLLIN, _deadline(_LEAVE_LOOK)):
                         self._read(0.0)
         finally:
             self.close()
+
+    def _connection_to_await(self) -> _Connection | None:
+        """None once the daemon has taken all replies, or has gone."""
+        if (connection := self._connection) is None or not connection.is_ours():
+            return None
+        while super()._take([], False):
+            pass
+        with self._lock:
+            if self._pinged < self._sent:
+                self._pinged = self._sent + 1
+                self._send({"op": "ping", "id": self._pinged})
+            return self._connection if self._taken < self._sent else None
 
 
 class Questions(_Responder, _Listener[Question]):
@@ -265,8 +281,10 @@ class Questions(_Responder, _Listener[Question]):
                 self._respond(function, question)
 
     def _respond(self, function: Callable[[Question], bytes | str], question: Question) -> None:
-        with self._answering_failure(question):
+        try:
             self.reply(question, function(question))
+        except Exception as error:
+            self._reply_failure(question, error)
 
     def _run_in_threads(self, function: Callable[[Question], bytes | str], limit: int) -> None:
         """Not with a ThreadPoolExecutor, which takes no work once the main thread has returned."""
@@ -308,31 +326,80 @@ class Questions(_Responder, _Listener[Question]):
 class _AsyncQuestions(_Responder, _AsyncListener[Question]):
     """Questions for AsyncClient.answer()."""
 
-    def _choose_peers(self) -> weakref.WeakSet[_Feed[Any]]:
-        return _sharing  # where a large reply does not block the loop
+    _writer: _Writer | None = None
+    _start: Callable[[list[Question]], None] | None = None  # while run() takes questions
 
     async def run(self, function: Callable[[Question], Awaitable[bytes | str]]) -> None:
         import asyncio
+        loop = asyncio.get_running_loop()
         # Tasks wait for a turn only with an older daemon, or behind those of an earlier connection.
         turns = asyncio.Semaphore(self._limit or 1)
         running: set[asyncio.Task[None]] = set()
 
         async def respond(question: Question) -> None:
+            has_to_wait = turns.locked()
             async with turns:
-                if not self._skips(question):
-                    with self._answering_failure(question):
+                if not (has_to_wait and self._skips(question)):
+                    try:
                         self.reply(question, await function(question))
+                    except Exception as error:
+                        self._reply_failure(question, error)
 
+        def start(questions: list[Question]) -> None:
+            tasks = [loop.create_task(respond(question)) for question in questions]
+            running.update(tasks)
+            loop.call_soon(watch, tasks, questions)
+
+        def watch(tasks: list[asyncio.Task[None]], questions: list[Question]) -> None:
+            """After their first step, in which many end: those need no timer."""
+            for task, question in zip(tasks, questions):
+                if task.done() and not task.cancelled():
+                    running.discard(task)
+                else:
+                    task.add_done_callback(running.discard)
+                    self._cancel_when_unwanted(task, question)
+
+        self._start = start
         try:
             async for question in self:
-                running.add(task := asyncio.create_task(respond(question)))
-                task.add_done_callback(running.discard)
-                self._cancel_when_unwanted(task, question)
+                start([question])
             if running:
                 await asyncio.wait(running)
         finally:
+            self._start = None
             for task in running:
                 task.cancel()
+
+    async def _wait(self, deadline: float | None) -> bool:
+        """While a socket of its own lasts, its callback starts the handlers, which saves three turns of the loop."""
+        import asyncio
+        connection, start = self._connection, self._start
+        if start is None or type(connection) is not _Connection or not connection.is_ours():
+            return await super()._wait(deadline)
+        loop = asyncio.get_running_loop()
+        ended: asyncio.Future[Exception | None] = loop.create_future()
+        loop.add_reader(connection, self._start_all, connection, start, functools.partial(_settle, ended))
+        try:
+            if error := await ended:
+                raise error
+        finally:
+            loop.remove_reader(connection)
+        return True
+
+    def _start_all(self, connection: _Connection, start: Callable[[list[Question]], None],
+                   end: Callable[[Exception | None], None]) -> None:
+        questions: list[Question] = []
+        taken: list[Any] = []
+        try:
+            if self._connection is connection:
+                self._read(math.inf)
+            while self._connection is connection and self._take(taken, False):
+                questions.append(taken.pop())
+        except Exception as error:
+            end(error)
+        start(questions)
+        if self._connection is not connection:
+            end(None)
 
     def _cancel_when_unwanted(self, task: asyncio.Task[None], question: Question) -> None:
         def note_end(_: object) -> None:
@@ -344,15 +411,36 @@ class _AsyncQuestions(_Responder, _AsyncListener[Question]):
         wait.on_end = lambda: loop.call_soon_threadsafe(task.cancel)
         timer = loop.call_later(wait.deadline + _OVERDUE_AFTER - time.monotonic(), task.cancel)
         task.add_done_callback(note_end)
+        if wait.is_given_up or wait.connection is not self._connection:
+            task.cancel()
+
+    def _own_connection(self) -> _Connection:
+        import asyncio
+        self._writer = _Writer(asyncio.get_running_loop(), super()._own_connection())
+        return self._writer.connection
+
+    def _write(self, connection: _Connection, data: bytes) -> None:
+        if self._writer is None:  # a channel, which never waits either
+            super()._write(connection, data)
+        else:
+            self._writer.write(data, may_gather=bool(self._waits))
 
     def _disconnect(self) -> None:
+        if self._writer is not None:
+            self._writer.close()
+            self._writer = None
         super()._disconnect()
         for wait in list(self._waits.values()):
             wait.on_end()
 
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        import asyncio
-        await asyncio.to_thread(self._end, kind is None)
+    async def __aexit__(self, *_: object) -> None:
+        deadline = _deadline(_LEAVE_TIMEOUT)
+        try:
+            with contextlib.suppress(Error):
+                while (connection := self._connection_to_await()) and await connection.wait_async(deadline):
+                    self._read(0.0)
+        finally:
+            self.close()
 
 
 def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,

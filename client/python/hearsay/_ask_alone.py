@@ -1,0 +1,119 @@
+"""A blocking request to one responder, over a connection that it has for itself."""
+from __future__ import annotations
+
+import _thread
+import contextlib
+import math
+import os
+import select
+import time
+from typing import Any
+
+from ._connection import _LINGER, _SHORT, _Connection, _ShortLines
+from ._errors import NoAnswer, Refused
+from ._protocol import ANSWER_TIMEOUT, _checked, _explained, _line_of, _tell_too_old, _tell_warnings
+from ._records import Answer, _answer_of
+
+
+class _AskingConnection(_Connection):
+    def __init__(self, path: str) -> None:
+        self.key = path, os.geteuid()
+        self.idle_since = 0.0
+        self.lines = _ShortLines(lambda line, payloads: [(line, payloads)])
+        super().__init__(path, self.lines)
+
+
+class _Kept:
+    """The connections between two requests of a loop. The daemon has only 256 for all programs, so a process that asks
+    now and then keeps none, and a thread closes those that have been idle for _LINGER.
+
+    Each change is one call into C, so that threads and signal handlers need no lock.
+    """
+
+    def __init__(self) -> None:
+        self.forget()
+        os.register_at_fork(after_in_child=self.forget)
+
+    def forget(self) -> None:
+        self._idle: list[_AskingConnection] = []
+        self._last_end = -math.inf
+        self._is_swept = False
+
+    def take(self, path: str) -> _AskingConnection | None:
+        with contextlib.suppress(IndexError):
+            connection = self._idle.pop()
+            # If it can be read, the daemon has gone.
+            if connection.key == (path, os.geteuid()) and not connection.wait(select.POLLIN, 0.0):
+                return connection
+            connection.end()
+        return None
+
+    def put(self, connection: _AskingConnection, began: float) -> None:
+        last_end, self._last_end = self._last_end, time.monotonic()
+        if began - last_end > _LINGER or not connection.lines.is_agreed:
+            connection.end()
+            return
+        connection.idle_since = self._last_end
+        self._idle.append(connection)
+        if not self._is_swept:
+            try:
+                self._is_swept = True
+                _thread.start_new_thread(self._sweep, ())
+            except BaseException as error:
+                self._is_swept = False
+                self._close_idle(math.inf)
+                if not isinstance(error, RuntimeError):  # there can be no further thread
+                    raise
+
+    def _sweep(self) -> None:
+        while self._idle or time.monotonic() - self._last_end < _LINGER:
+            time.sleep(_LINGER)
+            self._close_idle(time.monotonic() - _LINGER)
+        self._is_swept = False
+        self._close_idle(math.inf)  # one may have come just now
+
+    def _close_idle(self, since: float) -> None:
+        with contextlib.suppress(IndexError):
+            while self._idle[0].idle_since <= since:
+                self._idle.pop(0).end()
+
+
+_kept = _Kept()
+
+
+def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer | None:
+    began, data = time.monotonic(), _line_of(request, payload) + payload
+    if (connection := _kept.take(path)) is None:
+        connection, data = _AskingConnection(path), _SHORT + data
+    try:
+        connection.send(data, ANSWER_TIMEOUT)
+        line, payloads = _last_line(connection, request)
+    except BaseException:
+        connection.end()  # which cancels the request
+        raise
+    _kept.put(connection, began)
+    _note_reply(line, request)
+    return _answer_of(line, payloads) if "status" in line else None
+
+
+def _last_line(connection: _AskingConnection, request: dict[str, Any]) -> tuple[dict[str, Any], list[bytes]]:
+    """The answer or the refusal. A daemon before 0.5.0 first says that it has asked."""
+    while True:
+        item = connection.receive(ANSWER_TIMEOUT)
+        if item is None and connection.lines.is_agreed is not None:  # it lives, and keeps the deadline
+            item = connection.receive(request.get("timeout", 0))
+        if item is None:
+            raise NoAnswer(f"the daemon has not answered `{request['op']}` in {ANSWER_TIMEOUT:g} s")
+        line, payloads = item
+        if "status" in line or "error" in line or line.get("event") == "asked":
+            return line, payloads
+        _note_reply(line, request)
+
+
+def _note_reply(line: dict[str, Any], request: dict[str, Any]) -> None:
+    if "ok" in line and "event" not in line:
+        try:
+            _tell_warnings(_checked(line))
+        except Refused as error:
+            raise _explained(error, request["op"]) from None
+        _tell_too_old(line)

@@ -1,0 +1,215 @@
+"""The messages of post(), and the thread that sends them."""
+from __future__ import annotations
+
+import collections
+import contextlib
+import functools
+import itertools
+import operator
+import os
+import threading
+import weakref
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from ._async_connection import _settle
+from ._connection import _LINGER, _connect_within, _Connection, _holds_back
+from ._errors import Closed, NoAnswer, PostFailed, Refused, _log
+from ._protocol import (_LINE_MAX, _checked, _explained, _line_of, _parts_of, _tell_too_old, _tell_warnings, _topic)
+
+# post() waits while so many messages or bytes are waiting. As many again can be under way.
+_WAITING_MAX = 8192
+_WAITING_BYTES_MAX = 4 << 20
+_KEYS_OF_ONE = len(b'{"id":1,"size":1048576,')
+
+# In the place of a message's head, these wake a caller: when all before them have been taken, or answered.
+_TAKEN, _ANSWERED = b"taken", b"answered"
+
+_outboxes: weakref.WeakSet[_Outbox] = weakref.WeakSet()
+
+
+def _head_of(request: dict[str, Any]) -> bytes:
+    """The line of a publish without its opening brace, id and sizes."""
+    head = _line_of(request)[1:]
+    if len(head) + _KEYS_OF_ONE > _LINE_MAX:
+        raise Refused("line_too_long", "a request has at most 64 KiB without its payload")
+    return head
+
+
+@functools.lru_cache(maxsize=1024)
+def _plain_head_of(topic: str) -> bytes:
+    return _head_of({"op": "publish", "topic": _topic(topic)})
+
+
+class _Outbox:
+    """A thread sends all messages that wait, and takes the next when the daemon has answered. So a lone message leaves
+    at once, and a loop fills its requests. The thread and its connection end when nothing is left. It is no daemon
+    thread, so a program that ends waits for it.
+
+    Callers only append to a deque and take no lock, since a signal handler may interrupt them anywhere.
+    """
+
+    def __init__(self, path: str, restart_wait: float, timeout: float, waits_while_held: bool) -> None:
+        self._path, self._restart_wait, self._timeout = path, restart_wait, timeout
+        self._waits_while_held = waits_while_held
+        self.is_open = True
+        self._reset()
+        _outboxes.add(self)
+
+    def _reset(self) -> None:
+        """Also in the child of a fork: what waits is the parent's to send."""
+        self._waiting: collections.deque[tuple[bytes, Any]] = collections.deque()
+        self._bytes = 0
+        self._is_sending = False
+        self._running = threading.Lock()  # held by the thread
+        self._alarm = threading.Lock()    # is released to wake it
+        self._connection: _Connection | None = None
+        self._failures: list[PostFailed] = []  # at most one
+        self._failures_lock = threading.RLock()
+
+    # ---- for callers
+
+    def add(self, head: bytes, payload: bytes) -> bool:
+        """False: there is no room."""
+        if not self.is_open:
+            raise Closed("this client has been closed")
+        if len(self._waiting) >= _WAITING_MAX or self._bytes >= _WAITING_BYTES_MAX:
+            return False
+        self._bytes += len(head) + len(payload)
+        self._waiting.append((head, payload))
+        if not self._is_sending:
+            self._rouse()
+        return True
+
+    def is_empty(self) -> bool:
+        return not self._waiting and not self._is_sending
+
+    def wait(self, until: bytes) -> None:
+        woken = threading.Lock()
+        woken.acquire()
+        self._waiting.append((until, woken.release))
+        self._rouse()
+        woken.acquire()
+
+    async def wait_async(self, until: bytes) -> None:
+        import asyncio
+        woken = asyncio.get_running_loop().create_future()
+        self._waiting.append((until, functools.partial(woken.get_loop().call_soon_threadsafe, _settle, woken, None)))
+        self._rouse()
+        await woken
+
+    def check(self) -> None:
+        """Raises for the messages that have failed since it last did."""
+        with self._failures_lock:
+            if self._failures:
+                raise self._failures.pop()
+
+    def _rouse(self) -> None:
+        if self._running.locked():
+            if self._alarm.locked():
+                with contextlib.suppress(RuntimeError):  # another caller was quicker
+                    self._alarm.release()
+            return
+        main = threading.main_thread()
+        if main.is_alive() or threading.current_thread() is not main:  # else nobody would wait for a new thread
+            with contextlib.suppress(RuntimeError):
+                threading.Thread(target=self._run, name="hearsay.post", daemon=False).start()
+                return
+        self._run()
+
+    # ---- the thread
+
+    def _run(self) -> None:
+        while self._waiting and self._running.acquire(blocking=False):
+            try:
+                while self._waiting or self.is_open and self._alarm.acquire(timeout=_LINGER):
+                    self._is_sending = True
+                    self._send_waiting()
+                    self._is_sending = False
+            finally:
+                self._disconnect()
+                self._running.release()
+
+    def _send_waiting(self) -> None:
+        self._bytes = 0
+        taken = list(itertools.starmap(self._waiting.popleft, [()] * len(self._waiting)))
+        requests: list[tuple[int, bytes]] = []
+        wakers: dict[bytes, list[Callable[[], object]]] = {_TAKEN: [], _ANSWERED: []}
+        for head, group in itertools.groupby(taken, operator.itemgetter(0)):
+            entries = list(map(operator.itemgetter(1), group))
+            if head in wakers:
+                wakers[head] += entries
+            else:
+                requests += _requests_of(head, entries)
+        unanswered = sum(count for count, _ in requests)
+        try:
+            try:
+                connection = self._send(b"".join(data for _, data in requests)) if requests else None
+            finally:
+                _wake(wakers[_TAKEN])  # not earlier, or the caller would keep the GIL from this thread
+            while connection and unanswered:
+                unanswered -= self._take_reply(connection)
+        except Exception as error:
+            self._disconnect()
+            self._note_failure(unanswered, error)
+        finally:
+            _wake(wakers[_ANSWERED])
+
+    def _send(self, data: bytes) -> _Connection:
+        if self._connection is None or self._connection.has_ended():
+            self._connection = _connect_within(self._path, self._restart_wait)
+        self._connection.send(data, self._timeout, self._is_held)
+        return self._connection
+
+    def _take_reply(self, connection: _Connection) -> int:
+        """Returns for how many messages it was, which is the id of its request."""
+        while (reply := connection.receive(self._timeout)) is None and self._is_held():
+            pass
+        if not (reply := reply or connection.receive(0)):  # it may have come while the daemon was asked
+            raise NoAnswer(f"the daemon has not answered `publish` in {self._timeout:g} s")
+        try:
+            _tell_warnings(_checked(reply))
+            _tell_too_old(reply)
+        except Refused as error:
+            if "id" not in reply:  # the connection itself is refused
+                raise
+            self._note_failure(reply.get("refused") or reply["id"], _explained(error, "publish.sealed"))
+        return int(reply["id"])
+
+    def _is_held(self) -> bool:
+        return self._waits_while_held and _holds_back(self._path)
+
+    def _disconnect(self) -> None:
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            connection.end()
+
+    def _note_failure(self, count: int, error: Exception) -> None:
+        with self._failures_lock:
+            if self._failures:
+                self._failures[0].count += count
+                return
+            self._failures.append(PostFailed(error, count))
+        _log.warning("posted messages may not have been published: %s", error)  # a flush may be far off
+
+
+def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[tuple[int, bytes]]:
+    """Each with the number of its messages. A job id is for one, and a long head has no room for many sizes."""
+    is_alone = b'"job_id":' in head or len(head) > _LINE_MAX // 2
+    for part in ([payload] for payload in payloads) if is_alone else _parts_of(payloads):
+        sizes = f'"sizes":{list(map(len, part))}' if len(part) > 1 else f'"size":{len(part[0])}'
+        yield len(part), b"".join([f'{{"id":{len(part)},{sizes},'.encode(), head, *part])
+
+
+def _wake(wakers: list[Callable[[], object]]) -> None:
+    for wake in wakers:
+        with contextlib.suppress(RuntimeError):  # its loop has ended
+            wake()
+
+
+def _reset_all() -> None:
+    for outbox in _outboxes:
+        outbox._reset()
+
+
+os.register_at_fork(after_in_child=_reset_all)

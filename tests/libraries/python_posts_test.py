@@ -1,0 +1,112 @@
+"""What scenarios_test.py does not cover of post() in Python: options, threads, signals, forks and exits."""
+import concurrent.futures
+import os
+import pickle
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+
+from support.documents import ROOT
+from support.harness import HEARSAYD
+from support.python_client import hearsay
+from support.waiting import PATIENCE, eventually
+
+os.environ["HEARSAYD"] = HEARSAYD
+import hearsay.testing as testing
+
+
+class Posts(unittest.TestCase):
+    def setUp(self):
+        self.host = self.enterContext(testing.Network()).hosts[0]
+        self.client = self.enterContext(hearsay.Client(self.host.path))
+
+    def published(self):
+        self.client.publish("t", "end")
+        with hearsay.subscribe("t", path=self.host.path, since=60) as messages:
+            return list(iter(lambda: messages.receive(PATIENCE).text(), "end"))
+
+    def run_program(self, text):
+        return subprocess.run([sys.executable, "-c", f"import hearsay\nclient = hearsay.Client()\n{text}"], text=True,
+                              env={"PYTHONPATH": ROOT / "client/python", "HEARSAY_SOCKET": self.host.path},
+                              capture_output=True, timeout=PATIENCE, check=True)
+
+    def test_each_message_has_its_own_options(self):
+        messages = self.enterContext(hearsay.subscribe("t", path=self.host.path))
+        headers = {}
+        for number in range(6):
+            headers["n"] = str(number // 2)
+            self.client.post("t", "", headers=headers, lifetime=30 + number // 3)
+        self.assertEqual([(message.headers["n"], message.lifetime) for message, _ in zip(messages, range(5))],
+                         [("0", 30), ("0", 30), ("1", 30), ("1", 31), ("2", 31)])
+        self.client.create_queue("work", "job")
+        for job_id in "aabb":
+            self.client.post("job", "", job_id=job_id)
+        self.client.flush()
+        self.assertEqual(len(self.client.queue_jobs("work")), 2)
+
+    def test_what_cannot_be_sent_fails_at_once(self):
+        for topic, payload in ("t", bytes(2 << 20)), ("t" * 65_500, ""):
+            self.assertRaises(hearsay.Refused, self.client.post, topic, payload)
+        self.assertRaises(TypeError, self.client.post, 7, "")
+        self.assertEqual(self.published(), [])
+        self.client.close()
+        self.assertRaises(hearsay.Closed, self.client.post, "t", "")
+
+    def test_a_failure_ends_a_with_unless_another_exception_does(self):
+        with self.assertLogs("hearsay"), self.assertRaises(hearsay.PostFailed) as raised:
+            with hearsay.Client(self.host.path) as client:
+                client.post("", "")
+        failure = pickle.loads(pickle.dumps(raised.exception))
+        self.assertEqual((failure.count, failure.cause.code, failure.retryable), (1, "bad_topic", False))
+        with self.assertLogs("hearsay"), self.assertRaises(KeyError), hearsay.Client(self.host.path) as client:
+            client.post("", "")
+            raise KeyError
+
+    def test_threads_and_a_signal_handler_keep_their_order(self):
+        def post(name, count):
+            for number in range(count):
+                self.client.post("t", f"{name} {number}")
+
+        def handle(*_):
+            self.client.post("t", "signal")
+            self.client.flush()
+            handled.append(None)
+            signal.setitimer(signal.ITIMER_REAL, 0.001)
+
+        handled = []
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, handle))
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            handle()
+            others = [threads.submit(post, name, 3000) for name in "ab"]
+            post("c", 3000)
+            signal.signal(signal.SIGALRM, signal.SIG_IGN)
+            signal.setitimer(signal.ITIMER_REAL, 0)
+        self.assertEqual([other.result() for other in others], [None, None])
+        texts = self.published()
+        self.assertEqual(texts.count("signal"), len(handled))
+        for name in "abc":
+            self.assertEqual([text for text in texts if text[0] == name], [f"{name} {n}" for n in range(3000)])
+
+    def test_the_thread_and_its_connection_end_when_nothing_is_left(self):
+        before = threading.active_count(), self.client.status()["api"]["clients"]
+        self.client.post("t", "")
+        self.client.flush()
+        eventually(lambda: (threading.active_count(), self.client.status()["api"]["clients"]) == before, "their end")
+
+    def test_a_child_sends_its_own_messages_and_not_those_of_its_parent(self):
+        self.run_program("import multiprocessing\n"
+                         "for _ in range(3000): client.post('t', 'parent')\n"
+                         "multiprocessing.get_context('fork').Process(target=client.post, args=('t', 'child')).start()")
+        texts = self.published()
+        self.assertEqual((texts.count("parent"), texts.count("child")), (3000, 1))
+
+    def test_an_exit_handler_can_post_and_a_failure_at_the_exit_is_logged(self):
+        ended = self.run_program("import atexit\natexit.register(client.post, 't', 'last')\nclient.post('', '')")
+        self.assertIn("posted messages may not have been published: a topic has", ended.stderr)
+        self.assertEqual(self.published(), ["last"])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
