@@ -26,6 +26,9 @@ constexpr auto kFinishedToldAfter = std::chrono::milliseconds(10);
 // Twice what the daemon sends unconfirmed. Only events can get there.
 constexpr std::size_t kAheadMax = 16384;
 
+// Their answers are read that often, so that they neither pile up nor cost a system call each.
+constexpr std::uint64_t kPostsBetweenReads = 64;
+
 constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
 
 using Clock = std::chrono::steady_clock;
@@ -115,9 +118,17 @@ std::string hearsay_client::request_line(std::uint64_t id, std::string_view memb
     return line + "}\n";
 }
 
-hearsay_code hearsay_client::ask(std::string_view members, std::string_view payload) {
-    const Deadline deadline = deadline_in(timeout_ms);
-    Failure failure = make_ready(deadline);
+Patience hearsay_client::patience_for(std::string_view members) const {
+    Patience patience(deadline_in(timeout_ms));
+    if (is_publishing(members) &&
+        (on_held || (!is_timeout_chosen && members.find(R"(,"wait":false)") == members.npos)))
+        patience.extend_while_held(path, timeout_ms, on_held);
+    return patience;
+}
+
+hearsay_code hearsay_client::write_request(std::string_view members, std::string_view payload,
+                                           Patience& patience) {
+    Failure failure = make_ready(deadline_in(timeout_ms));
     if (failure.code != HEARSAY_OK) return fail(std::move(failure));
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
@@ -128,26 +139,60 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
             return fail(HEARSAY_BAD_ARGUMENT, "the headers and the selection exceed 64 KiB");
     }
     line += payload;
-    Patience patience(deadline);
-    if (is_publishing(members)) {
-        slowed.clear();
-        if (on_held || (!is_timeout_chosen && members.find(R"(,"wait":false)") == members.npos))
-            patience.extend_while_held(path, timeout_ms, on_held);
-    }
+    if (is_publishing(members)) slowed.clear();
     std::string_view rest = line;
     failure =
         patience.run([&](const Deadline& until) { return connection.write_rest(rest, until); });
-    if (failure.code == HEARSAY_OK) {
-        const hearsay_code code = receive_reply(id, std::move(patience));
-        note_reply(members, code);
-        return code;
-    }
+    if (failure.code == HEARSAY_OK) return HEARSAY_OK;
     // The daemon may have said why before it closed. Events that came before are kept, too.
     const bool has_said_why = failure.code == HEARSAY_CLOSED &&
                               receive_reply(id, Patience(deadline_in(0))) == HEARSAY_REFUSED;
     // Half a request is on its way: what is sent now would be read as the rest of it.
     connection.close();
     return has_said_why ? HEARSAY_REFUSED : fail(std::move(failure));
+}
+
+hearsay_code hearsay_client::ask(std::string_view members, std::string_view payload) {
+    Patience patience = patience_for(members);
+    hearsay_code code = write_request(members, payload, patience);
+    if (code != HEARSAY_OK) return code;
+    code = receive_reply(last_id, std::move(patience));
+    note_reply(members, code);
+    return code;
+}
+
+hearsay_code hearsay_client::post(std::string_view members, std::string_view payload) {
+    Patience patience = patience_for(members);
+    const hearsay_code code = write_request(members, payload, patience);
+    if (code != HEARSAY_OK) return code;
+    posted.unanswered.insert(last_id);
+    if (last_id % kPostsBetweenReads == 0) take_in();  // the next call meets any failure again
+    return HEARSAY_OK;
+}
+
+hearsay_code hearsay_client::flush(std::size_t& failed) {
+    if (!connection.is_ours()) posted = {};
+    while (!posted.unanswered.empty()) {
+        const hearsay_code code =
+            receive_reply(*posted.unanswered.begin(), patience_for(R"("op":"publish")"));
+        if (code == HEARSAY_OK || code == HEARSAY_REFUSED)
+            note_answer(reply);
+        else if (connection.fd() < 0)
+            posted.note_end_of_connection();
+        else
+            return code;
+    }
+    const hearsay::client::Posted result = std::exchange(posted, {});
+    failed = result.failed;
+    if (failed == 0) return HEARSAY_OK;
+    const hearsay_code code = result.refusal.empty() ? HEARSAY_CLOSED : HEARSAY_REFUSED;
+    // Not fail(), which would close a connection that has been made since.
+    error_code.clear();
+    error_text = "the connection ended before hearsayd had answered";
+    if (code == HEARSAY_REFUSED) fail_refused(result.refusal);
+    error_text.insert(0, std::to_string(failed) + " posted messages may not have been published: ");
+    is_retryable = false;  // others have been sent
+    return code;
 }
 
 void hearsay_client::note_reply(std::string_view members, hearsay_code code) {
@@ -558,7 +603,9 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
         listening.let_go_of_values();
         if (work) work->remove_jobs();
         ahead.clear();
+        posted = {};
     }
+    posted.note_end_of_connection();
     lose_questions();
     Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
     const auto attempt = [&] {
@@ -685,6 +732,7 @@ void hearsay_client::note_answer(std::string_view line) {
         json_member(json_member(line, "error"), "code") == "\"no_such_message\"";
     if (following.note_answer(request, !is_unknown)) return;
     const std::uint64_t number = json_number(request).value_or(0);
+    if (posted.note_answer(number, line)) return note_warnings(line);
     if (work && !hearsay::client::is_transient(line)) work->note_answer(number);
     if (number != 0 && number >= repeated_from && number <= repeated_to) {
         note_warnings(line);

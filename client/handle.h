@@ -17,6 +17,7 @@
 #include "client/known_values.h"
 #include "client/listening.h"
 #include "client/patience.h"
+#include "client/posted.h"
 #include "client/reconnect.h"
 #include "client/work.h"
 
@@ -77,6 +78,7 @@ struct hearsay_client {
     hearsay::client::Listening listening;
     hearsay::client::Following following;
     hearsay::client::Deadlines deadlines;
+    hearsay::client::Posted posted;
     std::optional<hearsay::client::KnownValues> watched;
     std::optional<hearsay::client::Work> work;  // also after it has left
     std::chrono::steady_clock::time_point finished_told_at;
@@ -140,6 +142,9 @@ struct hearsay_client {
     hearsay_code ask(std::string_view members, std::string_view payload = {});
     // The same for what a daemon before 0.2.0 may not know.
     hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
+    // Sends a publish, whose answer goes to `posted`.
+    hearsay_code post(std::string_view members, std::string_view payload);
+    hearsay_code flush(std::size_t& failed);
     void explain_age(hearsay_code code);
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);
@@ -167,6 +172,10 @@ struct hearsay_client {
     void forget();
 
 private:
+    hearsay::client::Patience patience_for(std::string_view members) const;
+    // The request then has the id `last_id`.
+    hearsay_code write_request(std::string_view members, std::string_view payload,
+                               hearsay::client::Patience& patience);
     void note_reply(std::string_view members, hearsay_code code);
     void note_warnings(std::string_view answer);
     static std::string request_line(std::uint64_t id, std::string_view members);

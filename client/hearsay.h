@@ -138,6 +138,18 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_publish_options* options, size_t* accepted);
 
+/* As hearsay_publish(), but it returns when the message is written to the daemon's socket, and
+ * waits only while that is full. Messages keep their order, also with those of hearsay_publish().
+ * The daemon publishes what is written even if the program then ends, but only hearsay_flush()
+ * tells whether it has refused any. For the highest rates use hearsay_publish_many(). */
+hearsay_code hearsay_post(hearsay_client* handle, const char* topic, const void* payload,
+                          size_t size, const hearsay_publish_options* options);
+/* Waits until the daemon has answered for all posted messages. `*failed`, which may be NULL, gets
+ * how many since the last such report were refused, or cut off by the end of their connection; the
+ * result is that of the first, HEARSAY_REFUSED or HEARSAY_CLOSED. None is sent again. After
+ * HEARSAY_TIMEOUT call it again. After a fork() each process hears of its own messages. */
+hearsay_code hearsay_flush(hearsay_client* handle, size_t* failed);
+
 /* For a topic that a durable queue has. Zero it, set `size`, then what you need. */
 typedef struct hearsay_job_options {
     size_t size;                     /* sizeof(hearsay_job_options), so that members can be added */

@@ -67,6 +67,12 @@ public:
         check(hearsay_publish(get(), topic.c_str(), payload.data(), payload.size(), &options, id));
         return id;
     }
+    // Waits for no answer: see hearsay_post(). Only flush() tells of refusals, not the destructor.
+    void post(const std::string& topic, std::string_view payload,
+              const hearsay_publish_options& options = {}) {
+        check(hearsay_post(get(), topic.c_str(), payload.data(), payload.size(), &options));
+    }
+    void flush() { check(hearsay_flush(get(), nullptr)); }
     // How many were accepted. Throws only when the connection fails; if the number is less than
     // payloads.size(), last_error() says why.
     std::size_t publish_many(const std::string& topic, const std::vector<std::string>& payloads,
