@@ -44,6 +44,8 @@ message.
     change                      waits for the watch's next value; - if it is deleted
     spawn                       starts a child as a process pool would, which lives for a minute: its pid
     post TOPIC COUNT            publishes without waiting for each, flushes, and closes the client
+    pour TOPIC COUNT SIZE       posts the numbers from 0, padded to that size; a # in the topic is 0, 1 and 2 in turn
+    flush, close                of that client: `ok`, or `failed COUNT CODE`; the code may be `disconnected`
 
 The payload of a request tells the handler of `answer` what to do:
 
@@ -115,7 +117,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
     """Stands before a host's daemon, and makes it refuse `cancel`, `limit`, channels and queues as 0.2.0 does."""
     daemon_threads = True
     request_queue_size = 128
-    unknown = rb"cancel|limit|channel(?:.open)?|queues?|copies"
+    unknown = rb"short|cancel|limit|channel(?:.open)?|queues?|copies"
 
     def __init__(self, host):
         self.target, self.path, self.connections = host.path, host.path + ".old", set()
@@ -134,7 +136,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
         self.connections.remove(program)
 
     def request(self, data):
-        return re.sub(rb'"(%b)"' % self.unknown, rb'"\1_"', data)
+        return re.sub(rb'(?<!"id":)"(%b)"' % self.unknown, rb'"\1_"', data)
 
     def reply(self, data):
         return re.sub(rb'_(\\" is not)', rb"\1", re.sub(rb',"retryable":\w+(?=}})', b"", data))
@@ -142,7 +144,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
 
 class DaemonWithoutLeases(OldDaemon):
     """As 0.4.0."""
-    unknown = rb"resume|grace|cut_off_wait|final|to_queue|now|stop"
+    unknown = rb"short|resume|grace|cut_off_wait|final|to_queue|now|stop"
 
 
 class LaterDaemon(OldDaemon):
@@ -155,6 +157,24 @@ class LaterDaemon(OldDaemon):
 
     def reply(self, data):
         return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
+
+
+class CountingDaemon(OldDaemon):
+    """It changes nothing, and keeps what passes."""
+    requests = replies = b""
+    accepted = 0
+
+    def finish_request(self, program, address):
+        self.accepted += 1
+        super().finish_request(program, address)
+
+    def request(self, data):
+        self.requests += data
+        return data
+
+    def reply(self, data):
+        self.replies += data
+        return data
 
 
 class BootingDaemon(LaterDaemon):
@@ -555,6 +575,98 @@ class Faults(Hosts):
         self.assertEqual(self.worker(self.host)("job"), "t/3 1 0 -")
 
 
+class Posts(Hosts):
+    """A publish that does not wait."""
+
+    def setUp(self):
+        self.start_hosts(1)
+
+    def published(self, count):
+        """All so far, which must be so many: the topic and number of each."""
+        self.publish("t/end")
+        with hearsay.subscribe("t/*", path=self.host.path, since=60, ordered=True) as messages:
+            *all, end = (messages.receive(PATIENCE) for _ in range(count + 1))
+        self.assertEqual(end.topic, "t/end")
+        return [(message.topic, int(message.payload or -1)) for message in all]
+
+    @contextlib.contextmanager
+    def frozen_daemon(self):
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.connect(self.host.path)
+            pid = sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED)  # its first member
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
+
+    def test_messages_keep_their_order_also_with_a_publish(self):
+        self.obeying(self.host, "pour t/a 20000 8", "publish t/b 0", "pour t/# 300 8", "close").kill()
+        self.assertEqual(self.published(20_301), [*(("t/a", number) for number in range(20_000)), ("t/b", -1),
+                                                  *((f"t/{number % 3}", number) for number in range(300))])
+
+    def test_lone_message_needs_no_flush(self):
+        reader = self.subscribed("t/*")
+        self.obeying(self.host, "pour t/a 1 5")
+        self.assertEqual(reader("next"), "t/a 5")
+
+    @unittest.skipIf(LANGUAGE == "go", "a program in Go ends without a word to its libraries")
+    def test_program_that_ends_without_a_flush_loses_nothing(self):
+        program = self.obeying(self.host, "pour t/a 5000 8")
+        program.process.stdin.close()
+        self.assertEqual(program.process.wait(PATIENCE), 0)
+        with hearsay.subscribe("t/*", path=self.host.path, since=60) as messages:
+            self.assertEqual([int(messages.receive(PATIENCE).payload) for _ in range(5000)], list(range(5000)))
+
+    def test_refusals_are_counted_and_reported_once(self):
+        program = self.obeying(self.host, "pour t/a 2 8", "pour t/\x01 1500 8", "pour t/b 1 8")
+        self.assertEqual([program("flush"), program("flush")], ["failed 1500 bad_topic", "ok"])
+        self.assertEqual(program.log.count("may not have been published"), LANGUAGE != "c")  # it has no log
+        self.assertEqual([program("pour t/\x01 1 8"), program("close")], ["ok", "failed 1 bad_topic"])
+        self.assertEqual(self.published(3), [("t/a", 0), ("t/a", 1), ("t/b", 0)])
+
+    def test_buffer_is_bounded_by_count_and_by_size(self):
+        program = self.obeying(self.host, "publish u 0")
+        for line in "pour t/a 20000 8", "pour u 20 1000000":
+            with self.frozen_daemon():
+                program.tell(line)
+                self.assertFalse(program.has_answer(0.7))
+            self.assertEqual([program.answer(), program("flush")], ["ok", "ok"])
+        self.assertEqual(self.published(20_000), [("t/a", number) for number in range(20_000)])
+
+    def test_messages_that_a_crash_cuts_off_are_reported_and_not_sent_again(self):
+        program = self.obeying(self.host, "publish u 0")
+        with self.frozen_daemon():
+            self.assertEqual(program("pour t/a 1 8"), "ok")
+            program.tell("flush")
+            self.assertFalse(program.has_answer(0.3 * SLACK))
+            self.host.kill()
+        self.assertEqual(program.answer(), "failed 1 disconnected")
+        self.host.start()
+        self.assertEqual([program("pour t/b 1 8"), program("flush")], ["ok", "ok"])
+        self.assertEqual(self.published(1), [("t/b", 0)])
+
+    def test_messages_wait_for_a_restart(self):
+        program = self.obeying(self.host, "pour u 1 8", "flush")
+        self.host.stop()
+        time.sleep(0.1 * SLACK)  # as for a request
+        program.tell("pour t/a 3000 8")
+        time.sleep(0.3)
+        self.host.start()
+        self.assertEqual([program.answer(), program("flush")], ["ok", "ok"])
+        self.assertEqual(self.published(3000), [("t/a", number) for number in range(3000)])
+
+    @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
+    def test_messages_share_requests(self):
+        counting = self.old_daemon(CountingDaemon)
+        program = self.obeying(counting, "publish u 0")
+        with self.frozen_daemon():
+            self.assertEqual(program("pour t/a 8000 8"), "ok")
+        self.assertEqual(program("flush"), "ok")
+        self.assertLessEqual(counting.requests.count(b'"t/a"'), 9)
+
+
 class Queues(Hosts):
     def stored(self):
         with Api(self.host.path, timeout=PATIENCE) as api:
@@ -863,6 +975,20 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.program("collect healthy"), "1 0 0")
         hanging.reply(questions)
         self.assertEqual(self.program("collect hanging"), "64 0 0")
+
+    @unittest.skipIf(LANGUAGE == "c", "its calls return the id of the request, and so need the long form")
+    def test_request_is_one_line_in_each_direction_on_each_host(self):
+        asking, answering = (self.enterContext(CountingDaemon(host)) for host in (self.here, self.there))
+        self.addCleanup(asking.shutdown)
+        self.addCleanup(answering.shutdown)
+        asker, responder = Program(self, asking), Program(self, answering)
+        self.assertEqual(responder("answer service 4"), "ok")
+        self.await_responder(self.here, "service")
+        self.assertEqual([asker(f"send service 200 {HOUR_MS}"), asker("collect service")], ["ok", "200 0 0"])
+        for daemon in asking, answering:
+            self.assertLessEqual(daemon.accepted, 2)
+            self.assertLessEqual(max(daemon.requests.count(b"\n"), daemon.replies.count(b"\n")), 210)
+            self.assertEqual(daemon.replies.count(b'"label"'), 1)
 
     def test_10000_requests_are_open_at_once(self):
         responder = self.responder("service")

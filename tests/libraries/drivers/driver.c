@@ -354,6 +354,30 @@ static int obey_queues_and_values(hearsay_client* client, const char* verb, cons
     return 1;
 }
 
+static hearsay_code pour(hearsay_client* client, const char* pattern, int count, int size) {
+    char topic[LINE_SIZE];
+    char* const payload = malloc((size_t)size + 16);
+    char* const sign = strchr(strcpy(topic, pattern), '#');
+    hearsay_code code = HEARSAY_OK;
+    for (int number = 0; number < count && code == HEARSAY_OK; ++number) {
+        const int length = sprintf(payload, "%-*d", size, number);
+        if (sign != NULL) *sign = (char)('0' + number % 3);
+        code = hearsay_post(client, topic, payload, (size_t)length, NULL);
+    }
+    free(payload);
+    return code;
+}
+
+static void flush(hearsay_client* client) {
+    size_t failed = 0;
+    const hearsay_code code = hearsay_flush(client, &failed);
+    if (failed == 0)
+        report(client, code);
+    else
+        printf("failed %zu %s\n", failed,
+               code == HEARSAY_REFUSED ? hearsay_error_code(client) : "disconnected");
+}
+
 int main(void) {
     hearsay_client* const client = hearsay_new();
     char line[LINE_SIZE];
@@ -374,6 +398,11 @@ int main(void) {
             void* const payload = calloc(size + 1, 1);
             report(client, hearsay_publish(client, topic, payload, size, NULL, NULL));
             free(payload);
+        } else if (strcmp(verb, "pour") == 0) {
+            const int size = (int)strtol(strtok(NULL, " \n"), NULL, 10);
+            report(client, pour(client, topic, (int)strtol(word, NULL, 10), size));
+        } else if (strcmp(verb, "flush") == 0 || strcmp(verb, "close") == 0) {
+            flush(client);
         } else if (strcmp(verb, "confirm") == 0) {
             report(reader, hearsay_confirm(reader, NULL));
         } else if (strcmp(verb, "work") == 0 || strcmp(verb, "hurry") == 0) {

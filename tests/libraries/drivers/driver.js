@@ -17,6 +17,7 @@ async function main() {
   const handler = (job) => new Promise((done, fail) => jobs.write({ job, done, fail })).then((then) => then?.());
   const next = async (feed) => (await feed[Symbol.asyncIterator]().next()).value;
   const listed = (words) => words.join(" ") || "-";
+  const failure = (error) => `failed ${error.count} ${error.cause.code}`;
   const { queues } = client;
   const sent = new Map();
 
@@ -88,6 +89,13 @@ async function main() {
     watch: async (key) => void (watch = await client.watch(key)),
     change: async () => (await next(watch)).value ?? "-",
     spawn: () => spawn("sleep", ["60"], { stdio: "ignore" }).pid,
+    async pour(topic, count, size) {
+      for (let number = 0; number < count; number++) {
+        await client.post(topic.replace("#", number % 3), `${number}`.padEnd(Number(size)));
+      }
+    },
+    flush: () => client.flush().catch(failure),
+    close: () => client.close().catch(failure),
     async post(topic, count) {
       for (let number = 0; number < count; number++) client.publish(topic, "");
       await client.flush();

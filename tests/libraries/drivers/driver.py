@@ -8,11 +8,11 @@ import threading
 import time
 
 import hearsay
-from operations import OPERATIONS, described, lease_options, refusal
+from operations import OPERATIONS, described, lease_options, poured, refusal
 
 
 def handle(question):
-    verb, *words = question.text().split()
+    verb, *words = question.text().split() or ["sleep", "0"]
     if verb == "deadline":
         return f"{question.time_left():.2f}"
     if verb == "ask":
@@ -85,6 +85,9 @@ for line in sys.stdin:
         elif verb in OPERATIONS:
             call, say = OPERATIONS[verb]
             said = say(call(client, *words))
+        elif verb == "pour":
+            for topic, payload in poured(*words):
+                client.post(topic, payload)
         elif verb == "revoke":
             said = client.cancel_jobs(words[0], client.queue_jobs(words[0])[0]["id"])
         elif verb == "crowd":

@@ -8,7 +8,7 @@ import sys
 import time
 
 import hearsay
-from operations import OPERATIONS, described, lease_options, refusal
+from operations import OPERATIONS, described, lease_options, poured, refusal
 
 
 class Driver:
@@ -110,6 +110,10 @@ class Driver:
     async def drain(self):
         await self.worker.drain()
 
+    async def pour(self, *words):
+        for topic, payload in poured(*words):
+            await self.client.post(topic, payload)
+
     async def revoke(self, queue):
         return await self.client.cancel_jobs(queue, (await self.client.queue_jobs(queue))[0]["id"])
 
@@ -134,7 +138,7 @@ class Driver:
         self.sent[topic].cancel()
 
     async def respond(self, question):
-        verb, *words = question.text().split()
+        verb, *words = question.text().split() or ["sleep", "0"]
         if verb == "deadline":
             return f"{question.time_left():.2f}"
         if verb == "ask":

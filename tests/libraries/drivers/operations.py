@@ -15,7 +15,13 @@ def lease_options(grace=None):
     return {"grace": int(grace) / 1000, "cut_off_wait": math.inf} if grace else {}
 
 
+def poured(topic, count, size):
+    return ((topic.replace("#", str(number % 3)), str(number).ljust(int(size))) for number in range(int(count)))
+
+
 def refusal(verb, error):
+    if hasattr(error, "count"):
+        return f"failed {error.count} {getattr(error.cause, 'code', 'disconnected')}"
     return int(error.retryable) if verb == "retryable" else f"refused {getattr(error, 'code', 'disconnected')}"
 
 
@@ -30,6 +36,8 @@ def listed(key):
 # Commands that are one call of either client: the call, and what is said of its result.
 OPERATIONS = {
     "publish": (lambda client, topic, size: client.publish(topic, bytes(int(size))), ok),
+    "flush": (lambda client: client.flush(), ok),
+    "close": (lambda client: client.close(), ok),
     "enqueue": (enqueue, ok),
     "create": (lambda client, queue, pattern: client.create_queue(queue, pattern), ok),
     "delete": (lambda client, queue: client.delete_queue(queue), ok),

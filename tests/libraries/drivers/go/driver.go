@@ -165,6 +165,15 @@ func (d *driver) obey(words []string) (said string, err error) {
 		d.subscription, err = d.client.Subscribe(ctx, []string{topic}, &hearsay.SubscribeOptions{Name: word})
 	case "publish":
 		_, err = d.client.Publish(ctx, topic, make([]byte, number(word)), nil)
+	case "pour":
+		for i := 0; i < number(word) && err == nil; i++ {
+			payload := fmt.Sprintf("%-*d", number(last), i)
+			err = d.client.Post(ctx, strings.Replace(topic, "#", fmt.Sprint(i%3), 1), []byte(payload), nil)
+		}
+	case "flush":
+		err = d.client.Flush(ctx)
+	case "close":
+		err = d.client.Close()
 	case "confirm":
 		d.last.Confirm()
 		err = d.subscription.Flush(ctx)
@@ -289,7 +298,12 @@ func main() {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		said, err := d.obey(append(strings.Fields(lines.Text()), "", "", "", ""))
 		var refusal *hearsay.Error
+		var posted *hearsay.PostError
 		switch {
+		case errors.As(err, &posted) && errors.As(posted.Err, &refusal):
+			said = fmt.Sprint("failed ", posted.Count, " ", refusal.Code)
+		case errors.As(err, &posted):
+			said = fmt.Sprint("failed ", posted.Count, " disconnected")
 		case errors.As(err, &refusal):
 			said = "refused " + refusal.Code
 		case errors.Is(err, context.Canceled):
