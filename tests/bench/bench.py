@@ -19,6 +19,7 @@ sys.path[:0] = [str(ROOT / "tests" / name) for name in ("web", "bench/asking", "
 import ask  # noqa: E402
 import at_once  # noqa: E402
 import backlog  # noqa: E402
+import calls  # noqa: E402
 import catch_up  # noqa: E402
 import celery_tasks  # noqa: E402
 import churn  # noqa: E402
@@ -71,10 +72,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
-              "socket_io": socket_io, "celery": celery_tasks}
+              "socket_io": socket_io, "celery": celery_tasks, "calls": calls}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"backlog", "groups", "scale_out", "churn", "headline", "cliffs", "slow_links", "day", "small_machine", "share", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
-        "socket_io", "celery"}
+        "socket_io", "celery", "calls"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "idle", "detection", "flood_burst", "flood_overload"}

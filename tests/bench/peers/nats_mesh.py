@@ -18,7 +18,8 @@ class NatsMesh:
     name = "nats"
     package = "nats-server"
 
-    def __init__(self, lab, namespace, nodes, places=None):
+    def __init__(self, lab, namespace, nodes, places=None, program="nats-server"):
+        self.program = program
         self.lab = lab
         self.namespace = namespace
         self.nodes = nodes
@@ -46,7 +47,7 @@ class NatsMesh:
                 f'    no_advertise: true, routes: [{routes}] }}\n')
             with open(self.lab.folder / f"nats{number}.log", "wb") as log:
                 self.processes.append(subprocess.Popen(
-                    prefix + ["nats-server", "--config", str(config)], stdin=subprocess.DEVNULL,
+                    prefix + [self.program, "--config", str(config)], stdin=subprocess.DEVNULL,
                     stdout=log, stderr=log, preexec_fn=end_with_parent))
         deadline = time.monotonic() + FORM_SECONDS
         for number in range(self.nodes):
