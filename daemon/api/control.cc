@@ -36,6 +36,9 @@ constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
 // A stop usually waits for one round trip and one sync.
 constexpr Duration kHandoverInterval = std::chrono::milliseconds(5);
+// How long a stop waits for open requests for one reply. It runs beside the longer wait for the
+// handover of jobs, so it needs no more time from the service manager. Longer ones need `drain`.
+constexpr Duration kCallsWaitMax = std::chrono::seconds(3);
 
 // Of a socket that does not block: nothing is wrong, there is only nothing to do.
 bool would_block(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
@@ -75,6 +78,7 @@ struct Connection {
     // Until the socket or the backlog is at its end.
     void write_some();
     void notice_end();
+    void stop_input();
     bool wants_turn() {
         return takes_input ? conversation.wants_turn() : conversation.has_more_to_send();
     }
@@ -89,6 +93,7 @@ struct Connection {
     Conversation conversation;
     std::function<void(Connection&)> mark_dirty;
     bool takes_input = true;
+    bool is_input_stopped = false;  // see stop_input()
     bool is_dirty = false;
     bool is_broken = false;  // nobody reads any more, so all output is discarded
     bool watches_readable = false;
@@ -153,6 +158,16 @@ void Connection::notice_end() {
     if (size == 0 || (size < 0 && errno == ECONNRESET && peek() == 0)) conversation.receive_end();
 }
 
+// The daemon stops. A program that only makes calls gets the replies to what it has written, and
+// is then closed, so that its next call waits for the next daemon instead of going unanswered.
+// The others keep their connections, as the end of those would give up jobs and held values.
+void Connection::stop_input() {
+    is_input_stopped = true;
+    takes_input = conversation.only_makes_calls() && shutdown(fd.get(), SHUT_RD) == 0;
+    conversation.end_named();
+    touch();
+}
+
 // A client may send its requests and go. Those that are still in the socket are carried out too.
 bool Connection::is_over() {
     if (is_broken && (!takes_input || conversation.has_served_all())) return true;
@@ -178,6 +193,7 @@ struct Control::Parts {
     void resume_soon();
     void resume_all();
     void leave_soon();
+    bool finish_calls();
     void stop_node_when_ready();
     void handle_room();
     void serve_letters_soon();
@@ -199,6 +215,7 @@ struct Control::Parts {
     bool is_resume_posted = false;
     bool are_letters_posted = false;
     bool is_leave_wanted = false;
+    std::optional<Instant> calls_end_at;  // once the daemon has been told to stop
     // Posted work may come after this has gone.
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     RunsFile runs_file;
@@ -430,8 +447,28 @@ void Control::Parts::leave_soon() {
     });
 }
 
+// Returns false while a connection has input left, and once more, so that its last lines are read.
+bool Control::Parts::finish_calls() {
+    if (!calls_end_at) return true;
+    bool are_finished = true;
+    for (const auto& connection : connections) {
+        if (connection->is_input_stopped) continue;
+        are_finished = false;
+        if (Loop::now() >= *calls_end_at || !connection->conversation.has_open_calls())
+            connection->stop_input();
+    }
+    return are_finished;
+}
+
 void Control::Parts::stop_node_when_ready() {
-    hub.queues().has_handed_over() ? node.stop() : stop_timer.start_in(kHandoverInterval);
+    if (!finish_calls() || !hub.queues().has_handed_over())
+        return stop_timer.start_in(kHandoverInterval);
+    if (calls_end_at)
+        for (const auto& connection : connections) {
+            connection->takes_input = false;
+            connection->touch();
+        }
+    node.stop();
 }
 
 void Control::Parts::handle_room() {
@@ -471,11 +508,7 @@ void Control::take_no_more() {
     parts_->file_timer.stop();
     parts_->listening.reset();
     parts_->socket.reset();
-    for (const auto& connection : parts_->connections) {
-        connection->takes_input = false;
-        connection->conversation.end_named();
-        connection->touch();
-    }
+    if (!parts_->calls_end_at) parts_->calls_end_at = Loop::now() + kCallsWaitMax;
 }
 
 void Control::report_losses_to(std::function<void(std::string_view)> report) {

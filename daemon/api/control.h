@@ -32,12 +32,13 @@ public:
 
     std::size_t client_count() const;
 
-    // The daemon says goodbye: it takes no connections and requests any more, as if it had ended.
+    // The daemon says goodbye: it takes no more connections, and with stop_node() no more requests.
     // Subscribers still get what comes, as it counts as delivered.
     void take_no_more();
     // Where the warnings about lost jobs go instead, as the log limits the rate of the others.
     void report_losses_to(std::function<void(std::string_view)> report);
-    // Stops the node, as soon as other holders have the jobs of this host's queues.
+    // Stops the node, as soon as the open requests for one reply have ended and other holders have
+    // the jobs of this host's queues.
     void stop_node();
 
     // Writes what can be written at once, closes every connection, removes the socket.

@@ -1,6 +1,7 @@
 #include "daemon/api/conversation.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "api/json/reader.h"
@@ -37,6 +38,14 @@ bool is_audited(const ApiRequest& request) {
     const ApiRight right = right_for(request);
     return right == ApiRight::manage || right == ApiRight::administer || right == ApiRight::keep ||
            right == ApiRight::trust;
+}
+
+// Whether nothing ends with the connection that has used it. In doubt, something does.
+bool leaves_no_state(const ApiOperation& op) {
+    return (op.right == ApiRight::inspect &&
+            std::holds_alternative<ApiOperation::ByNode>(op.handler.serve)) ||
+           op.name == "ping" || op.name == "short" || op.name == "cancel" ||
+           op.name == "client.name";
 }
 
 // Whether the request promises anything that outlasts a restart.
@@ -151,6 +160,22 @@ void Conversation::end_named() {
     channels_.for_each([](ApiChannel& channel) { channel.subscriber().follower().end_named(); });
 }
 
+bool Conversation::has_open_calls() {
+    Questions& questions = hub_.questions();
+    bool is_open = questions.for_one().count_of(own_.program()) > 0;
+    std::set<const Program*> programs{&own_.program()};
+    channels_.for_each([&](ApiChannel& channel) { programs.insert(&channel.program()); });
+    questions.answering().for_each_open(
+        [&](const Program& program, const IncomingQuestion& question, Instant) {
+            is_open |= question.is_for_one && programs.contains(&program);
+        });
+    return is_open;
+}
+
+bool Conversation::only_makes_calls() const {
+    return has_only_called_ && hub_.questions().count_of(own_.program()) == 0;
+}
+
 const Publisher* Conversation::current_publisher() const {
     return current_ == nullptr ? nullptr : current_->publisher_if_used();
 }
@@ -260,6 +285,7 @@ void Conversation::handle_request() {
     if (request.op->payloads != ApiOperation::Payloads::none)
         return std::get<ApiOperation::ByChannel>(request.op->handler.serve)(*current_, request);
     is_out_of_turn_ = --turns_left_ <= 0;
+    has_only_called_ &= leaves_no_state(*request.op);
     Output& output = current_->output();
     output.set_warning(request.warning);
     if (request.op->saves.empty())

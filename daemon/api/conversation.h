@@ -36,6 +36,10 @@ public:
     void discard_output();
     // The daemon stops: see Follower::end_named().
     void end_named();
+    // It has asked a question for one reply or works on one, and that has not ended.
+    bool has_open_calls();
+    // It has only published, asked and inspected, and no question of it is open.
+    bool only_makes_calls() const;
 
     // Whether to read on from the socket.
     bool wants_input() const {
@@ -106,6 +110,7 @@ private:
     // Of the last request. Null: it was refused or its channel is gone, so its payloads are
     // skipped.
     ApiChannel* current_ = &own_;
+    bool has_only_called_ = true;
     PlannedNetwork plan_;
     std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for

@@ -65,6 +65,38 @@ class LifeCycle:
         self.assertEqual(self.answers(10), [("ok", b"done\n")] * 10)
         self.assertEqual((len(self.lines(self.a)), len(self.lines(self.b))), (9, 1))
 
+    def test_a_request_outlasts_the_stop_of_either_daemon(self):
+        self.responder(self.b)
+        for stopping in (self.b, self.a):
+            with self.subTest(stopping.name):
+                self.ask(b"echo began > $OUT; sleep 1; echo done")
+                self.await_lines(self.b, "began")
+                (self.b.folder / "ran").unlink()
+                stopping.process.terminate()
+                self.assertEqual(self.answers(1), [("ok", b"done\n")])
+                stopping.stop()
+                stopping.start()
+                eventually(lambda: self.a.command("ask", "work", "true", "--one").returncode == 0, "the responder")
+
+    def test_a_request_that_hangs_does_not_keep_its_daemon(self):
+        self.responder(self.b)
+        self.ask(HANG)
+        self.await_lines(self.b, "began")
+        self.b.stop()
+        self.assertEqual(self.answers(1)[0][0], "gone")
+
+    def test_a_stopping_daemon_answers_the_calls_that_it_takes_and_takes_no_more(self):
+        self.responder(self.b)
+        self.ask(HOLD)
+        self.await_lines(self.b, "began")
+        with self.b.api() as caller, self.assertRaises(BrokenPipeError):
+            caller.call("ping")
+            self.b.process.terminate()
+            for _ in range(1000):
+                caller.call("publish", b"x", topic="news")
+        self.release(self.b)
+        self.assertEqual(self.answers(1), [("ok", b"done\n")])
+
     def test_a_second_signal_ends_the_drain(self):
         process = self.responder(self.b)
         self.ask(HANG)
