@@ -18,7 +18,7 @@
 #include "daemon/api/conversation.h"
 #include "daemon/api/messaging_file.h"
 #include "daemon/api/places.h"
-#include "daemon/api/queue_thread.h"
+#include "daemon/api/queue_threads.h"
 #include "daemon/api/runs/runs_file.h"
 #include "daemon/api/state_transfer.h"
 #include "daemon/loop/loop.h"
@@ -204,9 +204,9 @@ struct Control::Parts {
     UserNames user_names;
     Background sealer;
     Background spooler;  // not the same, or a slow disk would hold up sealing
-    QueueThread queue_thread;
+    QueueThreads queue_threads;
     ApiHub hub;
-    StateTransfer transfer{loop, node, hub.queues(), queue_thread};
+    StateTransfer transfer{loop, node, hub.queues(), queue_threads};
     ApiPlaces places;
     std::unique_ptr<ControlSocket> socket;
     std::string warned;  // of, since the last connection was accepted
@@ -240,11 +240,11 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       user_names(loop),
       sealer(loop),
       spooler(loop),
-      queue_thread(loop, config.node.state_dir),
+      queue_threads(loop, config.node.state_dir),
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
                  [this](auto work) { return sealer.run(std::move(work)); },
-                 SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_thread,
+                 SetupPlaces::of(config_file), [this] { return disk_problem(); }, &queue_threads,
                  AnswerSpool::Disk{config.node.state_dir,
                                    [this](auto work) { return spooler.run(std::move(work)); }},
                  usable_memory()}),
@@ -526,7 +526,7 @@ void Control::stop() {
     parts_->groups_file.save_now();
     parts_->leases_file.save_now();
     parts_->hub.queues().flush();
-    parts_->queue_thread.finish();
+    parts_->queue_threads.finish();
     parts_->queues_file.save_now();
     for (const auto& connection : parts_->connections) connection->write_some();
     parts_.reset();

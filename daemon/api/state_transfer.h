@@ -1,7 +1,7 @@
 #pragma once
 
 #include "daemon/api/output/output.h"
-#include "daemon/api/queue_thread.h"
+#include "daemon/api/queue_threads.h"
 #include "daemon/loop/background.h"
 #include "daemon/messaging/queues/queues.h"
 
@@ -17,7 +17,7 @@ struct ImportRequest : TypedRequest {
 // a session for that, which ends with the connection at the latest.
 class StateTransfer {
 public:
-    StateTransfer(Loop& loop, NodePort& node, DurableQueues& queues, QueueThread& disk)
+    StateTransfer(Loop& loop, NodePort& node, DurableQueues& queues, QueueThreads& disk)
         : node_(node), queues_(queues), disk_(disk), reader_(loop), timer_(loop, [this] {
               watch_session();
           }) {}
@@ -48,7 +48,7 @@ private:
 
     NodePort& node_;
     DurableQueues& queues_;
-    QueueThread& disk_;
+    QueueThreads& disk_;
     Background reader_;
     Timer timer_;
     std::shared_ptr<Session> session_;

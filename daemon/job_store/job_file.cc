@@ -4,11 +4,24 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <mutex>
 
 #include "daemon/job_store/sqlite_repair.h"
 #include "os/atomic_file.h"
 
 namespace hearsay::host {
+namespace {
+
+// A folder counts only once it is synced, so no thread may find one that another is still making.
+void make_folders_of(const std::string& database) {
+    static std::mutex mutex;
+    const std::lock_guard lock(mutex);
+    const std::filesystem::path folder = std::filesystem::path(database).parent_path();
+    insist_on(os::make_folder(folder.parent_path(), 0700));
+    insist_on(os::make_folder(folder, 0700));
+}
+
+}  // namespace
 
 QueueDisk::Outcome JobFile::run(const QueueFile& file, const QueueDisk::Work& work) {
     QueueDisk::Outcome outcome;
@@ -59,9 +72,7 @@ void JobFile::open_existing(const QueueFile& file) {
 }
 
 void JobFile::create(const QueueFile& file) {
-    const std::filesystem::path folder = std::filesystem::path(path_).parent_path();
-    insist_on(os::make_folder(folder.parent_path(), 0700));
-    insist_on(os::make_folder(folder, 0700));
+    make_folders_of(path_);
     insist_on(os::remove_file(path_ + kLogSuffix));
     mark_ = {file.created};
     mark_.save(path_);

@@ -26,16 +26,31 @@ std::string JobFiles::path_of(const QueueFile& file) const {
 }
 
 SqliteJobStore* JobFiles::find(const QueueFile& file) const {
+    const std::lock_guard lock(mutex_);
     const auto found = files_.find(path_of(file));
-    return found == files_.end() ? nullptr : found->second.store();
+    return found == files_.end() ? nullptr : found->second->file.store();
+}
+
+std::shared_ptr<JobFiles::Entry> JobFiles::entry_at(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    std::shared_ptr<Entry>& entry = files_[path];
+    if (entry == nullptr) {
+        entry = std::make_shared<Entry>(path, free_bytes_);
+        entry->file.freeze(is_frozen_);
+    }
+    return entry;
 }
 
 QueueDisk::Outcome JobFiles::run(const QueueFile& file, const QueueDisk::Work& work) {
     const std::string path = path_of(file);
-    const auto [entry, is_new] = files_.try_emplace(path, path, free_bytes_);
-    if (is_new) entry->second.freeze(is_frozen_);
-    QueueDisk::Outcome outcome = entry->second.run(file, work);
-    if (!outcome.is_saved && outcome.problem.empty()) files_.erase(entry);
+    const std::shared_ptr<Entry> entry = entry_at(path);
+    std::unique_lock in_use(entry->mutex);
+    QueueDisk::Outcome outcome = entry->file.run(file, work);
+    in_use.unlock();
+    if (!outcome.is_saved && outcome.problem.empty()) {
+        const std::lock_guard lock(mutex_);
+        files_.erase(path);
+    }
     if (is_frozen_) {
         // Moving a log into its file may take its size once more.
         std::error_code error;
@@ -45,14 +60,17 @@ QueueDisk::Outcome JobFiles::run(const QueueFile& file, const QueueDisk::Work& w
     return outcome;
 }
 
-void JobFiles::freeze() {
-    is_frozen_ = true;
-    for (auto& [path, file] : files_) file.freeze(true);
-}
-
-bool JobFiles::thaw() {
-    for (auto& [path, file] : files_) file.freeze(false);
-    return std::exchange(is_frozen_, false);
+bool JobFiles::set_frozen(bool is_on) {
+    const std::lock_guard one_at_a_time(freezing_);
+    std::unique_lock lock(mutex_);
+    const bool was_on = is_frozen_.exchange(is_on);
+    const auto files = files_;
+    lock.unlock();
+    for (const auto& [path, entry] : files) {
+        const std::lock_guard in_use(entry->mutex);
+        entry->file.freeze(is_on);
+    }
+    return was_on;
 }
 
 }  // namespace hearsay::host

@@ -1,5 +1,6 @@
 """Whatever promises to outlast a restart is synced, with its directory entry, before it is acknowledged."""
 import concurrent.futures
+import concurrent.futures
 import contextlib
 import fnmatch
 import os
@@ -168,6 +169,19 @@ class Synced(RunCase):
                     # beta's receipt for a durable message of an earlier row may come at any time.
                     written -= {"kept"} if "message" in known and op.startswith("network.") else set()
                     self.assertEqual(written - PERIODIC, set(), f"{op} writes, so its row needs these files")
+
+    def test_the_syncs_of_different_queues_overlap(self):
+        a, = self.network_of("alpha")
+        names = [f"q{number}" for number in range(6)]
+        for name in names:
+            a.call("queue.create", queue=name, topics=[name])
+            a.call("publish", b"x", topic=name)
+        with self.trace(a.process, inject="delay_enter=1s") as disk, contextlib.ExitStack() as stack:
+            publishers = [stack.enter_context(a.api()) for _ in names]
+            with self.promise(disk, "publish", *(f"alpha/state/jobs/*/{name}.db-wal" for name in names)):
+                with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+                    list(pool.map(lambda api, name: api.publish(name, b"x"), publishers, names))
+            self.assertGreater(len({thread for thread, path in disk.syncs if path.endswith(".db-wal")}), 3)
 
     def test_a_new_group_is_on_disk_before_the_reply(self):
         a, _ = self.network_of("alpha", "beta")

@@ -223,7 +223,7 @@ struct QueueFile {
     std::uint64_t clock_skew_ms = 0;
 };
 
-// The databases of a host. Work is done in the order in which it was given, away from the loop.
+// The databases of a host. Work is done away from the loop, and that of one queue in its order.
 class QueueDisk {
 public:
     struct Outcome {
