@@ -304,7 +304,7 @@ bool Group::awaits_echo(bool has_claims, Now now) {
     return now.monotonic < echo_->asked_at + kSilenceMax;
 }
 
-Instant Group::claimable_at(const Job& job, Now now) const {
+Instant Group::claimable_at(const Job& job, bool is_preferred, Now now) const {
     // A host that has published a job while it was away may have started it too, and is about to
     // say so.
     const std::uint64_t age_ms = now.wall.ms - std::min(now.wall.ms, job.message.created_ms);
@@ -313,7 +313,13 @@ Instant Group::claimable_at(const Job& job, Now now) const {
                            now.monotonic - std::chrono::milliseconds(age_ms)))
         return job.changed_at + kValueLagMax;
     if (job.failed_by != 0 && view_.other_workers() > 0) return job.changed_at + kRetryHeadStart;
-    return job.changed_at + (view_.is_preferred_for(job.id) ? Duration{} : kHeadStart);
+    return job.changed_at + (is_preferred ? Duration{} : kHeadStart);
+}
+
+// A worker that fails all its jobs holds few of them.
+bool Group::is_least_busy_for(const Job& job) const {
+    return (view_.other_workers() == 0 || workers_.has_healthy()) &&
+           view_.is_least_busy_for(job.id, [&](MemberId member) { return jobs_.held_by(member); });
 }
 
 // One for each queue whose workers have room, with the oldest jobs that this host may take now.
@@ -323,8 +329,7 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
     for (const auto& [key, queue] : jobs_.queues()) {
         const Workers::Demand demand = workers_.demand(key, now.monotonic);
         if (demand.jobs == 0 || claims.size() == kClaimsMax) continue;
-        const Duration if_busy =
-            demand.is_idle || view_.other_workers() == 0 ? Duration{} : 2 * kHeadStart;
+        std::optional<bool> is_least_busy;  // for the oldest job
         JobClaim claim;
         std::uint64_t count = 0;
         // Jobs that have to wait are at the end, so a long search would find nothing more.
@@ -341,7 +346,12 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
                 break;
             }
             if (looks-- == 0 || (fit == alone && count > 0)) break;
-            const Instant due = claimable_at(*job, now) + if_busy;
+            const bool is_oldest = !is_least_busy.has_value();
+            if (is_oldest) is_least_busy = is_least_busy_for(*job);
+            const bool is_preferred =
+                (is_oldest && *is_least_busy) || view_.is_preferred_for(job->id);
+            const Instant due = claimable_at(*job, is_preferred, now) +
+                                (demand.is_idle || *is_least_busy ? Duration{} : 2 * kHeadStart);
             if (due > now.monotonic) {
                 wake_at(due);
                 continue;

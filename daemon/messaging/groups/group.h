@@ -16,7 +16,8 @@ namespace hearsay::host {
 class Group {
 public:
     // A new job is left to its preferred host for so long, and to idle workers for twice as long.
-    // That spreads jobs, and spares claims that would only be refused.
+    // That spreads jobs, and spares claims that would only be refused. The least busy host counts
+    // as idle, and as preferred for the oldest job, so no job waits while that host has room.
     static constexpr Duration kHeadStart = std::chrono::milliseconds(25);
     // A job that has failed here is left to the other hosts for longer than any of them waits.
     static constexpr Duration kRetryHeadStart = 4 * kHeadStart;
@@ -109,7 +110,8 @@ private:
     std::uint32_t grant(const JobClaim& claim, MemberId member, Now now);
     void claim_jobs(Now now);
     std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
-    Instant claimable_at(const Job& job, Now now) const;
+    Instant claimable_at(const Job& job, bool is_preferred, Now now) const;
+    bool is_least_busy_for(const Job& job) const;
     bool awaits_echo(bool has_claims, Now now);
     void handle_answer(Now now);
     void tell(Now now);

@@ -111,8 +111,23 @@ JobTable::Entry JobTable::erase(Entry entry) {
     drop_message(entry->second);
     set_parked_until(entry->second, std::nullopt);
     clear_due_by(entry->second);
-    if (entry->second.state.status == JobStatus::held) --held_count_;
+    uncount_held(entry->second.state);
     return open_.erase(entry);
+}
+
+void JobTable::uncount_held(const JobState& state) {
+    if (state.status == JobStatus::held && --held_.at(state.holder) == 0) held_.erase(state.holder);
+}
+
+std::size_t JobTable::held_count() const {
+    std::size_t all = 0;
+    for (const auto& [member, count] : held_) all += count;
+    return all;
+}
+
+std::size_t JobTable::held_by(MemberId member) const {
+    const auto found = held_.find(member);
+    return found == held_.end() ? 0 : found->second;
 }
 
 void JobTable::merge(const JobRange& jobs, Now now) {
@@ -284,8 +299,8 @@ void JobTable::set_leased(Job& job, bool is_leased, Now now) {
 
 void JobTable::set_state(Job& job, const JobState& state, Now now) {
     dequeue(job);
+    uncount_held(job.state);
     const bool was_held = std::exchange(job.state, state).status == JobStatus::held;
-    held_count_ -= was_held ? 1 : 0;
     job.changed_at = now.monotonic;
     ++revision_;
     clear_due_by(job);
@@ -306,7 +321,7 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
     }
     if (is_available(job)) enqueue(job, now);
     if (state.status != JobStatus::held) return;
-    ++held_count_;
+    ++held_[state.holder];
     if (state.is_repeat) ++counts_.repeats;
     if (state.holder == self_) granted.push_back(job.id);
 }

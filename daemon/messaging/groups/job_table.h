@@ -188,7 +188,8 @@ public:
     std::size_t readable_count() const { return readable_count_; }
     // With `more` room for a second reader.
     bool is_full(bool more = false) const;
-    std::size_t held_count() const { return held_count_; }
+    std::size_t held_count() const;
+    std::size_t held_by(MemberId member) const;
     // When a worker of any host has last confirmed a job.
     Instant confirmed_at() const { return confirmed_at_; }
     const Counts& counts() const { return counts_; }
@@ -218,6 +219,7 @@ private:
     void set_message(Job& job, JobMessage message);
     void drop_message(Job& job);
     void make_room(Now now);
+    void uncount_held(const JobState& state);
     void set_state(Job& job, const JobState& state, Now now);
     void set_parked_until(Job& job, std::optional<Instant> until);
     void limit_delay(Job& job, WallTime began, Now now);
@@ -238,7 +240,7 @@ private:
     std::set<std::pair<Instant, JobId>> parked_;         // by parked_until
     std::set<std::pair<Instant, JobId>> limited_;        // by due_by
     std::size_t readable_count_ = 0;
-    std::size_t held_count_ = 0;
+    std::map<MemberId, std::size_t> held_;  // how many jobs, of each member that has any
     Instant confirmed_at_ = Instant::min();
     std::uint64_t last_order_ = 0;
     std::uint64_t first_end_ms_ = UINT64_MAX;  // no open job ends before

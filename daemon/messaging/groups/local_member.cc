@@ -47,13 +47,11 @@ bool LocalMember::knows_lost_host(const Rosters& rosters) const {
 }
 
 void LocalMember::count_held(std::vector<api::GroupHost>& hosts) const {
-    std::map<MemberId, std::uint64_t> held;
-    for (const auto& [id, job] : group_.jobs().open())
-        if (job.state.status == JobStatus::held) ++held[job.state.holder];
     for (api::GroupHost& host : hosts) {
         host.held = 0;
         for (const GroupMember& member : members_)
-            if (crypto::to_text(member.host) == host.id) host.held = held[member.id];
+            if (crypto::to_text(member.host) == host.id)
+                host.held = group_.jobs().held_by(member.id);
     }
 }
 

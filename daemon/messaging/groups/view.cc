@@ -203,11 +203,29 @@ std::vector<crypto::NodeId> GroupView::other_hosts() const {
 
 std::uint64_t GroupView::other_workers() const { return shares_ - own_shares_; }
 
+std::uint64_t GroupView::share_of(const JobId& job) const {
+    return (std::uint64_t{ByteReader(job.uid.view()).u32()} + job.index) % shares_;
+}
+
 bool GroupView::is_preferred_for(const JobId& job) const {
     if (other_workers() == 0 || shares_ == 0) return true;
-    const std::uint64_t share =
-        (std::uint64_t{ByteReader(job.uid.view()).u32()} + job.index) % shares_;
+    const std::uint64_t share = share_of(job);
     return share >= first_share_ && share < first_share_ + own_shares_;
+}
+
+bool GroupView::is_least_busy_for(const JobId& job,
+                                  const std::function<std::uint64_t(MemberId)>& held_by) const {
+    if (other_workers() == 0 || shares_ == 0) return true;
+    const std::uint64_t share = share_of(job);
+    std::tuple<std::uint64_t, std::uint64_t, MemberId> least{UINT64_MAX, 0, 0};
+    std::uint64_t shares_end = 0;
+    for (const GroupMember& member : members_) {
+        if (member.workers == 0) continue;
+        shares_end += member.workers;
+        const std::uint64_t distance = (shares_end - 1 + shares_ - share) % shares_;
+        least = std::min(least, {held_by(member.id) / member.workers, distance, member.id});
+    }
+    return std::get<2>(least) == self_;
 }
 
 std::vector<MemberId> GroupView::take_asked() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 
@@ -82,6 +83,10 @@ public:
     bool is_spokesman() const { return is_spokesman_; }
     // Spreads new jobs over the hosts, in proportion to their workers.
     bool is_preferred_for(const JobId& job) const;
+    // Whether this host holds the fewest jobs for each worker. Of several such hosts, that is the
+    // one that the job prefers, or else the next after it.
+    bool is_least_busy_for(const JobId& job,
+                           const std::function<std::uint64_t(MemberId)>& held_by) const;
     // Those whose snapshot this host needs, although they may not know that.
     std::vector<MemberId> take_asked();
 
@@ -103,6 +108,7 @@ private:
 
     Change adopt(std::vector<GroupMember> members);
     bool agrees(const GroupMember& member) const;
+    std::uint64_t share_of(const JobId& job) const;
 
     MemberId self_ = 0;
     std::map<MemberId, Peer> peers_;           // with this host
