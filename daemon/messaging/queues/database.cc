@@ -15,6 +15,18 @@ void move_to_end(List& to, List& from) {
     std::ranges::move(from, std::back_inserter(to));
 }
 
+bool is_confirmed(const JobRange& jobs) { return jobs.state.status == JobStatus::confirmed; }
+
+// The confirmed jobs come first, in as few ranges as possible. The others keep their order.
+JobRanges with_joined_confirmations(JobRanges all) {
+    const auto others = std::stable_partition(all.begin(), all.end(), is_confirmed);
+    std::sort(all.begin(), others,
+              [](const JobRange& one, const JobRange& other) { return one.first < other.first; });
+    JobRanges joined;
+    for (const JobRange& jobs : all) append_jobs(joined, jobs);
+    return joined;
+}
+
 }  // namespace
 
 void QueueDatabase::set_record(std::uint64_t created, std::uint64_t deleted) {
@@ -30,20 +42,26 @@ void QueueDatabase::keep_after(std::uint64_t batch, Duration clock_skew) {
 
 void QueueDatabase::create() { needs_look_ |= !std::exchange(file_.may_create, true); }
 
-void QueueDatabase::run(QueueDisk::Work work, OnDone on_done, std::size_t size) {
+void QueueDatabase::run(QueueDisk::Work work, OnDone on_done, std::size_t size,
+                        Confirmed confirmed) {
+    may_keep_jobs_ &= confirmed == Confirmed::any_time;
     next_.work.push_back(std::move(work));
     on_done_.push_back(std::move(on_done));
     backlog_ += size;
 }
 
-void QueueDatabase::apply(JobRanges jobs, JobFailures failures, Instant now) {
+void QueueDatabase::apply(JobRanges jobs, JobFailures failures, Instant now, bool needs_room) {
     const bool is_stuck = has_failed() || (is_busy_ && now >= begun_at_ + kStuckAfter);
     if ((jobs.empty() && failures.empty()) || (is_known_ && !exists_ && !file_.may_create) ||
         (is_stuck && next_.jobs.size() + next_.failures.size() > kUnsavedMax))
         return;
+    const bool can_wait =
+        !needs_room && failures.empty() && std::ranges::all_of(jobs, is_confirmed);
+    may_keep_jobs_ &= can_wait;
+    const Instant due = now + (can_wait ? kConfirmedLazyFor : kLazyFor);
+    lazy_until_ = std::min(due, lazy_until_.value_or(due));
     move_to_end(next_.jobs, jobs);
     move_to_end(next_.failures, failures);
-    lazy_until_ = lazy_until_.value_or(now + kLazyFor);
 }
 
 void QueueDatabase::serve(Now now, Alarm& alarm) {
@@ -68,20 +86,25 @@ void QueueDatabase::serve(Now now, Alarm& alarm) {
 }
 
 void QueueDatabase::flush(Now now) {
+    may_keep_jobs_ = false;
     if (lazy_until_ || !next_.work.empty()) begin(now, false);
 }
 
 void QueueDatabase::begin(Now now, bool does_chores) {
     const auto transaction = std::make_shared<Transaction>(std::exchange(next_, {}));
     transaction->does_chores = does_chores;
+    if (std::exchange(may_keep_jobs_, true) && !does_chores &&
+        transaction->jobs.size() > kScatteredMin && lazy_until_ > now.monotonic)
+        next_.jobs.swap(transaction->jobs);
+    else
+        lazy_until_.reset();
     is_busy_ = true;
     needs_look_ = false;
     backlog_ = 0;
-    lazy_until_.reset();
     begun_at_ = now.monotonic;
     const auto work = [transaction, time = now.wall](JobStore& store) {
         store.set_time(time);
-        for (const JobRange& jobs : transaction->jobs) store.apply(jobs);
+        for (const JobRange& jobs : with_joined_confirmations(transaction->jobs)) store.apply(jobs);
         for (const auto& [id, failure] : transaction->failures) store.note_failure(id, failure);
         if (transaction->does_chores) store.do_chores();
         for (const QueueDisk::Work& one : transaction->work) one(store);

@@ -19,11 +19,20 @@ class QueueDatabase {
 public:
     // Work that nobody waits for rides along with other work for so long.
     static constexpr Duration kLazyFor = std::chrono::milliseconds(20);
+    // Confirmations wait longer, as no worker has to read their jobs again. A crash of all holders
+    // repeats the jobs of this time. Replication would end a longer wait: Replicator::kFloodLead.
+    static constexpr Duration kConfirmedLazyFor = std::chrono::milliseconds(100);
+    // Hosts take the jobs of a batch in turns, and each range costs about ten statements. So more
+    // ranges than this use up their time, in which the other hosts fill the gaps between them.
+    static constexpr std::size_t kScatteredMin = 16;
     static constexpr Duration kPauseAfterFailure = std::chrono::seconds(1);
     // Of batches that wait to be written. Beyond it no more are taken from other hosts.
     static constexpr std::size_t kBacklogMax = std::size_t{8} << 20;
     // Changes of jobs that wait for a disk that fails or hangs. Other holders bring the rest.
     static constexpr std::size_t kUnsavedMax = 100'000;
+
+    // Whether a piece of work has to find the jobs gone that were confirmed before it.
+    enum class Confirmed : std::uint8_t { first, any_time };
 
     using OnDone = std::function<void(bool is_saved)>;
 
@@ -40,20 +49,23 @@ public:
     void create();
 
     // `size`: of the batches that it brings.
-    void run(QueueDisk::Work work, OnDone on_done, std::size_t size = 0);
+    void run(QueueDisk::Work work, OnDone on_done, std::size_t size = 0,
+             Confirmed confirmed = Confirmed::first);
     // `on_done` gets what the work has returned, or nullopt if that is not on disk.
     template <typename Work, typename OnResult>
-    void query(Work work, OnResult on_done, std::size_t size = 0) {
+    void query(Work work, OnResult on_done, std::size_t size = 0,
+               Confirmed confirmed = Confirmed::first) {
         using Result = std::optional<std::invoke_result_t<Work, JobStore&>>;
         auto result = std::make_shared<Result>();
         run([result, work = std::move(work)](JobStore& store) { *result = work(store); },
             [result, on_done = std::move(on_done)](bool is_saved) {
                 on_done(is_saved ? std::move(*result) : Result());
             },
-            size);
+            size, confirmed);
     }
     // Nobody waits for these, and they are tried again if the disk fails.
-    void apply(JobRanges jobs, JobFailures failures, Instant now);
+    // `needs_room`: publishers wait for the room that jobs leave.
+    void apply(JobRanges jobs, JobFailures failures, Instant now, bool needs_room = false);
 
     // Begins a transaction if one is due.
     void serve(Now now, Alarm& alarm);
@@ -78,6 +90,8 @@ public:
     // How often it has lost all that it had.
     std::uint64_t resets() const { return resets_; }
     bool is_backed_up() const { return backlog_ >= kBacklogMax; }
+    // Whether the next transaction may bring new jobs.
+    bool has_backlog() const { return backlog_ > 0; }
     JobRanges take_news() { return std::exchange(news_, {}); }
 
 private:
@@ -99,6 +113,7 @@ private:
     std::vector<OnDone> on_done_;  // of next_
     std::size_t backlog_ = 0;      // likewise
     std::optional<Instant> lazy_until_;
+    bool may_keep_jobs_ = true;  // the next transaction may leave next_.jobs to a later one
     bool is_busy_ = false;
     bool needs_look_ = true;
     Instant begun_at_{};

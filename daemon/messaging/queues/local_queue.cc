@@ -574,7 +574,7 @@ void LocalQueue::save_changes() {
     services_.doubt_until = std::max(services_.doubt_until, seat_->member.group().doubt_until());
     JobTable& jobs = seat_->member.group().jobs();
     database_.apply(std::exchange(jobs.unsaved, {}), std::exchange(jobs.unsaved_failures, {}),
-                    services_.now().monotonic);
+                    services_.now().monotonic, refused_size_ > 0 || is_full(0));
 }
 
 void LocalQueue::give_up_seat(Now now) {

@@ -291,7 +291,8 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
             send_(name.first, JobPage{name.second, session, waiting.read.after, waiting.looked_to});
             waiting_.erase(std::prev(entry));
         } else if (may_read && (serves_others || name.first == node_.identity().id) &&
-                   waiting.looked_to < database_.status().last_place) {
+                   (waiting.looked_to < database_.status().last_place || database_.has_backlog())) {
+            // New jobs are read in the transaction that stores them, which saves one.
             read_for(name, waiting, session);
         } else {
             alarm.set(waiting.until);
@@ -308,7 +309,7 @@ void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t sessi
                 patterns, [&](const std::string& pattern) { return glob_matches(pattern, topic); });
         });
     };
-    database_.query(read, [this, name, session](std::optional<JobStore::ReadyJobs> ready) {
+    const auto on_read = [this, name, session](std::optional<JobStore::ReadyJobs> ready) {
         Waiting& asked = waiting_.at(name);
         asked.is_reading = false;
         if (!ready) return;
@@ -320,7 +321,10 @@ void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t sessi
                 page.batches.push_back(std::move(batch));
         send_(name.first, std::move(page));
         waiting_.erase(name);
-    });
+    };
+    // A reader that goes on has heard of the latest confirmations itself, as a member.
+    using enum QueueDatabase::Confirmed;
+    database_.query(read, on_read, 0, waiting.read.after == 0 ? first : any_time);
 }
 
 // Returns false if the batch has to go whole. Only its reader can tell whether it is a recipient.
