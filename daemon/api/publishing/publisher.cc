@@ -191,9 +191,13 @@ bool Publisher::publish_payload() {
 
     gossip::PublishTicket ticket = 0;
     const gossip::PublishOptions options{
-        publish.lifetime, publish.sealed ? publish.sealed->letter : publish.letter,
-        program_,         publish.headers,
-        publish.named,    publish.job.is_job};
+        publish.lifetime,
+        publish.sealed ? publish.sealed->letter : publish.letter,
+        program_,
+        publish.headers,
+        publish.named,
+        publish.job.is_job,
+        publish.job.is_job ? queues.job_group_of(publish.topic) : 0};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
     const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
                                                           ticket, program_)
@@ -305,27 +309,27 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
     --publish->unaccepted;
     JobPublish& job = publish->job;
     if (job.is_job && std::exchange(job.last_batch, accepted.id.uid) != accepted.id.uid)
-        await_disks(publish, accepted.id.uid);
+        await_disks(publish, accepted.id);
     output_.end_pending();
     answer_if_complete(*publish);
 }
 
-void Publisher::await_disks(const std::shared_ptr<ApiPublish>& publish, const crypto::Uid& batch) {
+void Publisher::await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first) {
     ++publish->job.unstored;
     output_.begin_pending();
-    shared_.uses().queues.when_stored(
-        batch, [this, alive = output_.lifetime(), publish, batch](const StoredJobs& stored) {
-            if (alive.expired()) return;
-            const auto error = publish->job.note_stored(stored);
-            for (std::optional<gossip::MessageId>& id : publish->ids) {
-                if (!error || !id || id->uid != batch) continue;
-                id.reset();
-                if (publish->refused++ == 0) publish->error = *error;
-            }
-            --publish->job.unstored;
-            output_.end_pending();
-            answer_if_complete(*publish);
-        });
+    shared_.uses().queues.when_stored(first, [this, alive = output_.lifetime(), publish,
+                                              batch = first.uid](const StoredJobs& stored) {
+        if (alive.expired()) return;
+        const auto error = publish->job.note_stored(stored);
+        for (std::optional<gossip::MessageId>& id : publish->ids) {
+            if (!error || !id || id->uid != batch) continue;
+            id.reset();
+            if (publish->refused++ == 0) publish->error = *error;
+        }
+        --publish->job.unstored;
+        output_.end_pending();
+        answer_if_complete(*publish);
+    });
 }
 
 void Publisher::answer_if_complete(const ApiPublish& publish) {

@@ -122,7 +122,7 @@ private:
     // False: no room, to be tried again.
     bool publish_payload();
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
-    void await_disks(const std::shared_ptr<ApiPublish>& publish, const crypto::Uid& batch);
+    void await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
     void reply_when_saved(const ApiPublish& publish);

@@ -32,6 +32,7 @@ struct Draft {
     bool is_copy = false;              // wire::kFlagCopy
     std::uint64_t route = 0;           // wire::route_of()
     Bytes follows{};                   // PartType::follows; with any, it is mixed
+    std::uint64_t job_group = 0;       // PublishOptions::job_group
 
     bool is_mixed() const { return !more_topics.empty() || !follows.empty(); }
 

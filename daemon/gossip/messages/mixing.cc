@@ -29,14 +29,14 @@ bool Mixing::is_on(Instant now) {
 }
 
 std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {
-    if (draft.has_jobs) return std::nullopt;  // a queue stores the whole batch
     if (!draft.letter.empty() && Letter::Kind{draft.letter[0]} != Letter::Kind::message)
         return std::nullopt;
     // Every leaf gets these.
     if (config::glob_matches(config::kInternalTopics, draft.topic) ||
         config::glob_matches(config::kDutyTopics, draft.topic))
         return std::nullopt;
-    return keeping_.hash_of_rights(draft.topic) + hash_of_patterns(draft.topic);
+    return keeping_.hash_of_rights(draft.topic) + hash_of_patterns(draft.topic) +
+           (draft.has_jobs ? 1 + draft.job_group : 0);
 }
 
 // Remembered, as each batch that leaves asks about all that wait: where a thousand leaves have a

@@ -14,6 +14,7 @@ namespace hearsay::gossip {
 // Which topics may share a batch, and with it a signature (docs/decisions/broadcast.md).
 //
 // Only those that every host treats alike: they need the same roles, and the same leaves want them.
+// Jobs also need the same queues, since a queue stores the whole batch.
 // A leaf that gets a batch of which it wants a part tells the publisher its patterns.
 //
 // Hosts before 0.3.0 cannot read a mixed batch. So nothing is mixed while one is listed, alive or

@@ -59,7 +59,7 @@ void PublishQueue::make_due(Waiting& waiting) {
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
-                        bool is_alone, ByteView headers, bool is_job) {
+                        bool is_alone, ByteView headers, std::optional<std::uint64_t> job_group) {
     const std::size_t size = payload.size() + headers.size();
     INSIST(has_room(size) || has_reserve(size, program));
     if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
@@ -71,7 +71,8 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
     programs_ |= waiting.programs;
     last_of_[program] = std::max(last_of_[program], waiting.number);
     waiting.is_alone = is_alone;
-    waiting.batch.has_jobs |= is_job;
+    waiting.batch.has_jobs |= job_group.has_value();
+    if (job_group) waiting.batch.job_group = *job_group;
     if (is_alone) make_due(waiting);
     const std::size_t before = waiting.batch.size();
     waiting.batch.add(payload, headers);

@@ -89,7 +89,8 @@ public:
     // Precondition: room or reserve, and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
-              bool is_alone = false, ByteView headers = {}, bool is_job = false);
+              bool is_alone = false, ByteView headers = {},
+              std::optional<std::uint64_t> job_group = std::nullopt);
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
     // Holds the programs that have such a batch waiting. All their batches wait, or they could no

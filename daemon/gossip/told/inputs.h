@@ -51,6 +51,8 @@ struct PublishOptions {
     std::span<const crypto::NodeId> recipients{};
     // A durable queue will store it, so its accepted event brings the signed batch.
     bool is_job = false;
+    // Of a job: those with the same number have the same queues, so their topics may be mixed.
+    std::uint64_t job_group = 0;
 };
 
 }  // namespace hearsay::gossip

@@ -18,34 +18,54 @@ void AcceptedBatches::add(const gossip::Event& accepted) {
     if (has_jobs) accepted_.push_back({accepted.id.uid, accepted.batch, after});
 }
 
-void AcceptedBatches::when_stored(const crypto::Uid& batch,
+void AcceptedBatches::when_stored(const JobId& job,
                                   std::function<void(const StoredJobs&)> on_stored) {
-    if (accepted_.empty() || accepted_.back().uid != batch) accepted_.push_back({batch, {}});
-    accepted_.back().on_stored.push_back(std::move(on_stored));
+    if (accepted_.empty() || accepted_.back().uid != job.uid) accepted_.push_back({job.uid, {}});
+    accepted_.back().waiters.push_back({job.index, std::move(on_stored)});
 }
 
 void AcceptedBatches::store(const std::vector<LocalQueue*>& queues, Instant now) {
     for (Accepted& accepted : std::exchange(accepted_, {})) store(std::move(accepted), queues, now);
 }
 
+// Of one batch on its way to the disks.
+struct AcceptedBatches::Progress {
+    struct Part {
+        std::string queue;
+        bool has_company = false;
+        std::vector<bool> takes;  // by the index of the message
+        JobCopies copies{};
+    };
+
+    StoredJobs result_for(std::uint32_t index) const {
+        StoredJobs stored{{}, 0, "the queue has been deleted, or has lost the topic"};
+        for (const auto& [queue, has_company, takes, copies] : parts) {
+            if (index >= takes.size() || !takes[index]) continue;
+            if (stored.queues.empty() || copies.count < stored.copies) {
+                stored.copies = copies.count;
+                stored.problem = copies.problem;
+            }
+            stored.queues.push_back(queue);
+            stored.has_company = has_company;
+            stored.lacks_copy |= copies.count == 1 && !copies.is_enough;
+            for (const JobId& id : copies.duplicates) stored.duplicates.emplace_back(queue, id);
+        }
+        return stored;
+    }
+    void end_one() {
+        if (--open > 0) return;
+        for (const Waiter& waiter : waiters) waiter.on_stored(result_for(waiter.index));
+    }
+
+    std::vector<Waiter> waiters;
+    std::vector<Part> parts;
+    std::size_t open = 1;  // the queues that have yet to answer, and store()
+};
+
 void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& queues,
                             Instant now) {
-    struct Progress {
-        StoredJobs stored{{}, UINT64_MAX};
-        std::size_t open = 1;  // the queues that have yet to answer, and this function
-        std::vector<std::function<void(const StoredJobs&)>> on_stored;
-    };
     const auto progress = std::make_shared<Progress>();
-    progress->on_stored = std::move(accepted.on_stored);
-    const auto note = [progress](const JobCopies& copies) {
-        if (copies.count < progress->stored.copies) {
-            progress->stored.copies = copies.count;
-            progress->stored.problem = copies.problem;
-        }
-        progress->stored.lacks_copy |= copies.count == 1 && !copies.is_enough;
-        if (--progress->open > 0) return;
-        for (const auto& on_stored : progress->on_stored) on_stored(progress->stored);
-    };
+    progress->waiters = std::move(accepted.waiters);
     const auto opened = node_.open_batch(std::move(accepted.batch), false);
     for (LocalQueue* const queue : opened == nullptr ? std::vector<LocalQueue*>() : queues) {
         auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
@@ -53,18 +73,17 @@ void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& q
         });
         if (!batch) continue;
         batch->head.after = accepted.after;
-        ++progress->open;
-        progress->stored.queues.push_back(queue->name());
-        progress->stored.has_company = queue->has_company();
-        const auto on_stored = [progress, note, name = queue->name()](const JobCopies& copies) {
-            for (const JobId& id : copies.duplicates)
-                progress->stored.duplicates.emplace_back(name, id);
-            note(copies);
+        std::vector<bool> takes(batch->head.count);
+        for (const StoredJob& job : batch->jobs) takes[job.index] = true;
+        const auto on_stored = [progress, part = progress->parts.size()](const JobCopies& copies) {
+            progress->parts[part].copies = copies;
+            progress->end_one();
         };
+        progress->parts.push_back({queue->name(), queue->has_company(), std::move(takes)});
+        ++progress->open;
         queue->own_jobs().add(std::move(*batch), !opened->letter.to.empty(), on_stored, now);
     }
-    note(progress->open > 1 ? JobCopies{UINT64_MAX}
-                            : JobCopies{0, "the queue has been deleted, or has lost the topic"});
+    progress->end_one();
 }
 
 }  // namespace hearsay::host

@@ -4,7 +4,7 @@
 
 namespace hearsay::host {
 
-// How a batch of this host has been stored.
+// How the jobs on one topic in a batch of this host have been stored.
 struct StoredJobs {
     api::Texts queues;
     std::uint64_t copies = 0;             // in the queue that has fewest
@@ -15,25 +15,31 @@ struct StoredJobs {
 };
 
 // Takes each batch that this host has signed to all queues that have jobs in it, and joins their
-// answers into one for its publishers.
+// answers into one for each publisher. The topics of a batch had the same queues when they were
+// published, but a change of patterns may have come between.
 class AcceptedBatches {
 public:
     explicit AcceptedBatches(const NodePort& node) : node_(node) {}
 
     void add(const gossip::Event& accepted);
-    // Of the batch that was added last. `on_stored` follows in a later turn.
-    void when_stored(const crypto::Uid& batch, std::function<void(const StoredJobs&)> on_stored);
+    // Of a job in the batch that was added last. `on_stored` follows in a later turn.
+    void when_stored(const JobId& job, std::function<void(const StoredJobs&)> on_stored);
     bool empty() const { return accepted_.empty(); }
     void store(const std::vector<LocalQueue*>& queues, Instant now);
     // This host has changed its network.
     void forget_streams() { last_seq_.clear(); }
 
 private:
+    struct Waiter {
+        std::uint32_t index = 0;  // of its job
+        std::function<void(const StoredJobs&)> on_stored;
+    };
+    struct Progress;
     struct Accepted {
         crypto::Uid uid;
         Bytes batch;
         std::uint64_t after = 0;  // see BatchHead
-        std::vector<std::function<void(const StoredJobs&)>> on_stored{};
+        std::vector<Waiter> waiters{};
     };
 
     void store(Accepted accepted, const std::vector<LocalQueue*>& queues, Instant now);

@@ -7,6 +7,17 @@
 #include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
+namespace {
+
+// A job whose twin seems to be open would be dropped, although the twin's id may have run out.
+QueueDatabase::Confirmed confirmed_for(std::span<const JobBatch> batches) {
+    for (const JobBatch& batch : batches)
+        for (const StoredJob& job : batch.jobs)
+            if (job.key) return QueueDatabase::Confirmed::first;
+    return QueueDatabase::Confirmed::any_time;
+}
+
+}  // namespace
 
 void OwnJobs::expect(std::size_t size) {
     ++uncounted_jobs_;
@@ -34,12 +45,13 @@ void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant
     // Publishers go on with the other holders, and their jobs would pile up in memory.
     if (is_disk_stalled && database_.is_backed_up() && holders_.count_able_others() > 0)
         return on_saved(std::nullopt);
+    const auto confirmed = confirmed_for({&batch, 1});
     auto save = [batch = std::move(batch)](JobStore& store) {
         StoredBatches stored;
         if (store.add(batch) != JobStore::Added::no_room) stored.add(batch, store);
         return stored;
     };
-    database_.query(std::move(save), on_saved, size);
+    database_.query(std::move(save), on_saved, size, confirmed);
 }
 
 bool OwnJobs::waits_for(const crypto::Uid& batch) const {
@@ -155,8 +167,9 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
         auto batch = opened == nullptr ? std::nullopt : jobs_in(*opened, is_job);
         if (!batch) continue;
         looks -= std::min(looks, batch->jobs.size() + batch->bytes.size() / 1024);
+        // The publisher may know more patterns, and takes the word for all its jobs in the batch.
+        are_awaited.push_back(is_awaited && batch->jobs.size() == batch->head.count);
         batches.push_back(std::move(*batch));
-        are_awaited.push_back(is_awaited);
     }
     if (!batches.empty()) store(std::move(batches), std::move(are_awaited));
     return gap;
@@ -169,6 +182,7 @@ void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awa
     };
     std::size_t size = 0;
     for (const JobBatch& batch : batches) size += batch.bytes.size();
+    const auto confirmed = confirmed_for(batches);
     auto save = [batches = std::move(batches), are_awaited = std::move(are_awaited)](JobStore& to) {
         Stored stored;
         for (std::size_t i = 0; i < batches.size(); ++i) {
@@ -186,7 +200,7 @@ void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awa
             replicator_.acknowledge(publisher, std::move(own));
     };
     database_.create();
-    database_.query(std::move(save), on_saved, size);
+    database_.query(std::move(save), on_saved, size, confirmed);
 }
 
 }  // namespace hearsay::host

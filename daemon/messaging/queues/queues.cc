@@ -542,6 +542,20 @@ bool DurableQueues::takes(std::string_view topic) {
         living_, [&](const Entry* entry) { return jobs_since(entry->record, topic).has_value(); });
 }
 
+// A holder of 0.4.0 acknowledges a whole batch even if it knows only some of its topics as those of
+// jobs. So for such a holder each topic is a group of its own.
+std::uint64_t DurableQueues::job_group_of(std::string_view topic) const {
+    const std::hash<std::string_view> hash;
+    std::uint64_t group = 0;
+    for (const Entry* const entry : living_) {
+        if (!jobs_since(entry->record, topic)) continue;
+        group += hash(entry->queue->name());
+        if (std::ranges::any_of(entry->queue->holders().all, &Holders::Holder::is_old))
+            group += hash(topic);
+    }
+    return group;
+}
+
 std::optional<ApiError> DurableQueues::refuse_topic(const std::string& name,
                                                     std::string_view topic) {
     if (is_stale_ || has_changed_network()) refresh();

@@ -47,6 +47,8 @@ public:
 
     // Whether a message on this topic is a job.
     bool takes(std::string_view topic);
+    // See PublishOptions::job_group.
+    std::uint64_t job_group_of(std::string_view topic) const;
     // Why it would not be one of that queue.
     std::optional<ApiError> refuse_topic(const std::string& name, std::string_view topic);
     // To be called before a job is published, and expect() after that. `copies`: see LocalQueue.
@@ -55,8 +57,8 @@ public:
     void expect_job(std::string_view topic, std::size_t size);
     void handle_accepted(const gossip::Event& accepted) { accepted_.add(accepted); }
     // Of the batch that was accepted last. `on_stored` follows in a later turn.
-    void when_stored(const crypto::Uid& batch, std::function<void(const StoredJobs&)> on_stored) {
-        accepted_.when_stored(batch, std::move(on_stored));
+    void when_stored(const JobId& job, std::function<void(const StoredJobs&)> on_stored) {
+        accepted_.when_stored(job, std::move(on_stored));
     }
 
     api::Queues list();

@@ -349,6 +349,8 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
                                     was_job_topic(record_, message.topic))));
         });
         if (!batch || !batch->head.is(brought.head)) continue;
+        // The sender would drop the other jobs too, so it has to bring all of them again.
+        if (!is_trusted && batch->jobs.size() < open.size()) continue;
         if (is_trusted || batch->publisher == sender) batch->head.after = brought.head.after;
         for (StoredJob& job : batch->jobs) {
             StoredJob& told = *open.at(job.index);

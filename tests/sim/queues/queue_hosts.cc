@@ -116,6 +116,20 @@ api::QueueCounts QueueHosts::stored(std::size_t host) {
 // ---- publishers ---------------------------------------------------------------------------------
 
 std::string QueueHosts::publish(std::size_t host, Job job) {
+    std::string refusal = enqueue(host, std::move(job));
+    if (refusal.empty()) network_.settle(host);
+    return refusal;
+}
+
+void QueueHosts::publish_together(std::size_t host, std::vector<Job> some,
+                                  const std::function<void()>& meanwhile) {
+    const std::size_t before = jobs.size();
+    for (Job& job : some) enqueue(host, std::move(job));
+    if (meanwhile) meanwhile();
+    if (jobs.size() > before) network_.settle(host);
+}
+
+std::string QueueHosts::enqueue(std::size_t host, Job job) {
     Daemon* const daemon = hosts_[host].daemon.get();
     if (daemon == nullptr || network_.node(host).is_paused) return "unreachable";
     host::DurableQueues& all = daemon->messaging().queues();
@@ -131,19 +145,23 @@ std::string QueueHosts::publish(std::size_t host, Job job) {
     if (!job.key.empty()) headers.emplace_back(api::kJobIdHeader, job.key);
     const Bytes encoded = *gossip::encode_headers(headers);
     gossip::PublishTicket ticket = 0;
-    if (daemon->publish(job.topic, bytes_of(payload), {{}, {}, 1, encoded, {}, true}, ticket))
-        return "refused";
+    const gossip::PublishOptions options{.lifetime = {},
+                                         .program = 1,
+                                         .headers = encoded,
+                                         .is_job = true,
+                                         .job_group = all.job_group_of(job.topic)};
+    if (daemon->publish(job.topic, bytes_of(payload), options, ticket)) return "refused";
     all.expect_job(job.topic, payload.size());
     job.published = network_.time();
     jobs.push_back(std::move(job));
     daemon->when_accepted(ticket, [this, number, &all](const gossip::Event& accepted) {
         jobs[number].id = accepted.id;
-        all.when_stored(accepted.id.uid, [this, number](const host::StoredJobs& stored) {
+        all.when_stored(accepted.id, [this, number](const host::StoredJobs& stored) {
             jobs[number].copies = stored.copies;
-            jobs[number].is_duplicate = !stored.duplicates.empty();
+            jobs[number].is_duplicate = std::ranges::any_of(
+                stored.duplicates, [&](const auto& one) { return one.second == jobs[number].id; });
         });
     });
-    network_.settle(host);
     return "";
 }
 

@@ -69,6 +69,10 @@ public:
 
     // Returns the code of a refusal, or nothing.
     std::string publish(std::size_t host, Job job);
+    // In one turn of the daemon, so that they can share a batch. `meanwhile` comes before they are
+    // signed.
+    void publish_together(std::size_t host, std::vector<Job> some,
+                          const std::function<void()>& meanwhile = nullptr);
     Worker& add_worker(Worker worker);
     // To be called after a worker has been changed.
     void wake(std::size_t host);
@@ -96,6 +100,7 @@ private:
     void handle_end(std::size_t node, bool is_crash) override;
     Options with_tenant(Options options);
 
+    std::string enqueue(std::size_t host, Job job);
     void leave_when_ready(std::size_t host);
     void take_turn(Worker& worker, Daemon& daemon);
     void connect(Worker& worker, Daemon& daemon);

@@ -125,14 +125,17 @@ private:
         }
     }
     void publish_some(std::size_t host) {
+        std::vector<Job> together;
         for (std::uint64_t left = 1 + random_.below(one_in(2) ? 2 : 12); left > 0; --left) {
             Job job{one_in(50) ? random_.below(100'000) : 0};
             if (one_in(4)) job.topic = "jobs/" + std::to_string(random_.below(30));
             if (one_in(20)) job.delay = std::chrono::seconds(1 + random_.below(20));
             if (one_in(20)) job.key = std::to_string(random_.below(10));
             if (one_in(20)) job.failures = 1 + random_.below(4);
-            hosts_.publish(host, std::move(job));
+            one_in(2) ? together.push_back(std::move(job))
+                      : void(hosts_.publish(host, std::move(job)));
         }
+        hosts_.publish_together(host, std::move(together));
     }
     void work_for(Duration duration) {
         for (const Instant end = network_.time() + duration; network_.time() < end;) {
