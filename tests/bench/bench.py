@@ -45,6 +45,7 @@ import kept  # noqa: E402
 import lookup  # noqa: E402
 import micro  # noqa: E402
 import page  # noqa: E402
+import queues  # noqa: E402
 import relay_ceiling  # noqa: E402
 import rivals  # noqa: E402
 import rolling  # noqa: E402
@@ -72,10 +73,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
-              "socket_io": socket_io, "celery": celery_tasks, "calls": calls}
+              "socket_io": socket_io, "celery": celery_tasks, "calls": calls, "queues": queues}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"backlog", "groups", "scale_out", "churn", "headline", "cliffs", "slow_links", "day", "small_machine", "share", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
-        "socket_io", "celery", "calls"}
+        "socket_io", "celery", "calls", "queues"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "idle", "detection", "flood_burst", "flood_overload"}

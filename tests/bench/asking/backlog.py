@@ -8,7 +8,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from groups import NODES, SCALE, Connect, Row, run_jobs, start_queue
+from groups import NODES, SCALE, Connect, Row, run_jobs
+from queues import start_queue
 from support.api import Api
 from support.waiting import eventually
 

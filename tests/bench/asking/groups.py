@@ -1,12 +1,9 @@
-"""groups: queue groups and durable queues, each beside a JetStream work queue with 3 replicas.
+"""groups: queue groups, beside a JetStream work queue with 3 replicas in memory.
 
 Each system has 3 nodes with default settings. Its clients are Python processes on plain sockets, which read what
-has come and answer it in one write. Beside a group JetStream keeps its stream in memory, and beside a queue in files,
-which it does not sync before it answers.
+has come and answer it in one write.
 
   throughput  One publisher, and on each node a worker with 256 unconfirmed jobs at most. The rounds alternate.
-  durable     The same with a queue, whose publisher is answered when two disks have synced.
-  one publish The time to the answer for one job of that queue, with idle workers.
   slow        Workers with the default limit of 64 take 1 ms for a job, but one of them 10 ms. The ideal is the
               number of jobs over the sum of the workers' measured rates. The slow one is on each node in turn.
   bystander   What a fourth host without workers pays for each job, without and with a group on the other three.
@@ -71,6 +68,7 @@ class Client:
 
 class HearsayClient(Client):
     place = "group"
+    topics = ["jobs"]
 
     def cut(self, line: bytes) -> tuple[int, Any]:
         head = json.loads(line)
@@ -87,7 +85,7 @@ class HearsayClient(Client):
 
     def work(self, limit: int) -> None:
         options: dict[str, Any] = {self.place: "workers", "limit": limit}
-        self.send(op="subscribe", topics=["jobs"], **options)
+        self.send(op="subscribe", topics=self.topics, **options)
 
     def take(self) -> list[str]:
         return [head["id"] for head, _ in self.read() if head.get("event") == "message"]
@@ -151,15 +149,6 @@ def start_hearsay(lab: Any, namespace: str, nodes: int,
     system = Hearsay(lab, namespace, nodes)
     system.start()
     return system.hosts, lambda node: client(connect(system.hosts[node].socket, 5))
-
-
-def start_queue(lab: Any, namespace: str) -> tuple[list[Any], Connect]:
-    hosts, connect_to = start_hearsay(lab, namespace, NODES, QueueClient)
-    with Api(hosts[0].socket) as api:
-        api.call("queue.create", queue="workers", topics=["jobs"])
-        eventually(lambda: [one["state"] for one in api.call("queues")["queues"][0]["holders"]] == ["ok"] * NODES,
-                   "the holders")
-    return hosts, connect_to
 
 
 def start_nats(lab: Any, namespace: str, storage: str) -> Connect:
@@ -259,23 +248,6 @@ def jobs_per_second(connect_to: Connect, _: int) -> float:
     return count / run_jobs(connect_to, count, 256, [0] * NODES)[0]
 
 
-def publish_ms(connect_to: Connect, _: int) -> float:
-    times = []
-
-    def publish() -> None:
-        client = connect_to(0)
-        with client.sock:
-            for _ in range(count):
-                begun = time.monotonic()
-                client.publish(1)
-                times.append(time.monotonic() - begun)
-                time.sleep(0.01)
-
-    count = max(int(100 * SCALE), 1)
-    run_jobs(connect_to, count, 256, [0] * NODES, publish)
-    return 1000 * statistics.median(times)
-
-
 def time_over_ideal(connect_to: Connect, turn: int) -> float:
     job_seconds = [0.01 if node == turn % NODES else 0.001 for node in range(NODES)]
     took, ideal, _ = run_jobs(connect_to, int(12_000 * SCALE), 64, job_seconds)
@@ -315,11 +287,6 @@ def run(lab: Any, namespace: str) -> list[Row]:
         systems["nats"] = start_nats(lab, namespace, "memory")
     rows += compare(systems, "throughput", "jobs/s", jobs_per_second)
     rows += compare(systems, "slow", "time/ideal", time_over_ideal)
-    systems = {"hearsay": start_queue(lab, namespace)[1]}
-    if shutil.which("nats-server"):
-        systems["nats"] = start_nats(lab, namespace, "file")
-    rows += compare(systems, "durable", "jobs/s", jobs_per_second)
-    rows += compare(systems, "one publish", "ms", publish_ms)
     return rows
 
 
@@ -329,5 +296,5 @@ def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     yield f"with one worker ten times slower, at most 1.2 times the ideal: {slow:.2f}", slow <= 1.2
     for (case, system), theirs in medians.items():
         ratio = medians[case, "hearsay"] / theirs if system == "nats" else None
-        if ratio and case in ("throughput", "durable"):
+        if ratio and case == "throughput":
             yield f"{case}: at least JetStream's jobs a second: {ratio:.2f} times", ratio >= 1
