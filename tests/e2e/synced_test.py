@@ -1,6 +1,5 @@
 """Whatever promises to outlast a restart is synced, with its directory entry, before it is acknowledged."""
 import concurrent.futures
-import concurrent.futures
 import contextlib
 import fnmatch
 import os

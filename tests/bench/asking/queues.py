@@ -106,7 +106,8 @@ def rate_on_topics(connect_to: Connect, topic: str) -> float:
         client = connect_to(0)
         with client.sock:
             for first in range(0, count, WINDOW):
-                heads = [{"op": "publish", "topic": topic.format(first + n), "size": len(PAYLOAD)} for n in range(WINDOW)]
+                heads = [{"op": "publish", "topic": topic.format(first + n), "size": len(PAYLOAD)}
+                         for n in range(WINDOW)]
                 client.sock.sendall(b"".join(json.dumps(head).encode() + b"\n" + PAYLOAD for head in heads))
                 replies = 0
                 while replies < WINDOW:
