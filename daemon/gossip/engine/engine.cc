@@ -674,6 +674,7 @@ Bytes Engine::save_progress(ByteView saved, Now now) const {
 Engine::SavedDeliveries Engine::save_deliveries(ByteView saved, Now now) const {
     PastDeliveries past = parts_->deliverer.history().save(now);
     past.epoch = parts_->core.epoch;
+    past.route_topics = encode_route_topics(parts_->streams.progress());
     SavedDeliveries files{encode_deliveries(past, saved), {}};
     files.topics = encode_delivered_topics(past, files.names);
     return files;

@@ -1,6 +1,7 @@
 #include "daemon/gossip/engine/previous_run.h"
 
 #include "daemon/gossip/engine/saved_deliveries.h"
+#include "daemon/gossip/engine/saved_progress.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -35,6 +36,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     const auto state = decode_state(saved);
     auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
     if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
+    if (past) route_topics_ = std::move(past->route_topics);
     deliverer_.history().restore_kept(past.value_or(PastDeliveries{}), now);
     if (past)
         deliverer_.history().restore(*past, has_others(*past, *state, core_.self_id), now);
@@ -99,6 +101,7 @@ void PreviousRun::watch_for_rollback(std::uint64_t known_epoch, Now now) {
 
 // A leaf's filter may have changed meanwhile. Letters that were for others stay so.
 void PreviousRun::account_restored(Instant now) {
+    restore_route_topics(streams_.progress(), std::exchange(route_topics_, {}));
     streams_.reopen(now);
     if (!core_.is_leaf()) return;
     auto awaited = deliverer_.history().awaited();

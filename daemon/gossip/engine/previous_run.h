@@ -36,6 +36,7 @@ private:
     Overlay& overlay_;
     std::uint64_t first_epoch_;
     std::optional<std::uint64_t> saved_epoch_;  // of the run whose state this one began with
+    Bytes route_topics_;                        // until account_restored()
 };
 
 }  // namespace hearsay::gossip

@@ -104,6 +104,8 @@ Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries) {
             writer.u32(pattern.end);
         }
     }
+    writer.u32(static_cast<std::uint32_t>(past.route_topics.size()));
+    writer.bytes(past.route_topics);
     writer.bytes(past.late_batches);
     return with_checksum(std::move(out));
 }
@@ -119,6 +121,8 @@ void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries
         }
         if (reader->ok()) batch.topics = std::move(patterns);
     }
+    const ByteView routes = reader->bytes(reader->u32());
+    past.route_topics.assign(routes.begin(), routes.end());
     if (reader->ok()) past.late_batches.assign(reader->rest().begin(), reader->rest().end());
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/byte_io.h"
 #include "crypto/hash.h"
+#include "daemon/gossip/messages/delivery_frames.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -50,6 +51,27 @@ void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now no
         const std::chrono::milliseconds age(std::min<std::uint64_t>(age_ms, UINT32_MAX));
         progress.restore(key, head, reported_to, now.monotonic - age, now.monotonic);
     }
+}
+
+Bytes encode_route_topics(const Progress& progress) {
+    Bytes out;
+    ByteWriter writer(out);
+    for (const auto* each = progress.changed_after(0); each != nullptr;
+         each = progress.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        if (wire::route_of(key.epoch) == 0) continue;
+        const Bytes checkpoint = encode_checkpoint({key, 0, 0, entry.topics.part({1, entry.head})});
+        writer.u16(static_cast<std::uint16_t>(checkpoint.size()));
+        writer.bytes(checkpoint);
+    }
+    return out;
+}
+
+void restore_route_topics(Progress& progress, ByteView bytes) {
+    for (ByteReader reader(bytes); reader.ok() && !reader.at_end();)
+        if (const auto checkpoint = decode_checkpoint(reader.bytes(reader.u16())))
+            if (StreamTopics* const topics = progress.topics_of(checkpoint->stream))
+                topics->merge(checkpoint->topics);
 }
 
 }  // namespace hearsay::gossip

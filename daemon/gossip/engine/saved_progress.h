@@ -11,4 +11,10 @@ Bytes encode_progress(const Progress& progress, ByteView state, Now now);
 // Damaged bytes, and those of another stop, restore nothing.
 void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now now);
 
+// Which numbers of routes had which topics. Without that, a route that has ended could be a gap for
+// any reader that resumes. For each route: size u16 | a checkpoint (delivery_frames.h)
+Bytes encode_route_topics(const Progress& progress);
+// After restore_progress().
+void restore_route_topics(Progress& progress, ByteView bytes);
+
 }  // namespace hearsay::gossip

@@ -36,6 +36,7 @@ struct PastDeliveries {
     std::vector<Batch> arrived;
     std::vector<std::uint32_t> ordered;  // places in `arrived`
     Bytes late_batches{};                // LateBatches::save(), which older releases lack
+    Bytes route_topics{};                // encode_route_topics(); likewise
 };
 
 }  // namespace hearsay::gossip
