@@ -2,15 +2,23 @@
 
 namespace hearsay::gossip {
 
-void Availability::note(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
-                        bool have_all_answered, Instant now) {
-    // A route's batches are with its members, of whom the neighbours know nothing.
-    if (wire::route_of(key.epoch) != 0) return;
+Availability::Answers& Availability::answers_about(const StreamKey& key) {
     if (!answers_.contains(key))
         std::erase_if(answers_, [&](const auto& entry) {
             return !streams_.progress().with_holes().contains(entry.first);
         });
-    Answers& answers = answers_[key];
+    return answers_[key];
+}
+
+void Availability::note_expired(const StreamKey& key, std::uint64_t last) {
+    if (last > 0 || answers_.contains(key)) answers_about(key).expired_to = last;
+}
+
+void Availability::note(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
+                        bool have_all_answered, Instant now) {
+    // A route's batches are with its members, of whom the neighbours know nothing.
+    if (wire::route_of(key.epoch) != 0) return;
+    Answers& answers = answers_about(key);
     answers.at = now;
     answers.offered.remove(page);
     answers.absent.remove(page);
@@ -36,6 +44,8 @@ std::optional<std::uint64_t> Availability::first_pending(const StreamKey& key,
         } else if (progress != nullptr && seq <= progress->excused_to &&
                    answers != answers_.end() && answers->second.absent.contains(seq)) {
             closed_to = answers->second.absent.first_present({seq, progress->excused_to})->last;
+        } else if (answers != answers_.end() && seq <= answers->second.expired_to) {
+            closed_to = answers->second.expired_to;
         } else if (stream != nullptr && stream->settled.is_settled(seq)) {
             const auto missing = stream->settled.next_missing(seq);
             closed_to = missing ? missing->first - 1 : stream->settled.top();

@@ -18,6 +18,8 @@ public:
     // Neighbours hold or expect `offered` of that page. The rest is absent if all have answered.
     void note(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
               bool have_all_answered, Instant now);
+    // What is missing of a route up to that number has expired, says a host that has had all.
+    void note_expired(const StreamKey& key, std::uint64_t last);
 
     // The lowest of these numbers that may still arrive. One that this host is owed may arrive
     // until it is reported, since its only copy can be behind a link that is being replaced.
@@ -31,7 +33,10 @@ private:
         RangeSet offered;
         RangeSet absent;
         Instant at;
+        std::uint64_t expired_to = 0;
     };
+
+    Answers& answers_about(const StreamKey& key);
 
     Streams& streams_;
     std::map<StreamKey, Answers> answers_;

@@ -100,7 +100,10 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     entry.topics = PackedTopics(topics);
     const wire::BatchHeader& header = batch.header;
     const Progress::Entry* const progress = progress_.find(stream.key);
-    entry.predates_join = progress != nullptr && may_predate_join(batch, *progress);
+    // The head of a route can overtake its batch, and then looks like one from before the join.
+    entry.predates_join = wire::route_of(header.epoch) != 0
+                              ? batch.spared_at < progress_.joined_at().value_or(now)
+                              : progress != nullptr && may_predate_join(batch, *progress);
     arrived_.add(entry, now);
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,

@@ -65,6 +65,7 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
         whole.add(demand);
         is_more |= wants_.add(pattern, whole, now);
     }
+    has_early_ordered_reader_ |= start.in_order && progress_.was_joining(now);
     follow_changes(now);
     // Also a round that another reader has caused may bring what this one wants.
     for (const StreamKey& key : active_) {
@@ -72,8 +73,7 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
         if (!have_overlap(patterns, search.topics)) continue;
         if (!search.looks_back_since) ++looking_back_;
         search.looks_back_since = search.looks_back_since.value_or(now);
-        if (start.in_order && !std::exchange(search.holds_order, true))
-            deliveries_.order().pause(key.publisher);
+        if (start.in_order) hold_order(key, search);
     }
     return is_more && demand.resumed_since < now && may_have_passed_over(patterns, began, now);
 }
@@ -100,14 +100,15 @@ bool RouteFetcher::may_have_passed_over(std::span<const std::string> patterns, I
         if (wire::route_of(key.epoch) == 0 || entry.grown_at < since || is_own(key)) continue;
         const auto route = table_.routes().find(key);
         const bool is_stated = route != table_.routes().end();
-        if (!is_stated && progress_.was_joining(now)) {
+        if (is_stated && route->second.known_since <= since) continue;
+        RangeSet ended;
+        ended.add({entry.last_before(since + Duration(1)).number + 1,
+                   is_stated ? route->second.says.first - 1 : entry.head});
+        if (!have_overlap(patterns, entry.topics.patterns_of(ended))) continue;
+        if (!is_stated && progress_.was_joining(now))
             reopen(key, 1, true, now);
-        } else if (!is_stated || route->second.known_since > since) {
-            RangeSet ended;
-            ended.add({entry.last_before(since + Duration(1)).number + 1,
-                       is_stated ? route->second.says.first - 1 : entry.head});
-            has_found |= have_overlap(patterns, entry.topics.patterns_of(ended));
-        }
+        else
+            has_found = true;
     }
     return has_found;
 }
@@ -180,9 +181,12 @@ void RouteFetcher::widen(const StreamKey& key, Search& search, bool takes_back_e
                          Instant now) {
     search.old_to = search.excused_to = search.searched_to = 0;
     search.expired_to = search.asked_all_to = 0;
+    deliveries_.order().availability().note_expired(key, 0);
     search.round.reset();
     search.stock.reset();
     make_due(key, search);
+    // That reader has come before the statements of the routes that it reads.
+    if (has_early_ordered_reader_ && progress_.was_joining(now)) hold_order(key, search);
     reopen(key, search.first, takes_back_excuses, now);
 }
 
@@ -238,6 +242,9 @@ void RouteFetcher::look_at_holes(Instant now) {
     for (const StreamKey& key : keys) {
         Search& search = searches_.at(key);
         pass_over_old(key, search, now);
+        // The gap comes later. Ordered readers wait only for what may still be in its check.
+        if (search.expired_to > 0 && now - search.expired_at >= kHolePatience)
+            deliveries_.order().availability().note_expired(key, search.expired_to);
         const auto hole =
             progress_.find(key)->first_hole(std::max(search.searched_to + 1, search.first));
         if (!hole || search.round) continue;
@@ -360,7 +367,10 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     if (const auto asked = search.looks_back_since;
         asked && !has_stock && (!has_expired || now - *asked > 2 * kExpiryMargin))
         report_lost_past(key, search, now);
-    if (has_expired) search.expired_to = round.last;
+    if (has_expired) {
+        search.expired_to = round.last;
+        search.expired_at = now;
+    }
     stop_looking_back(key, search);
 }
 
@@ -417,6 +427,10 @@ void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, 
     MissedBatches missed;
     missed.topics = table_.routes().at(key).says.topics;
     deliveries_.add_loss(missed, now, search.looks_back_since);
+}
+
+void RouteFetcher::hold_order(const StreamKey& key, Search& search) {
+    if (!std::exchange(search.holds_order, true)) deliveries_.order().pause(key.publisher);
 }
 
 void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {

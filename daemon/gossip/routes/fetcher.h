@@ -89,6 +89,7 @@ private:
         std::uint64_t searched_to = 0;
         std::uint64_t expired_to = 0;
         std::uint64_t asked_all_to = 0;
+        Instant expired_at{};  // when expired_to was set
         std::vector<crypto::NodeId> offerers{};
         std::uint64_t hole = 0;  // the first above searched_to
         Instant hole_since{};
@@ -131,6 +132,7 @@ private:
     bool has_all_of(const StreamKey& key, const Stock& stock) const;
     void take_stock(Search& search, const RouteReply& reply, Instant now) const;
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
+    void hold_order(const StreamKey& key, Search& search);
     void stop_looking_back(const StreamKey& key, Search& search);
 
     Core& core_;
@@ -145,6 +147,7 @@ private:
     std::set<StreamKey> active_;            // those that are due, or have a round
     std::map<StreamKey, Instant> awaited_;  // see begin()
     std::size_t looking_back_ = 0;
+    bool has_early_ordered_reader_ = false;  // it has looked back while this host was joining
     std::uint64_t wants_version_ = 0;
     std::uint64_t hosts_version_ = 0;
     std::vector<std::string> filter_;  // flood.topics

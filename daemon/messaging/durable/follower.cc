@@ -75,15 +75,19 @@ public:
 
     // After a crash only the reader's own record says what it has had. Numbers do not compare
     // across routes, but what expires over a longest lifetime after this message was made is later.
-    bool has_finished_later(const gossip::Delivery& message) const {
+    // The publisher's clock may have been set back, so that counts only for a message that is old.
+    bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step) const {
         if (!message.may_repeat || message.kept_number != 0) return false;
+        const bool is_old = message.spared_at == Instant::max()
+                                ? step.predates_join
+                                : message.spared_at < now_.monotonic;
         for (auto each = last_finished_.lower_bound({message.publisher, 0});
              each != last_finished_.end() && each->first.publisher == message.publisher; ++each) {
             const std::uint64_t epoch = each->first.epoch;
             const bool is_across_routes = wire::run_of(epoch) == wire::run_of(message.epoch) &&
                                           wire::route_of(epoch) != wire::route_of(message.epoch);
             if (epoch == message.epoch && each->second.last > message.seq) return true;
-            if (is_across_routes &&
+            if (is_across_routes && is_old &&
                 each->second.ends_ms > message.created.ms + wire::kLifetimeMsMax)
                 return true;
         }
@@ -343,7 +347,7 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
         const bool may_have_had_later =
             order_ && is_resumed_ &&
             ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
-             resumed_->has_finished_later(delivery));
+             resumed_->has_finished_later(delivery, step));
         if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
