@@ -14,9 +14,6 @@ from support.waiting import PATIENCE, eventually
 COUNT = 100
 LARGE = 300_000
 LIFETIME = 600
-# For so long a routed batch names the flooded one before it: twice PublisherOrder::kPatience. A host before 0.3.0
-# cannot read such a batch, and only a running publisher can sign a copy for it (away.py).
-FOLLOWS_SECONDS = 10
 
 
 def publish(host: FullHost, prefix: bytes) -> tuple[list[bytes], int]:
@@ -48,8 +45,6 @@ def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
         source.call("reload")
         with source.daemon.api() as api:
             await_route(api, "t", lifetime=LIFETIME)
-        if is_publisher_stopped and not old.has_headers:
-            time.sleep(FOLLOWS_SECONDS)
         sent, routed = publish(source, b"before")
         assert routed == COUNT, f"only {routed} messages were routed among new hosts"
         if is_publisher_stopped:
@@ -57,7 +52,12 @@ def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
         late.start()
         at_late = Listener(late.name, late.socket, ["t"])
         late.call("network.join", token=seed.run("network", "token").strip(), seeds=[seed.daemon.address()])
-        require_once(at_late, sent)
+        if is_publisher_stopped and not old.has_headers:
+            # It cannot read a numbered batch, and only a running publisher can sign a copy for it (away.py).
+            eventually(lambda: "late cannot read some messages from source" in seed.command("check").stdout,
+                       "`check` to name the newcomer", 30)
+        else:
+            require_once(at_late, sent)
         if not is_publisher_stopped:
             source.wait_for(late, "alive")
             before = source.call("status")["counters"]["batches_routed"]
@@ -120,4 +120,4 @@ def routed_topics(old: Build, new: Build) -> str:
     for is_publisher_stopped in (False, True):
         joins_later(old, new, is_publisher_stopped)
     return (f"nothing was routed beside a host of the release; one that joined later got {COUNT} routed messages "
-            "once, also after their publisher had stopped")
+            "once; after their publisher had stopped, " + ("too" if old.has_headers else "`check` named it"))

@@ -195,6 +195,30 @@ class Routes(JobsCase):
         got = [next_message(subscriber) for _ in sent]
         self.assertEqual([sent.index((head["topic"], payload)) for head, payload in got], list(range(len(sent))))
 
+    def test_epoch_and_seq_are_those_of_the_publisher_whichever_way_a_message_takes(self):
+        subscriber = self.start("t/a", "t/b", "flooded", ordered=True)
+        self.subscribe(self.others[0], "t/b")
+        for topic in "t/a", "t/b":
+            await_route(self.api, topic)
+        with self.on_a_route(20):
+            for topic in ("t/a", "t/b", "flooded") * 10:
+                self.api.call("publish", b"x", topic=topic)
+        heads = [next_message(subscriber)[0] for _ in range(30)]
+        self.assertEqual({head["epoch"] for head in heads}, {self.source.call("status")["self"]["epoch"]})
+        self.assertEqual([head["seq"] - heads[0]["seq"] for head in heads], list(range(30)))
+
+    def test_topics_lists_routed_topics_on_a_host_that_they_spare(self):
+        self.start("t/a")
+        _, spared = self.publish_routed("t/a", copies=2)
+        self.publish("t/b", count=1)
+
+        def listed(host):
+            return {one["topic"]: (one["messages"], one.get("routed")) for one in host.call("topics")["topics"]}
+
+        self.assertEqual(listed(self.source).keys(), {"t/a", "t/b"})
+        eventually(lambda: all(listed(host).keys() == {"t/a", "t/*"} for host in spared), "the topics")
+        self.assertEqual([listed(host)["t/*"] for host in spared], [(0, True)] * len(spared))
+
     def test_routing_values_are_beyond_acls_and_programs(self):
         keeper, source, reader, *_ = self.hosts = self.network_of("keeper", *NAMES[:-1])
         keeper.call("network.role", member="source", name="ops")

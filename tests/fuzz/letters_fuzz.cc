@@ -35,7 +35,8 @@ void check_letter(ByteView bytes) {
 void check_mixed_body(ByteView bytes) {
     std::vector<ByteView> payloads;
     std::vector<Section> sections;
-    if (!split_mixed_body(bytes, payloads, sections)) return;
+    std::uint64_t run_seq = 0;
+    if (!split_mixed_body(bytes, payloads, sections, nullptr, &run_seq)) return;
     const auto build = [&] {
         Draft draft{std::string(sections.front().topic), 0, {}};
         for (const Section& section : sections) {
@@ -47,11 +48,13 @@ void check_mixed_body(ByteView bytes) {
             draft.add(more);
         }
         require(draft.sizes.size() == payloads.size());
-        return draft.more_topics.empty() ? Bytes() : draft.build().body;
+        draft.run_seq = std::exchange(run_seq, 0);
+        return draft.is_mixed() ? draft.build().body : Bytes();
     };
     const Bytes body = build();
     require(!split_body(bytes, payloads));
-    require(body.empty() || (split_mixed_body(body, payloads, sections) && build() == body));
+    require(body.empty() ||
+            (split_mixed_body(body, payloads, sections, nullptr, &run_seq) && build() == body));
 }
 
 void check_value(ByteView bytes) {

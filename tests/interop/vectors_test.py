@@ -224,6 +224,8 @@ def route_vectors():
             "interest": routes.interest(True, [(1700000000, "telemetry/*"), (1700000060, "door 1")], ["*"]),
             "statement": routes.statement(3, 60000, [reader, holder], ["telemetry/cpu", "logs/*"]),
             "follows": follows,
+            "body.numbered": b"".join(piece.data for piece in batch.pieces_at(
+                [*parts[:2], routes.run_seq(58), parts[2]], [], [*types[:2], routes.RUN_SEQ_PART, types[2]])),
             "batch": routes.routed_batch(250, made),
             "letter.one": routes.letter_to(holder),
             "letter.all": routes.letter_to(None),

@@ -137,6 +137,12 @@ void answer_topics(const ApiCall& to) {
     for (const auto& topic : to.context.topics.sorted())
         reply.topics.push_back(
             {topic.name, topic.messages, topic.bytes, to.context.now - topic.last_seen});
+    const gossip::RoutingSnapshot routing = to.context.target.snapshot().routing;
+    for (const auto& routed : routing.topics_of_others)
+        if (reply.topics.size() < RecentTopics::kCountMax &&
+            std::ranges::count(reply.topics, routed.pattern, &api::Topic::name) == 0)
+            reply.topics.push_back({routed.pattern, 0, 0, routed.age, true});
+    std::ranges::sort(reply.topics, {}, &api::Topic::name);
     to.send(reply);
 }
 

@@ -36,8 +36,8 @@ void append_field(std::string& out, std::string_view name, std::uint64_t value) 
 
 void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
     const ApiMessage::Shared shared{
-        delivery.publisher, delivery.created, delivery.lifetime_ms, delivery.epoch,
-        delivery.seq,       delivery.hops,    delivery.may_repeat,  delivery.is_out_of_order};
+        delivery.publisher,   delivery.created, delivery.lifetime_ms, delivery.shown_epoch(),
+        delivery.shown_seq(), delivery.hops,    delivery.may_repeat,  delivery.is_out_of_order};
     const auto before = std::exchange(out.shared, shared);
     if (before == shared) return;
     if (!before || before->publisher != shared.publisher)
@@ -47,8 +47,8 @@ void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
     append_time(keys, delivery.created);
     keys += R"(,"lifetime":)";
     append_seconds(keys, std::chrono::milliseconds(delivery.lifetime_ms));
-    append_field(keys, R"(,"epoch":)", delivery.epoch & ~wire::kLetterEpoch);
-    append_field(keys, R"(,"seq":)", delivery.seq);
+    append_field(keys, R"(,"epoch":)", shared.epoch);
+    append_field(keys, R"(,"seq":)", shared.seq);
     append_field(keys, R"(,"hops":)", delivery.hops);
     keys += delivery.may_repeat ? R"(,"repeat":true)" : R"(,"repeat":false)";
     if (delivery.is_out_of_order) keys += R"(,"out_of_order":true)";

@@ -83,9 +83,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
     deliverer.note_arrival = std::bind_front(&Wants::note_arrival, &wants);
     deliverer.question_gate = &start_queries;
     gaps.route_search = std::bind_front(&RouteFetcher::search_of, &route_fetcher);
-    gate.slow_members = std::bind_front(&RouteCarrier::slow_members, &route_carrier);
-    gate.is_routed_to = std::bind_front(&Router::sends_to, &router);
-    gate.route_group_of = std::bind_front(&Router::group_of, &router);
+    gate.routes = &router;
 }
 
 void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,

@@ -85,12 +85,6 @@ bool Backpressure::has_room(Instant now, bool is_flood) {
            (left.told > kLeast || now - published_at_ >= kToldPause);
 }
 
-bool Backpressure::may_publish(Instant now, bool is_flood) {
-    if (!has_room(now, is_flood)) return false;
-    published_at_ = now;
-    return true;
-}
-
 std::size_t Backpressure::length_of(const Link& link, Lane lane) {
     const std::size_t all = link.chunks_queued();
     return all >= kAllQueuedMax ? all : link.chunks_queued(lane.flow);

@@ -58,10 +58,9 @@ public:
     void handle_credits(const Link& from, std::span<const wire::Credit> credits, Instant now);
     void handle_link_down(std::size_t slot) { sides_[slot] = {}; }
 
-    // Whether this node may sign another batch; it is taken to do so then.
-    bool may_publish(Instant now, bool is_flood = false);
-    // The same, only asked.
+    // Whether this node may sign another batch.
     bool has_room(Instant now, bool is_flood);
+    void note_published(Instant now) { published_at_ = now; }
     // The neighbour with least room when that was last asked.
     const crypto::NodeId& narrowest() const { return narrowest_; }
     // Tells the links what has changed, with their next ack. Called before links are flushed.

@@ -91,7 +91,7 @@ bool split_body(ByteView body, std::vector<ByteView>& payloads) {
 }
 
 bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
-                      std::vector<Section>& sections, ByteView* follows) {
+                      std::vector<Section>& sections, ByteView* follows, std::uint64_t* run_seq) {
     payloads.clear();
     sections.clear();
     for (ByteReader reader(body); !reader.rest().empty();) {
@@ -114,6 +114,8 @@ bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
             sections.back().headers = part;
         } else if (type == PartType::follows && follows != nullptr) {
             *follows = part;
+        } else if (type == PartType::run_seq && run_seq != nullptr) {
+            *run_seq = part.size() == sizeof(std::uint64_t) ? ByteReader(part).u64() : 0;
         }
     }
     return !sections.empty() && sections.back().begin < payloads.size();

@@ -17,6 +17,7 @@ enum class PartType : std::uint8_t {
     topic = 1,    // of the payloads behind it; the body begins with one
     headers = 2,  // of the same payloads; between them and their topic
     follows = 3,  // behind the first topic: see PublisherOrder
+    run_seq = 4,  // likewise: Delivery::run_seq, as a u64
     // Others are of later versions, and skipped.
 };
 
@@ -60,9 +61,10 @@ struct Section {
     std::size_t end = 0;
     ByteView headers{};
 };
-// The same for a mixed batch, none of whose sections may be empty. `follows` gets that part.
+// The same for a mixed batch, none of whose sections may be empty. The last two get those parts.
 bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
-                      std::vector<Section>& sections, ByteView* follows = nullptr);
+                      std::vector<Section>& sections, ByteView* follows = nullptr,
+                      std::uint64_t* run_seq = nullptr);
 
 inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
 

@@ -15,9 +15,10 @@ bool BatchContent::read(const StoredBatch& batch, Bytes& memory) {
 bool BatchContent::read(const wire::BatchHeader& header, std::string_view topic, ByteView body) {
     letter.reset();
     letter_bytes = follows = {};
+    run_seq = 0;
     if (body.size() != header.body_size) return false;
     if (wire::is_message(header.kind) && (header.flags & wire::kFlagMixed) != 0) {
-        if (!split_mixed_body(body, payloads, sections, &follows)) return false;
+        if (!split_mixed_body(body, payloads, sections, &follows, &run_seq)) return false;
     } else {
         if (!split_body(body, payloads)) return false;
         sections.assign({{topic, 0, payloads.size()}});

@@ -12,6 +12,7 @@ struct BatchContent {
     std::optional<Letter> letter;   // of an addressed batch
     ByteView letter_bytes;
     ByteView follows;  // PartType::follows
+    std::uint64_t run_seq = 0;  // PartType::run_seq
 
     // Copies the batch into `memory`, which all views point to, so that they outlast the batch.
     // False: its body is malformed.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/byte_io.h"
+
 namespace hearsay::gossip {
 
 bool Draft::ends_with(std::string_view name, ByteView headers) const {
@@ -75,10 +77,15 @@ BuiltBatch Draft::build() const {
         }
         put(PartType::payload, all[i]);
     }
-    if (!follows.empty()) {
-        types.insert(types.begin() + 1, PartType::follows);
-        parts.insert(parts.begin() + 1, follows);
-    }
+    const auto put_behind_topic = [&](PartType type, ByteView part) {
+        if (part.empty()) return;
+        types.insert(types.begin() + 1, type);
+        parts.insert(parts.begin() + 1, part);
+    };
+    Bytes number;
+    if (run_seq != 0) ByteWriter(number).u64(run_seq);
+    put_behind_topic(PartType::run_seq, number);
+    put_behind_topic(PartType::follows, follows);
     return build_batch(parts, topic.size(), types);
 }
 

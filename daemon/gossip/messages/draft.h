@@ -33,8 +33,9 @@ struct Draft {
     std::uint64_t route = 0;           // wire::route_of()
     Bytes follows{};                   // PartType::follows; with any, it is mixed
     std::uint64_t job_group = 0;       // PublishOptions::job_group
+    std::uint64_t run_seq = 0;         // PartType::run_seq; with one, it is mixed
 
-    bool is_mixed() const { return !more_topics.empty() || !follows.empty(); }
+    bool is_mixed() const { return !more_topics.empty() || !follows.empty() || run_seq != 0; }
 
     // Precondition of these three: all its messages have one topic.
     void add(ByteView payload, ByteView headers = {});

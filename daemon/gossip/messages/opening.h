@@ -19,6 +19,7 @@ std::unique_ptr<OpenedBatch> open_portable(Bytes bytes, const crypto::NetworkId&
 template <typename Visit>
 void for_each_message(const BatchContent& content, Delivery delivery, const Section& section,
                       const Visit& visit) {
+    delivery.run_seq = content.run_seq;
     delivery.topic = section.topic;
     delivery.body_headers = section.headers;
     for (std::size_t i = section.begin; i < section.end; ++i) {

@@ -45,6 +45,9 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
     fresh.is_open = fresh.take_room(payload_size + fresh.batch.cost_of(headers));
     fresh.is_large = fresh.is_due = !fresh.is_open;
     if (fresh.is_open) open_[key] = &fresh;
+    // Those parts make it mixed, so it needs its topic too.
+    if (added_bytes_ > 0)
+        fresh.room -= std::min(fresh.room, added_bytes_ + wire::kMessageOverhead + topic.size());
     return fresh;
 }
 
@@ -138,7 +141,8 @@ void PublishQueue::set_store_size(std::uint64_t bytes) {
 void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) {
     const auto group = group_of(draft);
     if (!group) return;
-    const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
+    const std::size_t room =
+        std::min<std::uint64_t>(room_for(draft.topic) - added_bytes_, batch_size_);
     std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
     std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
     std::uint64_t held = held_;              // nor anything of their programs

@@ -105,7 +105,15 @@ public:
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
     void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
     void set_store_size(std::uint64_t bytes);
+    // Later batches leave room for parts of so many bytes, or a full one would become a large one.
+    void set_added_bytes(std::size_t bytes) { added_bytes_ = bytes; }
     bool may_separate_topics(Instant now) const { return separations_.can_take(1, now); }
+    // A short batch on a route costs only its members, so routes may have the budget's whole rate.
+    // They get one second of its burst, which is there to keep the order.
+    bool may_separate_routes(Instant now) const {
+        return short_batches_.level(now) >
+               short_batches_max_ - std::min(kShortBatchRate, short_batches_max_ / 2);
+    }
     // How often a program has used up the budget since the last call.
     std::uint64_t take_orders_given_up() { return std::exchange(orders_given_up_, 0); }
     std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
@@ -171,6 +179,7 @@ private:
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
     std::uint64_t held_ = 0;    // programs: see hold_programs()
     std::uint64_t batch_size_ = UINT64_MAX;
+    std::size_t added_bytes_ = 0;
     Instant last_left_;
     double credit_ = kBurst;  // as of last_left_
     double stretch_ = 1;      // of the delay

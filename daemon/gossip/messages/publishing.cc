@@ -161,6 +161,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
     if (debt() > kDebtMax &&
         (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
+    if (routes != nullptr) queue_.set_added_bytes(routes->added_bytes_max());
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
                 options.letter && leaves_alone(*options.letter, queue_), options.headers,
@@ -172,33 +173,56 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     using enum WaitingSnapshot::Reason;
     if (owed_ > 0) return Hold{rate, now + debt()};
     if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
+    const std::optional<Hold> of_flood = find_hold_of_flood(now);
+    is_flood_held_ = of_flood.has_value();
+    has_slipped_through_ &= is_flood_held_;
+    if (is_flood_held_ && (!has_routed() || has_slipped_through_)) return of_flood;
+    if (const auto hold = find_hold_of_programs(of_flood, now)) return hold;
+    if (is_flood_held_) return std::nullopt;
+    // Another batch may be the next by now.
+    if (queue_.holds_programs())
+        if (const auto hold = find_hold_of_flood(now)) return hold;
+    backpressure_.note_published(now);
+    return std::nullopt;
+}
+
+std::optional<PublishGate::Hold> PublishGate::find_hold_of_flood(Instant now) {
+    using enum WaitingSnapshot::Reason;
     if (const auto host = throttle_.waits_for(now)) return Hold{link, now + kLookPause, host};
-    if (const auto hold = find_hold_of_routes(now)) return hold;
     if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
-    if (!backpressure_.may_publish(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
+    if (!backpressure_.has_room(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
     return std::nullopt;
 }
 
 // Other programs could keep two links full in turn, so that a batch for both would never leave. So
 // the first batch also leaves whenever each of the slow hosts has had room once.
-std::optional<PublishGate::Hold> PublishGate::find_hold_of_routes(Instant now) {
-    if (slow_members) slow_ = slow_members(now);
-    if (!slow_.empty()) slow_at_ = now;
+std::optional<PublishGate::Hold> PublishGate::find_hold_of_programs(
+    const std::optional<Hold>& of_flood, Instant now) {
+    if (routes != nullptr) slow_ = routes->slow_members(now);
+    if (!slow_.empty() || of_flood) slow_at_ = now;
     queue_.release_programs();
     const auto has_room = [&](const auto& host) { return std::ranges::count(slow_, host) == 0; };
     const bool is_round_over = std::erase_if(awaited_, has_room) > 0 && awaited_.empty();
-    if (slow_.empty() || is_round_over) return std::nullopt;
-    if (awaited_.empty()) awaited_ = slow_;
-    std::optional<crypto::NodeId> first;
+    if (!of_flood && (slow_.empty() || is_round_over)) return std::nullopt;
+    if (awaited_.empty() && !is_round_over) awaited_ = slow_;
+    std::optional<Hold> first;
     queue_.hold_programs([&](const Draft& draft) {
-        const auto host =
-            std::ranges::find_if(slow_, [&](const auto& one) { return is_routed_to(draft, one); });
-        if (host != slow_.end() && !first) first = *host;
+        if (of_flood && !routes->has_route(draft)) {
+            if (!first) first = of_flood;
+            return true;
+        }
+        const auto host = std::ranges::find_if(
+            slow_, [&](const auto& one) { return !is_round_over && routes->sends_to(draft, one); });
+        if (host != slow_.end() && !first)
+            first = Hold{WaitingSnapshot::Reason::link, now + kLookPause, *host};
         return host != slow_.end();
     });
     const Instant due = queue_.overtake_held(core_.config.flood.batch_delay, now);
     if (due <= now) return std::nullopt;
-    return Hold{WaitingSnapshot::Reason::link, std::min(due, now + kLookPause), first, true};
+    if (!first) return of_flood;
+    first->look_at = std::min(due, first->look_at);
+    first->is_for_route = !slow_.empty();
+    return first;
 }
 
 std::optional<Draft> PublishGate::take(Instant now) {
@@ -242,14 +266,15 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
     if (std::exchange(is_turn_of_copy_, false))
         if (auto copy = mixing_.take_copy(now)) return copy;
     const std::size_t waiting = queue_.batch_count();
-    const bool separates = queue_.may_separate_topics(now);
+    const bool separates_topics = queue_.may_separate_topics(now);
+    const bool separates_routes =
+        routes != nullptr && (separates_topics || queue_.may_separate_routes(now));
     const auto group_of = [&](const Draft& draft) -> std::optional<std::uint64_t> {
         if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
         const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
-        if (!separates) return *group << 3;
-        return (*group + (route_group_of ? route_group_of(draft) : 0)) << 3 |
-               busy_.quietness(key_of_topic(draft.topic));
+        return (*group + (separates_routes ? routes->group_of(draft) : 0)) << 3 |
+               (separates_topics ? busy_.quietness(key_of_topic(draft.topic)) : 0);
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
     core_.count(Counter::order_given_up, queue_.take_orders_given_up());
@@ -261,7 +286,11 @@ void PublishGate::note_turn(const Draft& batch, Instant now) {
     if (!queue_.holds_programs()) passes_ = 0;
     // Large messages leave room by themselves: Fetch.
     pace_.note_published(batch.size(), now, batch.size() >= PublishQueue::room_for(batch.topic));
-    throttle_.note_published(batch.size(), now);
+    // Batches that each have a route can be mixed to one that has none.
+    if (!has_routed() || !routes->has_route(batch)) {
+        throttle_.note_published(batch.size(), now);
+        has_slipped_through_ = is_flood_held_;
+    }
     std::string_view topic = batch.topic;
     auto next = batch.more_topics.begin();
     std::size_t bytes = 0;
@@ -274,7 +303,7 @@ void PublishGate::note_turn(const Draft& batch, Instant now) {
 }
 
 void PublishGate::handle_links_flushed(Instant now) {
-    if (hold_ && hold_->is_for_route && slow_members(now) != slow_) hold_->look_at = now;
+    if (hold_ && hold_->is_for_route && routes->slow_members(now) != slow_) hold_->look_at = now;
     if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && !hold_->slow_host &&
         backpressure_.has_room(now, queue_.is_flooded()))
         hold_->look_at = now;

@@ -98,6 +98,24 @@ private:
     bool has_heard_ = false;  // any of them in this step
 };
 
+// What the PublishGate has to know of routes, before a batch has one.
+class PublishRoutes {
+public:
+    // The most that Draft::follows and Draft::run_seq add to a body. 0: this run has not routed.
+    virtual std::size_t added_bytes_max() const = 0;
+    // The hosts whose links have no room.
+    virtual std::vector<crypto::NodeId> slow_members(Instant now) = 0;
+    // Whether a route would take the draft to that one of them.
+    virtual bool sends_to(const Draft& draft, const crypto::NodeId& host) const = 0;
+    // Whether there is a route for it, which has carried the last batch that it was asked to.
+    virtual bool has_route(const Draft& draft) const = 0;
+    // The same number for drafts that would go to the same hosts.
+    virtual std::uint64_t group_of(const Draft& draft) const = 0;
+
+protected:
+    ~PublishRoutes() = default;
+};
+
 // Whether what waits in the PublishQueue may be signed now, and if not, why: flood.rate, the pace
 // beside quiet publishers, the large message before it, a slow host, or room at the neighbours.
 //
@@ -108,7 +126,8 @@ private:
 // While something is held, short batches of other topics pass all the same: an alarm beside a flood
 // of logs. They are paid for too, and only kPassesMax pass for each batch that leaves in its turn.
 //
-// A slow member of a route holds only the programs that have something for it.
+// A slow member of a route holds only the programs that have something for it, and the flood only
+// those that have something to flood.
 //
 // Copies for older hosts (Mixing) take turns with new batches. That of a new batch with headers
 // follows it at once, whatever holds the others, so that those hosts see each topic in order.
@@ -127,11 +146,7 @@ public:
     static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
 
-    // Of the routes: the hosts whose links have no room, whether a draft would go to one of those,
-    // and a number that is the same for drafts that would go to the same hosts.
-    std::function<std::vector<crypto::NodeId>(Instant now)> slow_members;
-    std::function<bool(const Draft&, const crypto::NodeId&)> is_routed_to;
-    std::function<std::uint64_t(const Draft&)> route_group_of;
+    PublishRoutes* routes = nullptr;
 
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
                 Throttle& throttle, Mixing& mixing);
@@ -165,7 +180,9 @@ private:
     void pay(Instant now);
     Duration debt() const;
     std::optional<Hold> find_hold(Instant now);
-    std::optional<Hold> find_hold_of_routes(Instant now);
+    std::optional<Hold> find_hold_of_flood(Instant now);
+    std::optional<Hold> find_hold_of_programs(const std::optional<Hold>& of_flood, Instant now);
+    bool has_routed() const { return routes != nullptr && routes->added_bytes_max() > 0; }
 
     Core& core_;
     PublishQueue queue_;
@@ -178,7 +195,9 @@ private:
     std::optional<Instant> held_at_;
     std::vector<crypto::NodeId> slow_;     // slow_members() at the last look
     std::vector<crypto::NodeId> awaited_;  // those that have had no room since this round began
-    Instant slow_at_ = Instant::min();     // when there last were any
+    Instant slow_at_ = Instant::min();     // when single programs were last held
+    bool is_flood_held_ = false;           // at the last look
+    bool has_slipped_through_ = false;     // a batch without a route has left since it was held
     std::optional<Instant> passed_at_;
     BusyTopics busy_;  // by what has left in its turn
     bool is_turn_of_copy_ = false;

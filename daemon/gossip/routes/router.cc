@@ -16,11 +16,14 @@ bool matches_one_of(const std::vector<std::string>& patterns, std::string_view t
         patterns, [&](const std::string& pattern) { return config::glob_matches(pattern, topic); });
 }
 
+bool has_new_messages(const Draft& draft) {
+    return !draft.is_copy &&
+           (draft.letter.empty() || Letter::Kind{draft.letter[0]} == Letter::Kind::message);
+}
+
 // Such batches are never mixed with others.
 bool is_for_subscribers(const Draft& draft) {
-    return !draft.is_copy &&
-           (draft.letter.empty() || Letter::Kind{draft.letter[0]} == Letter::Kind::message) &&
-           !config::glob_matches(config::kInternalTopics, draft.topic) &&
+    return has_new_messages(draft) && !config::glob_matches(config::kInternalTopics, draft.topic) &&
            !config::glob_matches(config::kDutyTopics, draft.topic);
 }
 
@@ -64,6 +67,24 @@ bool Router::sends_to(const Draft& draft, const crypto::NodeId& host) const {
     if (!readers) return false;
     const bool has_holders = 1 + readers->size() < RouteStatement::copies_for(draft.lifetime_ms);
     return std::ranges::binary_search(*readers, host) || (has_holders && carrier_.is_holder(host));
+}
+
+bool Router::Route::suits(const Draft& draft, const Hosts& its_readers) const {
+    return !is_resting && readers == its_readers && is_addressed() != draft.letter.empty() &&
+           copies == RouteStatement::copies_for(draft.lifetime_ms);
+}
+
+bool Router::Route::names(const Draft& draft) const {
+    return all_topics(draft, std::bind_front(matches_one_of, std::cref(says.topics)));
+}
+
+bool Router::has_route(const Draft& draft) const {
+    const auto readers =
+        is_for_subscribers(draft) && is_routed(draft) ? readers_of(draft) : std::nullopt;
+    return readers && std::ranges::any_of(routes_, [&](const auto& entry) {
+               const Route& route = entry.second;
+               return !route.has_failed && route.suits(draft, *readers) && route.names(draft);
+           });
 }
 
 bool Router::is_read_by_others(const Route& route, std::string_view pattern) const {
@@ -168,6 +189,7 @@ bool Router::take(Route route, const Draft& draft, Now now) {
                 now))
             return false;
     }
+    route.has_failed = false;
     routes_.insert_or_assign(wire::route_of(route.epoch), std::move(route));
     return true;
 }
@@ -186,11 +208,8 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     if (!reaches_all) return 0;
     const Route* latest = nullptr;
     for (const auto& [number, route] : routes_) {
-        if (route.is_resting || route.readers != *readers || route.copies != copies ||
-            route.is_addressed() == draft.letter.empty() || route.until_ms <= now.wall.ms)
-            continue;
-        if (all_topics(draft, std::bind_front(matches_one_of, std::cref(route.says.topics))))
-            return take(route, draft, now) ? number : 0;
+        if (!route.suits(draft, *readers) || route.until_ms <= now.wall.ms) continue;
+        if (route.names(draft)) return take(route, draft, now) ? number : 0;
         if (latest == nullptr || route.opened_at >= latest->opened_at) latest = &route;
     }
     auto route = new_route(draft, std::move(*readers), now.wall);
@@ -207,6 +226,14 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     return take(std::move(*route), draft, now) ? number : 0;
 }
 
+void Router::choose_way(Draft& draft, Now now) {
+    if (!is_routed(draft)) return advisor_.note_flooded(draft, now.monotonic);
+    table_.ask_interests(now.monotonic);
+    draft.route = find_route(draft, now);
+    if (draft.route != 0) return;
+    for (auto& [number, route] : routes_) route.has_failed |= route.names(draft);
+}
+
 // Readers wait for a batch for no longer than PublisherOrder::kPatience.
 void Router::name_followed(Draft& draft, Instant now) {
     if (routes_.empty() || !mixing_.is_on(now)) return;
@@ -216,23 +243,39 @@ void Router::name_followed(Draft& draft, Instant now) {
         if (epoch != own && (draft.route != 0 || wire::route_of(epoch) != 0) &&
             now - last.at < 2 * PublisherOrder::kPatience)
             append_followed({epoch, last.seq}, draft.follows);
-    if (!draft.follows.empty()) mixing_.note_mixed(draft);
+}
+
+// Hosts before 0.3.0 could not read it. Nothing is routed beside them.
+void Router::give_run_seq(Draft& draft, Instant now) {
+    sequence_ = &sequences_.at(draft.letter.empty() ? 0 : 1);
+    sequence_->spans_streams |= draft.route != 0;
+    if (sequence_->spans_streams && mixing_.is_on(now)) draft.run_seq = ++sequence_->last;
+}
+
+std::size_t Router::added_bytes_max() const {
+    constexpr std::size_t kFollowedSize = 1 + sizeof(std::uint64_t);
+    // One more stream may begin while a draft waits.
+    return routes_.empty() ? 0
+                           : 2 * wire::kMessageOverhead + sizeof(std::uint64_t) +
+                                 kFollowedSize * (last_.size() + 1);
 }
 
 void Router::plan(Draft& draft, Now now) {
     is_read_ = is_for_subscribers(draft);
-    if (!is_read_) return;
+    sequence_ = nullptr;
+    if (!has_new_messages(draft)) return;
     handle_timeout(now);
-    if (is_routed(draft)) {
-        table_.ask_interests(now.monotonic);
-        draft.route = find_route(draft, now);
-    } else {
-        advisor_.note_flooded(draft, now.monotonic);
+    if (is_read_) {
+        choose_way(draft, now);
+        name_followed(draft, now.monotonic);
     }
-    name_followed(draft, now.monotonic);
+    give_run_seq(draft, now.monotonic);
+    if (!draft.follows.empty() || draft.run_seq != 0) mixing_.note_mixed(draft);
 }
 
 void Router::send(StoredBatch& batch, Instant now) {
+    if (sequence_ != nullptr && !batch.is_routed)
+        sequence_->last = std::max(sequence_->last, batch.header.seq);
     if (!is_read_) return;
     const LastBatch before = std::exchange(last_[batch.header.epoch], {batch.header.seq, now});
     if (!batch.is_routed) return;
@@ -255,6 +298,7 @@ void Router::handle_timeout(Now now) {
     if (std::exchange(epoch_, core_.epoch) != core_.epoch) {
         routes_.clear();
         last_.clear();
+        sequences_ = {};
     }
     if (std::exchange(table_version_, table_.version()) == table_.version()) return;
     for (auto& [number, route] : routes_) {
@@ -274,7 +318,10 @@ void Router::handle_timeout(Now now) {
 }
 
 RoutingSnapshot Router::snapshot(Now now) const {
-    RoutingSnapshot result{{}, advisor_.advice(now.monotonic), table_.old_hosts()};
+    RoutingSnapshot result{{},
+                           advisor_.advice(now.monotonic),
+                           table_.old_hosts(),
+                           table_.topics_of_others(now.monotonic)};
     for (const auto& [number, route] : routes_)
         if (now.wall.ms < route.used_until_ms)
             result.routes.push_back({route.says.topics, route.readers, route.holders});

@@ -14,7 +14,7 @@ namespace hearsay::gossip {
 // hosts read them. When another host begins to read some, the route rests and they go to others.
 //
 // Whatever finds no route is flooded, which is always right.
-class Router {
+class Router final : public PublishRoutes {
 public:
     static constexpr double kStatementRate = 10;
     static constexpr double kStatementBurst = 128;
@@ -40,14 +40,18 @@ public:
           server_(server),
           advisor_(membership, table) {}
 
-    // Sets its route and what it follows.
+    // Sets its route, what it follows and its number in this run.
     void plan(Draft& draft, Now now);
     // The batch of the draft that was planned last.
     void send(StoredBatch& batch, Instant now);
-    // See PublishGate::route_group_of.
-    std::uint64_t group_of(const Draft& draft) const;
-    // Whether a route would take the draft to that one of RouteCarrier::slow_members().
-    bool sends_to(const Draft& draft, const crypto::NodeId& host) const;
+
+    std::size_t added_bytes_max() const override;
+    std::vector<crypto::NodeId> slow_members(Instant now) override {
+        return carrier_.slow_members(now);
+    }
+    bool sends_to(const Draft& draft, const crypto::NodeId& host) const override;
+    bool has_route(const Draft& draft) const override;
+    std::uint64_t group_of(const Draft& draft) const override;
 
     void handle_timeout(Now now);
     RoutingSnapshot snapshot(Now now) const;
@@ -64,13 +68,22 @@ private:
         std::uint64_t used_until_ms = 0;  // the end of its last batch
         Instant opened_at{};
         bool is_resting = false;
+        bool has_failed = false;  // the last batch for it was flooded instead
 
         bool is_addressed() const { return (epoch & wire::kLetterEpoch) != 0; }
+        // Whether it goes where the draft has to, and whether it also names its topics.
+        bool suits(const Draft& draft, const Hosts& its_readers) const;
+        bool names(const Draft& draft) const;
     };
     // Of a stream, for subscribers.
     struct LastBatch {
         std::uint64_t seq = 0;
         Instant at{};
+    };
+    // The `seq` that programs see. It is that of the flooded stream until a batch takes a route.
+    struct Sequence {
+        std::uint64_t last = 0;
+        bool spans_streams = false;
     };
 
     bool is_routed(const Draft& draft) const;
@@ -83,7 +96,9 @@ private:
     std::optional<Route> new_route(const Draft& draft, Hosts readers, WallTime now) const;
     bool take(Route route, const Draft& draft, Now now);
     std::uint64_t find_route(const Draft& draft, Now now);
+    void choose_way(Draft& draft, Now now);
     void name_followed(Draft& draft, Instant now);
+    void give_run_seq(Draft& draft, Instant now);
 
     Core& core_;
     Board& board_;
@@ -96,6 +111,8 @@ private:
     std::uint64_t epoch_ = 0;
     std::map<std::uint64_t, Route> routes_;    // by wire::route_of()
     std::map<std::uint64_t, LastBatch> last_;  // by epoch
+    std::array<Sequence, 2> sequences_{};      // of messages for all, and of addressed ones
+    Sequence* sequence_ = nullptr;             // of the last draft, if it has messages
     bool is_read_ = false;                     // of the last draft: subscribers get it
     std::uint64_t table_version_ = 0;
     TokenBucket statements_{kStatementRate, kStatementBurst};

@@ -130,6 +130,26 @@ bool RouteTable::is_kept_here(const StreamKey& key, const Route& route, Instant 
     return false;
 }
 
+// The head of a route may still be on its way when its statement has come.
+std::vector<RoutingSnapshot::Topic> RouteTable::topics_of_others(Instant now) const {
+    std::multimap<Duration, const Route*> by_age;
+    for (const auto& [key, route] : routes_) {
+        const Progress::Entry* const entry = progress_.find(key);
+        const bool has_head = entry != nullptr && entry->head >= route.says.first;
+        if (key.publisher != core_.self_id)
+            by_age.emplace(now - std::min(now, has_head ? entry->grown_at : route.known_since),
+                           &route);
+    }
+    std::vector<RoutingSnapshot::Topic> topics;
+    std::set<std::string_view> seen;
+    for (const auto& [age, route] : by_age)
+        for (const std::string& pattern : route->says.topics) {
+            if (topics.size() == RoutingSnapshot::kTopicsMax) return topics;
+            if (seen.insert(pattern).second) topics.push_back({pattern, age});
+        }
+    return topics;
+}
+
 // Before its publisher can have ended it or used its stream again, whatever the clocks say. Or a
 // host that has been away would pass over numbers of another route.
 bool RouteTable::is_over(std::uint64_t until_ms, WallTime now) const {

@@ -76,6 +76,7 @@ public:
     std::vector<crypto::NodeId> holders_for(const crypto::NodeId& publisher) const;
 
     const std::map<StreamKey, Route>& routes() const { return routes_; }
+    std::vector<RoutingSnapshot::Topic> topics_of_others(Instant now) const;
     // Those that have come, changed or ended.
     std::set<StreamKey> take_changed() { return std::exchange(changed_, {}); }
     // Its publisher and the hosts that it names, as far as they live. Not this host.

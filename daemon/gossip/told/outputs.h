@@ -70,7 +70,15 @@ struct Delivery {
     Instant spared_at = Instant::max();
     // For an ordered reader: it has already had a later message of this publisher.
     bool is_out_of_order = false;
+    // `epoch` and `seq` are those of one stream. A publisher that has routed also numbers its
+    // batches across its streams. 0: it has not.
+    std::uint64_t run_seq = 0;
 
+    // What programs see. A route of 0.4.0 has no such numbers, and needs its own epoch.
+    std::uint64_t shown_epoch() const {
+        return run_seq != 0 ? wire::run_of(epoch) : epoch & ~wire::kLetterEpoch;
+    }
+    std::uint64_t shown_seq() const { return run_seq != 0 ? run_seq : seq; }
     // Encoded: headers.h.
     ByteView headers() const {
         return letter != nullptr && !letter->headers.empty() ? ByteView(letter->headers)

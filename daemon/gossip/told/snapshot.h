@@ -172,10 +172,18 @@ struct RoutingSnapshot {
         std::size_t readers = 0;  // other hosts; the most that any of these topics has
     };
 
+    // A pattern of another host's route, whose messages need not reach this one.
+    struct Topic {
+        std::string pattern;
+        Duration age{};  // of that route's last message
+    };
+    static constexpr std::size_t kTopicsMax = 256;
+
     std::vector<Route> routes;  // those that have living messages
     std::vector<Advice> advice;
     // Living hosts of releases before 0.4.0. While there is one, everything is flooded.
     std::vector<crypto::NodeId> old_hosts;
+    std::vector<Topic> topics_of_others{};  // the latest first
 };
 
 struct Snapshot {

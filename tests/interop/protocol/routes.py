@@ -2,6 +2,7 @@
 import struct
 
 FOLLOWS_PART = 3
+RUN_SEQ_PART = 4
 NO_AGE = 2**32 - 1
 INTEREST_KEY = b"hearsay/route/reads"
 
@@ -28,6 +29,10 @@ def statement(first, lifetime_ms, members, patterns):
 def follows(streams):
     """Of (route, whether it is of letters, seq)."""
     return b"".join(struct.pack("<BQ", route | is_of_letters << 7, seq) for route, is_of_letters, seq in streams)
+
+
+def run_seq(number):
+    return struct.pack("<Q", number)
 
 
 def routed_batch(age_ms, batch):

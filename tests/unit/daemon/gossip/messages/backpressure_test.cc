@@ -31,7 +31,9 @@ struct Scene : Stage {
     }
     // A batch of its own is signed, so that the next has to wait where a jam is told.
     bool may_publish(Duration now = 1s) {
-        return backpressure.may_publish(after(now).monotonic);
+        if (!backpressure.has_room(after(now).monotonic, false)) return false;
+        backpressure.note_published(after(now).monotonic);
+        return true;
     }
     // What node `number` is told with the next ack.
     std::vector<std::uint32_t> credits_told(unsigned number, Duration now) {
@@ -186,7 +188,7 @@ TEST_CASE("a relay whose cable is the narrow place goes on telling so", "[backpr
 TEST_CASE("a queue that stops a flood does not stop who says less", "[backpressure]") {
     Scene scene;
     scene.fill(3, Backpressure::kFloodQueueMax);
-    CHECK_FALSE(scene.backpressure.may_publish(after(1s).monotonic, true));
+    CHECK_FALSE(scene.backpressure.has_room(after(1s).monotonic, true));
     CHECK(scene.may_publish());
 }
 

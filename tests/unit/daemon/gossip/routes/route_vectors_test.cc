@@ -78,6 +78,7 @@ TEST_CASE("golden: a routed batch is delivered, and passed on as it came", "[rou
     const auto& delivered = stage.put.deliveries.front();
     CHECK(delivered.topic == "telemetry/cpu");
     CHECK(delivered.payload == "0.42");
+    CHECK((delivered.facts.shown_epoch() == kVectorRoute && delivered.facts.shown_seq() == 7));
     const StoredBatch& stored = *stage.store.find(delivered.facts.id.uid);
     CHECK((stored.header.epoch == kVectorRoute && stored.header.seq == 7));
     CHECK(now.monotonic - stored.published_at == std::chrono::milliseconds(250));
@@ -87,6 +88,21 @@ TEST_CASE("golden: a routed batch is delivered, and passed on as it came", "[rou
     draft.add(bytes_of("0.42"));
     draft.follows = route_vector("follows");
     CHECK(std::ranges::equal(draft.build().body, ByteView(bytes).last(stored.header.body_size)));
+}
+
+TEST_CASE("golden: a batch with its number among all streams", "[routes]") {
+    Draft draft{"telemetry/cpu", 60'000, {}};
+    draft.add(bytes_of("0.42"));
+    draft.follows = route_vector("follows");
+    draft.run_seq = 58;
+    const Bytes body = route_vector("body.numbered");
+    CHECK(draft.build().body == body);
+    std::vector<ByteView> payloads;
+    std::vector<Section> sections;
+    std::uint64_t run_seq = 0;
+    REQUIRE(split_mixed_body(body, payloads, sections, nullptr, &run_seq));
+    CHECK(run_seq == 58);
+    CHECK(payloads.size() == 1);
 }
 
 TEST_CASE("golden: letters about routes", "[routes]") {
