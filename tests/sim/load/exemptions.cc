@@ -63,9 +63,6 @@ constexpr ExemptionRow kExemptions[]{
      "It was cut off for over five seconds while a message was on its way."},
     {Check::gap, Exemption::gap_topic_forgotten, "gap topic forgotten", 97, 45, "DELIVERY.md",
      "No neighbour knows their topics, because all have missed them too or have restarted since."},
-    {Check::gap, Exemption::gap_of_route, "gap of route", 28, 11, "ROUTING.md",
-     "With mixed lifetimes this host cannot always rule that out, and then reports a gap "
-     "although nothing was lost."},
     {Check::gap, Exemption::gap_of_mixed_stream, "gap of mixed stream", 50, 12, "DELIVERY.md",
      "The reader's topic is busy on the same publisher, so that its messages alternate with the "
      "lost ones many times."},
@@ -74,6 +71,9 @@ constexpr ExemptionRow kExemptions[]{
      "A reader can get a message that was published up to 1.5 s before it began."},
     {Check::earlier, Exemption::replay_of_all, "replay of all", 21, 19, "API.md",
      "All that is still there follows"},
+    {Check::earlier, Exemption::durable_by_clock, "durable by clock", 3, 1, "harm",
+     "After a restart with a clock that is behind, an age also covers durable messages that are "
+     "older by that much."},
     {Check::earlier, Exemption::arrived_late, "arrived late", 52, 31, "DELIVERY.md",
      "A copy that comes later is still delivered, once."},
     {Check::earlier, Exemption::held_for_order, "held for order", 35, 4, "API.md",

@@ -51,9 +51,14 @@ bool History::is_held(const MessageHistory& message) const {
            });
 }
 
-bool History::may_be_spared(const MessageHistory& message, std::size_t host) const {
-    return message.is_routed || touches(hosts[host].leaf, message.published,
-                                        std::min(message.arrival_at(host), message.expiry()));
+bool History::may_be_spared(const MessageHistory& message, const ReaderHistory& reader) const {
+    using namespace std::chrono_literals;
+    const bool was_reading = std::ranges::any_of(reader.connected, [&](const Period& one) {
+        return one.from < message.published && message.published + 1s < one.until;
+    });
+    return (message.is_routed && !was_reading) ||
+           touches(hosts[reader.host].leaf, message.published,
+                   std::min(message.arrival_at(reader.host), message.expiry()));
 }
 
 // The neighbour's first word follows the link by two round trips, unless datagrams are lost.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <set>
@@ -56,6 +57,8 @@ struct MessageHistory {
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
     bool is_routed = false;
+    // The `epoch` and `seq` that programs see, and the index in its id.
+    std::optional<std::array<std::uint64_t, 3>> numbers{};
 
     // Of its first delivery there, or Instant::max().
     Instant arrival_at(std::size_t host) const;
@@ -185,8 +188,9 @@ struct History {
     bool is_known(const MessageHistory& message, std::size_t host) const;
     // Whether a full host still has it.
     bool is_held(const MessageHistory& message) const;
-    // Whether that host gets it only if it has a reader: by a route, or as a leaf.
-    bool may_be_spared(const MessageHistory& message, std::size_t host) const;
+    // Whether its host was not sent the message: as a leaf, or by a route while the reader was
+    // away.
+    bool may_be_spared(const MessageHistory& message, const ReaderHistory& reader) const;
     // Whether a new or crashed host had heard from a neighbour by then.
     bool is_covered(std::size_t host, Instant time) const;
     bool has_crash(Instant from, Instant until) const;

@@ -60,6 +60,7 @@ void Hosts::publish(const Post& post) {
         {post.publisher, post.connection, post.topic, post.to, network_.time(), post.lifetime});
     daemon->when_accepted(ticket, [this, number](const gossip::Event& accepted) {
         history_.messages[number].is_accepted = true;
+        history_.messages[number].is_routed = routed_.contains(accepted.id.uid);
         numbers_[accepted.id] = number;
     });
     network_.settle(post.publisher);
@@ -106,16 +107,18 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             continue;
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
-        message.is_routed = wire::route_of(one.epoch) != 0;
+        message.numbers = {one.shown_epoch(), one.shown_seq(), one.id.index};
         if (is_verbose())
             trace("host " + std::to_string(node) + " delivers " +
                   history_.describe(number_in(one.payload), node) + " as number " +
                   std::to_string(one.seq) + " of route " +
                   std::to_string(wire::route_of(one.epoch)));
-        history_.routed_deliveries += message.is_routed ? 1 : 0;
+        history_.routed_deliveries += wire::route_of(one.epoch) != 0 ? 1 : 0;
     }
     HostHistory& host = history_.hosts[node];
     for (const gossip::Event& event : outputs.events) {
+        if (event.kind == gossip::EventKind::accepted && wire::route_of(event.epoch) != 0)
+            routed_.insert(event.id.uid);
         if (event.kind == gossip::EventKind::link_up) {
             set_open(host.crashed, false, now);
             set_open(host.unlinked, false, now);

@@ -61,6 +61,7 @@ private:
     crypto::Random random_;
     std::vector<Disk> disks_;
     std::map<gossip::MessageId, std::size_t> numbers_;  // of the accepted messages
+    std::set<crypto::Uid> routed_;                      // batches
     std::vector<std::unique_ptr<Daemon>> daemons_;
     std::vector<std::unique_ptr<SimulatedProgram>> programs_;
     Network network_;  // starts the daemons, so it comes after all that they need

@@ -19,8 +19,7 @@ Instant due_time(const History& history, const ReaderHistory& reader,
     const bool reads_store = reader.kind != ReaderHistory::Kind::plain;
     const bool may_be_held =
         reader.in_order &&
-        (message.is_routed ||
-         history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived));
+        history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived);
     const Instant due = arrived + (may_be_held ? kOrderWait : 0s) + (reads_store ? kNewsTime : 0s);
     const bool is_connected = std::ranges::any_of(reader.connected, [&](const Period& one) {
         return one.from < message.published && due < one.until;
@@ -34,9 +33,10 @@ Instant due_time(const History& history, const ReaderHistory& reader,
 }
 
 // Whether something may have kept a message from a host for as long as it was stored.
-bool may_never_come(const History& history, const MessageHistory& message, std::size_t host) {
-    return !message.delivered.contains(host) &&
-           (history.may_be_spared(message, host) ||
+bool may_never_come(const History& history, const MessageHistory& message,
+                    const ReaderHistory& reader) {
+    return !message.delivered.contains(reader.host) &&
+           (history.may_be_spared(message, reader) ||
             history.has_fault(message.published - kRecoveryTime, message.published + kNewsTime));
 }
 
@@ -49,10 +49,10 @@ Exemption fitting_gap(const History& history, const ReaderHistory& reader,
         if (at < message.published) continue;
         switch (reason) {
             case ReplayGap::never_came:
-                if (may_never_come(history, message, reader.host)) return Exemption::gap_never_came;
+                if (may_never_come(history, message, reader)) return Exemption::gap_never_came;
                 break;
             case ReplayGap::dropped:
-                if (arrived <= at || history.may_be_spared(message, reader.host))
+                if (arrived <= at || history.may_be_spared(message, reader))
                     return Exemption::gap_dropped;
                 break;
             case ReplayGap::restarted:
@@ -215,10 +215,8 @@ Exemption excuse_never_came(const History& history, const ReaderHistory& reader,
     std::set<std::size_t> missed_publishers;
     for (const MessageHistory& message : history.messages) {
         if (message.published > at) break;
-        if (message.arrival_at(reader.host) > at) {
-            if (message.is_routed) return Exemption::gap_of_route;
+        if (message.arrival_at(reader.host) > at && (!message.is_routed || reader.wants(message)))
             missed_publishers.insert(message.publisher);
-        }
         if (missed_publishers.contains(message.publisher) &&
             (reader.reads(message.topic) || message.topic.starts_with("logs/")))
             return Exemption::gap_of_mixed_stream;

@@ -38,11 +38,16 @@ Exemption excuse_early(const History& history, const ReaderHistory& reader,
     const auto delivered = message.delivered.find(reader.host);
     if (delivered == message.delivered.end()) return Exemption::none;
     const Instant arrived = delivered->second.until;
+    const HostHistory& host = history.hosts[reader.host];
+    const Instant asked = from + reader.since;
+    if (message.is_kept() && reader.since > 0s && touches(host.down, arrived, asked) &&
+        touches(host.wrong_clock, arrived, asked))
+        return Exemption::durable_by_clock;
     const bool has_fault =
         history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived);
     // What a host fetches after a fault is new to it.
     if (has_fault && arrived + kNewsTime >= from) return Exemption::arrived_late;
-    const bool may_be_held = reader.in_order && (has_fault || message.is_routed);
+    const bool may_be_held = reader.in_order && has_fault;
     return may_be_held && arrived + kOrderWait + kNewsTime >= from ? Exemption::held_for_order
                                                                    : Exemption::none;
 }
@@ -143,14 +148,20 @@ std::vector<Instant> starts_of_waits(const History& history, std::size_t host) {
     return starts;
 }
 
-// Whether a crash between these two has made the host forget the reader's id, and it has said so.
+// Whether a crash has made the host forget the reader's id, and it has said so between these two.
+// An id that a crash has brought back out of place stays unknown at a later resume.
 bool is_replayed_after_crash(const History& history, const ReaderHistory& reader,
                              const Receipt& before, const Receipt& receipt) {
+    const std::vector<Period>& crashes = history.hosts[reader.host].crashed;
     const auto is_between = [&](const Period& crash) {
         return before.at <= crash.from && crash.from < receipt.at;
     };
+    if (reader.kind == ReaderHistory::Kind::resuming && before.may_repeat && receipt.may_repeat &&
+        touches(crashes, history.began, before.at) &&
+        has_gap(reader, ReplayGap::unknown_id, before.at, receipt.at))
+        return true;
     return reader.kind == ReaderHistory::Kind::resuming && receipt.may_repeat &&
-           std::ranges::any_of(history.hosts[reader.host].crashed, is_between) &&
+           std::ranges::any_of(crashes, is_between) &&
            (has_gap(reader, ReplayGap::unknown_id, before.at, receipt.at) ||
             has_gap(reader, ReplayGap::restarted, before.at, receipt.at));
 }
@@ -170,8 +181,8 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
     if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
     if (is_replayed_after_crash(history, reader, ahead, behind)) return Exemption::order_over_crash;
-    // On the publisher's own host the first arrival says nothing, as the crash has undone it.
-    const Instant until = message.publisher == reader.host ? later.published : arrived;
+    // The first arrival says nothing if a crash of the reader's host has undone it.
+    const Instant until = touches(host.crashed, arrived, behind.at) ? later.published : arrived;
     if (touches(history.hosts[message.publisher].crashed, message.published, until))
         return Exemption::order_of_crashed;
     return Exemption::none;
@@ -249,9 +260,22 @@ void check_order_flags(const History& history, const ReaderHistory& reader,
     }
 }
 
+// Addressed messages and durable ones have numbers of their own.
+void check_numbers(const History& history, Findings& findings) {
+    std::map<std::tuple<std::size_t, std::uint8_t, bool>, std::array<std::uint64_t, 3>> last;
+    for (std::size_t number = 0; number < history.messages.size(); ++number) {
+        const MessageHistory& message = history.messages[number];
+        if (!message.numbers || message.is_kept()) continue;
+        auto& before = last[{message.publisher, message.connection, message.to.has_value()}];
+        if (std::exchange(before, *message.numbers) >= *message.numbers)
+            findings.object("seq", history.describe(number, message.publisher) + " goes back");
+    }
+}
+
 }  // namespace
 
 void check_receipts(const History& history, Findings& findings) {
+    check_numbers(history, findings);
     for (const ReaderHistory& reader : history.readers) {
         FirstReceipts firsts;
         for (const Receipt& receipt : reader.receipts) {

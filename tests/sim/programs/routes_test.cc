@@ -246,8 +246,9 @@ void set_stopped(Hosts& hosts, SimulatedProgram& program, bool is_stopped) {
 
 TEST_CASE("a route that has ended is a gap only for the readers of its topics",
           "[sim][programs][routes]") {
-    enum Absence { of_reader, of_reader_while_stream_is_reused, of_host };
-    const Absence absence = GENERATE(of_reader, of_reader_while_stream_is_reused, of_host);
+    enum Absence { of_reader, of_reader_while_stream_is_reused, of_reader_over_restart, of_host };
+    const Absence absence =
+        GENERATE(of_reader, of_reader_while_stream_is_reused, of_reader_over_restart, of_host);
     const std::string missed = GENERATE("metrics/cpu", "orders");
     CAPTURE(absence, missed);
     Hosts hosts(with_routes(4));
@@ -278,6 +279,11 @@ TEST_CASE("a route that has ended is a gap only for the readers of its topics",
     if (absence == of_reader_while_stream_is_reused)
         for (const char* const topic : {"a", "b", "c"}) hosts.publish({0, topic, 10s});
     network.run_for(1s);
+    if (absence == of_reader_over_restart) {
+        network.stop_and_wait(host);
+        network.restart(host);
+        network.run_for(10s);
+    }
     absence == of_host ? network.restart(host) : set_stopped(hosts, program, false);
     network.run_for(30s);
     CHECK(program.reader().gaps.empty() == (missed != "orders"));
@@ -336,6 +342,156 @@ TEST_CASE("a slow reader slows only the connections that publish its topics",
     });
     CHECK(slow_reader.seen.size() > 100);
     CHECK(static_cast<std::size_t>(accepted) < slow_reader.seen.size() + 50);
+}
+
+// Returns how many of the flooded logs for a slow host were accepted.
+std::size_t flood_beside_route(std::size_t size, std::uint64_t rate, bool has_orders) {
+    Options options = with_routes();
+    options.config.flood.routed = {"orders"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    add_reader(hosts, 1, "logs");
+    add_reader(hosts, 2, "orders");
+    network.bottlenecks().set_access(1, {rate});
+    network.run_for(1s);
+    std::vector<Hosts::Post> posts;
+    if (has_orders) posts.push_back({0, "orders", 60s, 2});
+    const auto publish = [&] {
+        for (int i = 0; i < 60; ++i) {
+            for (std::size_t bytes = 0; bytes < 200'000; bytes += size)
+                hosts.publish({0, "logs", 60s, 1, {}, size});
+            publish_fast(hosts, posts, 50ms);
+        }
+    };
+    publish();
+    const Instant from = network.time();
+    publish();
+    if (has_orders) CHECK(count_prompt(hosts, "orders", 2, from) == 3000);
+    return count_prompt(hosts, "logs", 0, Instant::min(), 6s);
+}
+
+TEST_CASE("a host that slows the flood does not slow a route between others",
+          "[sim][programs][routes]") {
+    // Notices hold the first, credits the second, and the large message before it the third.
+    const auto [size, mbits] =
+        GENERATE(std::pair(8000U, 2U), std::pair(8000U, 12U), std::pair(200'000U, 12U));
+    CAPTURE(size, mbits);
+    const std::size_t alone = flood_beside_route(size, mbits * kMbit, false);
+    const std::size_t beside = flood_beside_route(size, mbits * kMbit, true);
+    // The flood is held no more than without the route, and still does not outrun the slow host.
+    REQUIRE(alone * size < 120 * 200'000 / 2);
+    CHECK(beside > alone * 2 / 3);
+    CHECK(beside < std::max<std::size_t>(alone * 3 / 2, 6 * kMbit * mbits / 8 / size));
+}
+
+TEST_CASE("ordered readers do not wait for routed messages that have expired",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "probe", 10s});
+    network.run_for(1s);
+    const std::size_t host = host_without(hosts, 0);
+    auto& program =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"orders"}, true});
+    network.run_for(1s);
+    hosts.publish({0, "orders", 60s});
+    network.run_for(1s);
+    set_stopped(hosts, program, true);
+    network.run_for(2min);
+    hosts.publish({0, "orders", 2s});
+    hosts.publish({0, "orders", 60s});
+    network.run_for(10s);
+    set_stopped(hosts, program, false);
+    network.run_for(1s);
+    CHECK(program.reader().seen.contains(3));
+    network.run_for(10s);
+    CHECK(program.reader().gaps.size() == 1);
+}
+
+TEST_CASE("numbering across routes makes no flooded batch a large one", "[sim][programs][routes]") {
+    Options options = with_routes(4);
+    options.config.flood.routed = {"orders"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 60s});
+    network.run_for(1s);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    for (int i = 0; i < 6000; ++i) hosts.publish({0, "logs", 60s, 1, {}, 20});
+    network.run_for(1s);
+    std::size_t count_max = 0;
+    for (const MessageHistory& message : hosts.history().messages) {
+        REQUIRE(message.numbers);
+        count_max = std::max<std::size_t>(count_max, (*message.numbers)[2] + 1);
+    }
+    // Each message takes 24 bytes, and the parts before them 8, 13 and 12.
+    const std::size_t room =
+        wire::kFloodedChunksMax * wire::chunk_bytes_max(4, wire::kFloodedChunksMax);
+    CHECK(24 * count_max + 33 <= room);
+    CHECK(24 * count_max + 100 > room);
+}
+
+// Returns the bytes that all hosts have sent for each message.
+std::uint64_t cost_of_eleven_services(bool has_one_connection) {
+    constexpr std::size_t kServices = 11;
+    constexpr std::size_t kRounds = 100;
+    Hosts hosts(with_routes(16));
+    Network& network = hosts.network();
+    const auto topic_of = [](std::size_t host) { return "service" + std::to_string(host) + "/in"; };
+    for (std::size_t host = 1; host <= kServices; ++host) add_reader(hosts, host, topic_of(host));
+    network.run_for(1s);
+    const auto publish = [&] {
+        for (std::size_t round = 0; round < kRounds; ++round) {
+            for (std::size_t host = 1; host <= kServices; ++host)
+                hosts.publish({0,
+                               topic_of(host),
+                               60s,
+                               static_cast<std::uint8_t>(has_one_connection ? 1 : host),
+                               {},
+                               100});
+            network.run_for(36ms);
+        }
+    };
+    publish();
+    const std::uint64_t before = network.traffic().bytes;
+    publish();
+    for (const ReaderHistory& reader : hosts.history().readers)
+        CHECK(reader.seen.size() == 2 * kRounds);
+    return (network.traffic().bytes - before) / (kRounds * kServices);
+}
+
+TEST_CASE("one connection that alternates between routes costs no more than one for each",
+          "[sim][programs][routes]") {
+    CHECK(cost_of_eleven_services(true) < cost_of_eleven_services(false) * 5 / 4);
+}
+
+TEST_CASE("thousands of topics reach only their reader if each host has a prefix of its own",
+          "[sim][programs][routes]") {
+    constexpr std::size_t kGateways = 6;
+    constexpr std::size_t kTopics = 10'000;
+    Hosts hosts(with_routes(kGateways + 2));
+    Network& network = hosts.network();
+    const auto topic_of = [](std::size_t user) {
+        return "user/gateway" + std::to_string(user % kGateways) + "/" + std::to_string(user);
+    };
+    for (std::size_t gateway = 0; gateway < kGateways; ++gateway) {
+        ReaderHistory reader{ReaderKind::plain, 1 + gateway, {}};
+        for (std::size_t user = gateway; user < kTopics; user += kGateways) {
+            reader.patterns.push_back(topic_of(user));
+            if (reader.patterns.size() < 200 && user + kGateways < kTopics) continue;
+            hosts.add<ReadingProgram>(reader);
+            reader.patterns.clear();
+        }
+    }
+    network.run_for(2s);
+    for (std::size_t user = 0; user < kTopics; user += 23) {
+        hosts.publish({0, topic_of(user), 60s});
+        network.run_for(10ms);
+    }
+    network.run_for(6s);
+    CHECK(std::ranges::all_of(hosts.history().messages, [&](const MessageHistory& message) {
+        return message.delivered.size() == 2 &&
+               message.delivered.contains(1 + static_cast<std::size_t>(message.topic[12] - '0'));
+    }));
 }
 
 TEST_CASE("a topic for two slow readers gets its turn beside the topics of each",
@@ -525,6 +681,60 @@ TEST_CASE("after a crash, a message behind a later one of another route is flagg
     plug_in(network, host);
     REQUIRE(reader.receipts.size() == 2);
     CHECK(reader.receipts.back().is_out_of_order);
+}
+
+TEST_CASE("after a crash, a new message is not flagged for its publisher's clock",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}, true}).reader();
+    network.run_for(1s);
+    hosts.publish({0, "orders", 1h});
+    network.run_for(5s);
+    network.set_clock_offset(0, -100'000);
+    boot_offline(network, 1);
+    plug_in(network, 1);
+    hosts.publish({0, "orders", 60s});  // it takes another route
+    network.run_for(2s);
+    REQUIRE(reader.receipts.size() == 2);
+    CHECK_FALSE(reader.receipts.back().is_out_of_order);
+}
+
+TEST_CASE("a reader that is back before its host knows the routes gets them in order",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    // Each takes another route, and none names the one before.
+    for (const char* const topic : {"a/1", "b/1", "c/1", "d/1", "e/1"}) {
+        for (int i = 0; i < 20; ++i) hosts.publish({0, topic, 1h, 1, {}, 20'000});
+        network.run_for(12s);
+    }
+    const std::size_t host = host_without(hosts, hosts.history().messages.size() - 1);
+    boot_offline(network, host);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"?/1"}, true, 300s})
+            .reader();
+    network.run_for(1s);
+    plug_in(network, host);
+    CHECK(reader.receipts.size() == 100);
+    CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
+}
+
+// The head of a new route is flooded at once, while its batch waits for a dial.
+TEST_CASE("a group on a new host takes routed jobs from a host whose clock is behind",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes(), Hosts::Start::with_daemons);
+    Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::worker, 0, {"jobs/*"}});
+    network.run_for(2500ms);
+    for (std::size_t host = 1; host < 4; ++host) {
+        network.set_clock_offset(host, -90'000);
+        hosts.publish({host, "jobs/a", 1h});
+    }
+    network.run_for(5s);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    CHECK(hosts.history().jobs.size() == 3);
 }
 
 }  // namespace

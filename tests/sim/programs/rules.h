@@ -35,6 +35,7 @@ void check_losses(const History& history, Findings& findings);
 //   repeat     Nothing comes twice without a cause, and nothing confirmed comes again.
 //   order      An ordered reader gets a connection's messages as they were published.
 //   flag       One that it gets out of order is flagged so, and no other message is.
+//   seq        The `epoch`, `seq` and index of a connection's messages rise.
 void check_receipts(const History& history, Findings& findings);
 
 //   twice      A request runs at most once on a host, and one for one reply on one host.
