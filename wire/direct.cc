@@ -72,10 +72,10 @@ Bytes direct_signed_bytes(const crypto::NetworkId& network, const DirectOrigin& 
 }
 
 crypto::Uid direct_uid(const crypto::NodeId& sender, std::uint64_t nonce) {
-    std::array<std::uint8_t, crypto::kDirectIdLabel.kSize + crypto::NodeId::kSize + sizeof nonce>
-        bytes;
-    auto* next = std::ranges::copy(crypto::kDirectIdLabel.view(), bytes.data()).out;
-    next = std::ranges::copy(sender.view(), next).out;
+    std::array<std::uint8_t, crypto::Label::kSize + crypto::NodeId::kSize + sizeof nonce> bytes;
+    auto* next =
+        std::copy_n(crypto::kDirectIdLabel.bytes.data(), crypto::Label::kSize, bytes.data());
+    next = std::copy_n(sender.bytes.data(), crypto::NodeId::kSize, next);
     for (std::size_t i = 0; i < sizeof nonce; ++i)
         next[i] = static_cast<std::uint8_t>(nonce >> (8 * i));
     return crypto::uid_of(bytes);

@@ -75,11 +75,9 @@ std::size_t append_special(std::string& out, std::string_view rest) {
     return std::max<std::size_t>(size, 1);
 }
 
-void append_padded(std::string& out, unsigned number, unsigned width) {
-    std::array<char, 10> digits;
-    for (unsigned i = width; i-- > 0; number /= 10)
-        digits[i] = static_cast<char>('0' + number % 10);
-    out.append(digits.data(), width);
+// Into the `width` characters at `at`.
+void write_padded(char* at, unsigned number, unsigned width) {
+    for (unsigned i = width; i-- > 0; number /= 10) at[i] = static_cast<char>('0' + number % 10);
 }
 
 }  // namespace
@@ -127,9 +125,10 @@ void append_seconds(std::string& out, Duration duration) {
     append_number(out, size / 1'000'000);
     const auto fraction = static_cast<unsigned>(size % 1'000'000);
     if (fraction == 0) return;
-    out += '.';
-    append_padded(out, fraction, 6);
-    while (out.back() == '0') out.pop_back();
+    auto text = std::to_array(".000000");
+    write_padded(&text[1], fraction, 6);
+    const std::string_view digits = text.data();
+    out += digits.substr(0, digits.find_last_not_of('0') + 1);
 }
 
 void append_time(std::string& out, WallTime time) {
@@ -138,21 +137,15 @@ void append_time(std::string& out, WallTime time) {
     const std::chrono::sys_days day{std::chrono::days(ms / 86'400'000)};
     const std::chrono::year_month_day date{day};
     const auto in_day = static_cast<unsigned>(ms % 86'400'000);
-    out += '"';
-    append_padded(out, static_cast<unsigned>(static_cast<int>(date.year())), 4);
-    out += '-';
-    append_padded(out, static_cast<unsigned>(date.month()), 2);
-    out += '-';
-    append_padded(out, static_cast<unsigned>(date.day()), 2);
-    out += 'T';
-    append_padded(out, in_day / 3'600'000, 2);
-    out += ':';
-    append_padded(out, in_day / 60'000 % 60, 2);
-    out += ':';
-    append_padded(out, in_day / 1'000 % 60, 2);
-    out += '.';
-    append_padded(out, in_day % 1'000, 3);
-    out += "Z\"";
+    auto text = std::to_array(R"("0000-00-00T00:00:00.000Z")");
+    write_padded(&text[1], static_cast<unsigned>(static_cast<int>(date.year())), 4);
+    write_padded(&text[6], static_cast<unsigned>(date.month()), 2);
+    write_padded(&text[9], static_cast<unsigned>(date.day()), 2);
+    write_padded(&text[12], in_day / 3'600'000, 2);
+    write_padded(&text[15], in_day / 60'000 % 60, 2);
+    write_padded(&text[18], in_day / 1'000 % 60, 2);
+    write_padded(&text[21], in_day % 1'000, 3);
+    out.append(text.data(), text.size() - 1);
 }
 
 std::string utc_text(std::uint64_t unix_ms) {

@@ -1,9 +1,15 @@
 """The short lines of the local API, on the socket of real daemons."""
+import collections
 import json
+import pathlib
+import re
+import shutil
 import socket
+import subprocess
 import unittest
 
 from support.harness import Case, key_of
+from support.syscalls import is_traced
 from support.waiting import eventually
 
 
@@ -107,6 +113,32 @@ class ShortLines(Case):
         self.assertEqual(self.reply()[1], b"42")
         for api in (self.asker, self.responder):
             self.assertEqual([event for event in iter(api.read_event, None) if "ok" in event[0]], [])
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    def test_a_lone_request_costs_each_daemon_one_read_and_one_write_beside_its_datagrams(self):
+        def round_trips(count):
+            for number in range(count):
+                self.ask(number)
+                send(self.responder, b"42", op="reply", question=self.question())
+                self.assertEqual(self.reply()[1], b"42")
+
+        round_trips(20)
+        log, pids = pathlib.Path(self.folder, "calls"), [self.a.process.pid, self.b.process.pid]
+        with subprocess.Popen(["strace", "-fqq", "-s0", "-o", log, *(f"-p{pid}" for pid in pids)]) as strace:
+            try:
+                eventually(lambda: strace.poll() is not None or all(map(is_traced, pids)), "strace to attach")
+                if strace.poll() is not None:
+                    self.skipTest("strace may not attach")
+                round_trips(200)
+            finally:
+                strace.terminate()
+        calls = collections.Counter(re.findall(r"^\d+ +(\w+)\(", log.read_text(), re.MULTILINE))
+        # On a busy machine timers run out, and acknowledgements leave alone.
+        for waiting in ("epoll_wait", "epoll_pwait", "timerfd_settime", "read", "clock_gettime"):
+            del calls[waiting]
+        datagrams = calls.pop("sendmmsg") + calls.pop("recvmmsg")
+        self.assertLess(datagrams, 3 * 4 * 200)
+        self.assertIn(sum(calls.values()), range(4 * 200 - 4, 5 * 200), calls)
 
     def test_a_request_to_many_keeps_its_events(self):
         asked = self.asker.call("ask", b"", topic="price", to=["b"], timeout=60)

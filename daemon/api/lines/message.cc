@@ -23,12 +23,6 @@ void append_hex(std::string& out, ByteView bytes) {
     }
 }
 
-void append_id(std::string& out, const gossip::MessageId& id) {
-    append_hex(out, id.uid.view());
-    out += '/';
-    append_number(out, std::uint64_t{id.index});
-}
-
 void append_field(std::string& out, std::string_view name, std::uint64_t value) {
     out += name;
     append_number(out, value);
@@ -56,10 +50,16 @@ void write_shared(const gossip::Delivery& delivery, ApiMessage& out) {
 
 }  // namespace
 
+void append_message_id(std::string& out, const gossip::MessageId& id) {
+    append_hex(out, id.uid.view());
+    out += '/';
+    append_number(out, std::uint64_t{id.index});
+}
+
 std::string message_id_text(const gossip::MessageId& id) {
     std::string text;
     text.reserve(2 * id.uid.bytes.size() + 8);
-    append_id(text, id);
+    append_message_id(text, id);
     return text;
 }
 
@@ -76,11 +76,15 @@ std::string_view MessageIdWriter::quoted(const gossip::MessageId& id) {
 
 std::optional<gossip::MessageId> message_id_from(std::string_view text) {
     const auto slash = text.find('/');
-    if (slash == std::string_view::npos) return std::nullopt;
-    const auto uid = crypto::from_hex(text.substr(0, slash));
+    if (slash != 2 * crypto::Uid::kSize) return std::nullopt;
     gossip::MessageId id;
-    if (!uid || uid->size() != id.uid.bytes.size()) return std::nullopt;
-    std::copy(uid->begin(), uid->end(), id.uid.bytes.begin());
+    for (std::size_t at = 0; at < slash; at += 8) {
+        std::uint32_t part = 0;
+        const char* const digits = text.data() + at;
+        if (std::from_chars(digits, digits + 8, part, 16).ptr != digits + 8) return std::nullopt;
+        for (std::size_t i = 0; i < 4; ++i)
+            id.uid.bytes[at / 2 + i] = static_cast<std::uint8_t>(part >> (24 - 8 * i));
+    }
     const std::string_view index = text.substr(slash + 1);
     const char* const end = index.data() + index.size();
     const auto [stop, error] = std::from_chars(index.data(), end, id.index);
@@ -107,7 +111,7 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
     std::string& line = out.line;
     line.assign(kHead);
     line += R"("id":")";
-    append_id(line, delivery.id);
+    append_message_id(line, delivery.id);
     line += R"(","topic":)";
     append_json_string(line, delivery.topic);
     line += R"(,"publisher":")";

@@ -12,6 +12,7 @@ namespace hearsay::host {
 
 // "UID/INDEX", the UID in hexadecimal.
 std::string message_id_text(const gossip::MessageId& id);
+void append_message_id(std::string& out, const gossip::MessageId& id);
 std::optional<gossip::MessageId> message_id_from(std::string_view text);
 
 // For lists of ids, of which most have the UID of the one before.

@@ -42,6 +42,12 @@ protected:
     }
     // A request without these never gets to its handler.
     std::string needed_text(std::string_view key) const { return needed<std::string>(key); }
+    // Without a copy, so only for as long as the request lasts.
+    std::string_view needed_view(std::string_view key) const {
+        if (listed_ != nullptr) listed_->push_back({key, std::string(), true});
+        const auto* const value = request_.find<std::string>(key);
+        return value == nullptr ? std::string_view() : *value;
+    }
     Texts needed_list(std::string_view key) const { return needed<Texts>(key); }
     std::uint64_t needed_number(std::string_view key) const { return needed<std::uint64_t>(key); }
 

@@ -12,22 +12,24 @@ namespace {
 // room, as they are what tells it that an answer found none.
 constexpr std::size_t kAnswerRoom = std::size_t{32} << 20;
 constexpr std::size_t kNoticeSizeMax = 128;
-// Enough for a usual event of a request, which would otherwise grow in five steps.
-constexpr std::size_t kLineSize = 384;
 
-// The last keys of a question and of an answer.
-void end_with_size(JsonWriter& json, ByteView headers, std::size_t size) {
-    if (const std::string text = headers_json(headers); !text.empty())
-        json.key("headers").raw(text);
-    json.key("size").number(size).end_object();
+// The lines of requests are written key by key as literals, since JsonWriter would look for escapes
+// in each. These are the last keys of a question and of an answer.
+void end_with_size(std::string& line, ByteView headers, std::size_t size) {
+    if (!headers.empty())
+        if (const std::string text = headers_json(headers); !text.empty())
+            line.append(R"(,"headers":)").append(text);
+    append_number(line += R"(,"size":)", size);
+    line += "}\n";
 }
 
 // Those that an answer has in both forms.
-void end_answer(JsonWriter& json, const HostAnswer& answer) {
-    if (answer.host.is_away()) json.key("state").text(name_of(answer.host.state));
-    json.key("took").seconds(answer.took);
-    if (answer.is_retryable) json.key("retryable").flag(true);
-    end_with_size(json, answer.headers, answer.payload.size());
+void end_answer(std::string& line, const HostAnswer& answer) {
+    if (answer.host.is_away())
+        append_json_string(line += R"(,"state":)", name_of(answer.host.state));
+    append_seconds(line += R"(,"took":)", answer.took);
+    if (answer.is_retryable) line += R"(,"retryable":true)";
+    end_with_size(line, answer.headers, answer.payload.size());
 }
 
 }  // namespace
@@ -90,55 +92,54 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& g
 }
 
 bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now) {
-    std::string line;
-    line.reserve(kLineSize);
+    std::string& line = lines_.begin_line();
     const std::size_t peer =
         has_short_lines_
             ? askers_.introduce(question.asker, question.asker_name, question.asker_label, line)
             : 0;
-    JsonWriter json(line);
-    json.begin_object().key("event").text("question");
-    json.key("question").text(message_id_text(question.id)).key("topic").text(question.topic);
+    append_message_id(line += R"({"event":"question","question":")", question.id);
+    append_json_string(line += R"(","topic":)", question.topic);
     if (has_short_lines_) {
-        json.key("peer").number(peer);
+        append_number(line += R"(,"peer":)", peer);
     } else {
-        json.key("publisher").text(crypto::to_text(question.asker));
-        json.key("name").text(question.asker_name).key("label").text(question.asker_label);
+        append_json_string(line += R"(,"publisher":)", crypto::to_text(question.asker));
+        append_json_string(line += R"(,"name":)", question.asker_name);
+        append_json_string(line += R"(,"label":)", question.asker_label);
     }
-    json.key("created").time(question.created).key("timeout").seconds(question.until - now);
-    if (question.is_sealed) json.key("sealed").flag(true);
-    if (!question.user.empty()) json.key("user").text(question.user);
-    end_with_size(json, question.headers, question.payload.size());
-    if (output_.hand(line += '\n', question.payload)) return true;
+    append_time(line += R"(,"created":)", question.created);
+    append_seconds(line += R"(,"timeout":)", question.until - now);
+    if (question.is_sealed) line += R"(,"sealed":true)";
+    if (!question.user.empty()) append_json_string(line += R"(,"user":)", question.user);
+    end_with_size(line, question.headers, question.payload.size());
+    if (output_.hand(line, question.payload)) return true;
     if (has_short_lines_) askers_.repeat(question.asker);
     return false;
 }
 
 bool SocketProgram::hand_answer(const HostAnswer& answer) {
     const MeantHost& host = answer.host;
-    std::string line;
-    line.reserve(kLineSize);
-    JsonWriter json(line);
-    json.begin_object().key("event").text("answer");
-    json.key("question").text(message_id_text(answer.question));
-    json.key("status").text(answer.status).key("host").text(crypto::to_text(host.id));
-    json.key("short").text(crypto::short_text(host.id));
-    json.key("name").text(host.name).key("label").text(host.label);
-    end_answer(json, answer);
-    return hand_outcome(line += '\n', answer.payload);
+    std::string& line = lines_.begin_line();
+    append_message_id(line += R"({"event":"answer","question":")", answer.question);
+    append_json_string(line += R"(","status":)", answer.status);
+    append_json_string(line += R"(,"host":)", crypto::to_text(host.id));
+    append_json_string(line += R"(,"short":)", crypto::short_text(host.id));
+    append_json_string(line += R"(,"name":)", host.name);
+    append_json_string(line += R"(,"label":)", host.label);
+    end_answer(line, answer);
+    return hand_outcome(line, answer.payload);
 }
 
 bool SocketProgram::hand_short_answer(std::string_view id, const HostAnswer& answer,
                                       const std::vector<std::string>& warnings) {
     const MeantHost& host = answer.host;
-    std::string line;
-    line.reserve(kLineSize);
+    std::string& line = lines_.begin_line();
     const std::size_t peer = responders_.introduce(host.id, host.name, host.label, line);
     ApiReply reply(line, id, true);
-    reply.json().key("status").text(answer.status).key("peer").number(peer);
     write_warnings(reply.json(), warnings);
-    end_answer(reply.json(), answer);
-    if (hand_outcome(line += '\n', answer.payload)) return true;
+    append_json_string(line += R"(,"status":)", answer.status);
+    append_number(line += R"(,"peer":)", peer);
+    end_answer(line, answer);
+    if (hand_outcome(line, answer.payload)) return true;
     responders_.repeat(host.id);
     return false;
 }
@@ -177,8 +178,7 @@ const WorkRecord* SocketProgram::find_record(api::ClientKind kind) const {
 }
 
 void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSummary& summary) {
-    std::string line;
-    line.reserve(kLineSize);
+    std::string& line = lines_.begin_line();
     JsonWriter json(line);
     json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
     json.key("ok").number(summary.answered);

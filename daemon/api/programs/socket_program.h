@@ -18,12 +18,15 @@ public:
     // The result is reused until begin_delivery().
     const ApiMessage& written(const gossip::Delivery& delivery);
     void begin_delivery() { is_written_ = false; }
+    // An empty string for any other line, likewise reused.
+    std::string& begin_line() { return line_.erase(); }
 
 private:
     MemberNames& names_;
     SealedOrders& sealed_;
     ApiMessage message_;  // reused
     bool is_written_ = false;
+    std::string line_;
 };
 
 // A connection as daemon/messaging sees it. What it is given becomes lines of the local API.

@@ -5,7 +5,7 @@
 
 namespace hearsay::host {
 
-ProgramCall::ProgramCall(NodeMessages& node, SocketProgram& client, Asked asked)
+ProgramCall::ProgramCall(NodeMessages& node, SocketProgram& client, Asked&& asked)
     : node_(node), client_(client), asked_(std::move(asked)), is_short_(client.has_short_lines()) {
     client_.output().begin_pending();
 }
@@ -14,9 +14,10 @@ ProgramCall::ProgramCall(NodeMessages& node, SocketProgram& client, Asked asked)
 std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patience, bool is_again,
                                          gossip::PublishTicket& ticket) {
     gossip::PublishOptions options{
-        letter_lifetime(patience), asked_.letter, asked_.program, {}, {&host.id, 1}};
-    gossip::Letter& letter = *options.letter;
-    letter.to.push_back(crypto::to_text(host.id));
+        letter_lifetime(patience), std::nullopt, asked_.program, {}, {&host.id, 1}};
+    gossip::Letter& letter = options.letter.emplace();
+    letter.kind = gossip::Letter::Kind::question;
+    letter.headers = asked_.headers;
     letter.is_for_one = true;
     letter.is_again = is_again;
     letter.patience_ms = static_cast<std::uint32_t>(patience / std::chrono::milliseconds(1));

@@ -13,13 +13,13 @@ public:
         std::string id;  // of the request, as JSON
         std::string key_warning;
         std::string topic;
-        gossip::Letter letter;  // without a recipient
+        Bytes headers;  // encoded
         Bytes payload;
         bool is_sealed = false;
         std::uint8_t program = 0;
     };
 
-    ProgramCall(NodeMessages& node, SocketProgram& client, Asked asked);
+    ProgramCall(NodeMessages& node, SocketProgram& client, Asked&& asked);
 
     std::optional<Refusal> send(const MeantHost& host, Duration patience, bool is_again,
                                 gossip::PublishTicket& ticket) override;

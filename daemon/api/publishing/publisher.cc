@@ -106,7 +106,13 @@ void Publisher::reply_to_question(const ReplyRequest& request) {
 
 bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string topic,
                               bool may_wait) {
-    publish_ = std::make_shared<ApiPublish>();
+    if (publish_.use_count() == 1) {  // the last one is over, and its memory serves again
+        auto ids = std::move(publish_->ids);
+        std::destroy_at(publish_.get());
+        std::construct_at(publish_.get())->ids = std::move(ids);
+    } else {
+        publish_ = std::make_shared<ApiPublish>();
+    }
     publish_->id = request.id;
     publish_->began = now_().monotonic;
     publish_->is_many = request.has_sizes;
@@ -114,7 +120,7 @@ bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string 
     publish_->topic = std::move(topic);
     publish_->kind = kind;
     publish_->key_warning = request.warning;
-    publish_->ids.resize(request.sizes.size());
+    publish_->ids.assign(request.sizes.size(), std::nullopt);
     publish_->unread = request.sizes.size();
     const bool is_reading = request.op->name == "ask" && publish_->topic == api::kLinksTopic &&
                             std::ranges::all_of(request.sizes, [](auto size) { return size == 0; });
@@ -264,7 +270,7 @@ void Publisher::ask_one() {
     auto call = std::make_unique<ProgramCall>(
         node_, client_,
         ProgramCall::Asked{std::move(publish.id), std::move(publish.key_warning),
-                           std::move(publish.topic), std::move(*publish.letter),
+                           std::move(publish.topic), std::move(publish.letter->headers),
                            Bytes(payload.begin(), payload.end()), request.is_sealed, program_});
     questions_.for_one().ask(std::move(request), std::move(call));
 }

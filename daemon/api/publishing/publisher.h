@@ -34,7 +34,7 @@ struct AskRequest : TypedRequest {
     bool while_connected = flag("while_connected");
 };
 struct ReplyRequest : TypedRequest {
-    std::string question = needed_text("question");
+    std::string_view question = needed_view("question");
     bool failed = flag("failed");
     bool sealed = flag("sealed");
     bool wait = flag("wait", true);

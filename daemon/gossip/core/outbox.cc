@@ -14,7 +14,8 @@ void Outbox::begin() {
     deliveries_.clear();
     if (lent_.size() > 1) lent_.resize(1);
     lent_count_ = 0;
-    letters_.clear();
+    if (letters_.size() > kLettersKept) letters_.resize(kLettersKept);
+    letter_count_ = 0;
     events_.erase(events_.begin(), events_.begin() + static_cast<std::ptrdiff_t>(events_taken_));
     events_taken_ = 0;
 }
@@ -52,7 +53,8 @@ Bytes& Outbox::lend() {
 }
 
 const Letter& Outbox::hold(Letter letter) {
-    return *letters_.emplace_back(std::make_unique<const Letter>(std::move(letter)));
+    if (letter_count_ == letters_.size()) letters_.push_back(std::make_unique<Letter>());
+    return *letters_[letter_count_++] = std::move(letter);
 }
 
 Outputs Outbox::take() {

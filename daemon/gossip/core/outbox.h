@@ -52,6 +52,9 @@ private:
     // A block is left when another datagram of the largest size might not fit.
     static constexpr std::size_t kBlockSize = 4 * wire::kDatagramSizeMax;
 
+    // A batch of a direct link seldom has more.
+    static constexpr std::size_t kLettersKept = 128;
+
     std::vector<std::unique_ptr<std::uint8_t[]>> blocks_;
     std::size_t block_ = 0;  // the one that is written to
     std::size_t used_ = 0;   // bytes of it
@@ -61,7 +64,8 @@ private:
     std::vector<Delivery> deliveries_;
     std::vector<Bytes> lent_;  // the first keeps its memory
     std::size_t lent_count_ = 0;
-    std::vector<std::unique_ptr<const Letter>> letters_;
+    std::vector<std::unique_ptr<Letter>> letters_;  // the first kLettersKept keep their memory
+    std::size_t letter_count_ = 0;
     std::vector<Event> events_;
     std::size_t events_taken_ = 0;
 };

@@ -34,7 +34,7 @@ bool needs_signature(std::string_view topic, const Letter& letter, bool takes_un
     return !takes_unsigned_questions || topic.starts_with(kOwnPrefix);
 }
 
-void BatchSender::push(DirectLetter letter) {
+void BatchSender::push(DirectLetter&& letter) {
     stall_max_ = std::min(bytes_ == 0 ? Duration::max() : stall_max_, letter.stall_max());
     bytes_ += letter.size();
     backlog_ += backlog_of(letter);
@@ -43,11 +43,10 @@ void BatchSender::push(DirectLetter letter) {
     lanes_[is_short ? kShort : kLong].letters.push_back(std::move(letter));
 }
 
-DirectLetter BatchSender::pop(Lane& lane) {
-    DirectLetter first = std::move(lane.letters.front());
-    lane.letters.pop_front();
-    backlog_ -= backlog_of(first);
-    return first;
+const DirectLetter& BatchSender::pop(Lane& lane, std::list<DirectLetter>& to) {
+    to.splice(to.end(), lane.letters, lane.letters.begin());
+    backlog_ -= backlog_of(to.back());
+    return to.back();
 }
 
 void BatchSender::list_routed(std::set<crypto::Uid>& uids) const {
@@ -70,14 +69,13 @@ void BatchSender::write_letters(Batch& batch, Lane& lane, const Established& lin
     // For the usual topic, letter and payload of each.
     constexpr std::size_t kEntrySize = 256;
     const std::size_t count = std::min(lane.letters.size(), kBatchSize / kEntrySize);
-    batch.letters.reserve(count);
     batch.bytes.reserve(crypto::Signature::kSize + count * kEntrySize);
     batch.bytes.resize(crypto::Signature::kSize);
     bool is_signed = !link.takes_unsigned;
     while (!lane.letters.empty() && !lane.letters.front().routed &&
            (batch.letters.empty() ||
             batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {
-        const DirectLetter& next = batch.letters.emplace_back(pop(lane));
+        const DirectLetter& next = pop(lane, batch.letters);
         if (next.until <= now) continue;
         encode_letter(next.letter, next.patience_ms_at(now), letter_);
         wire::append_direct_entry(
@@ -100,7 +98,7 @@ void BatchSender::write_letters(Batch& batch, Lane& lane, const Established& lin
 void BatchSender::begin_batch(Lane& lane, const Established& link, Instant now) {
     Batch& batch = open_[++last_batch_];
     if (!lane.letters.empty() && lane.letters.front().routed) {
-        const DirectLetter& one = batch.letters.emplace_back(pop(lane));
+        const DirectLetter& one = pop(lane, batch.letters);
         batch.extra = wire::Extra::routed_segment;
         batch.bytes.reserve(sizeof(std::uint32_t) + one.payload.size());
         ByteWriter writer(batch.bytes);
@@ -122,8 +120,9 @@ BatchSender::Lane* BatchSender::next_lane(Length longest, const Established& lin
     const std::size_t count = longest + 1U;
     for (std::size_t i = 0; i < count; ++i) {
         Lane& lane = lanes_[(turn_ + i) % count];
+        std::list<DirectLetter> expired;
         while (!lane.letters.empty() && lane.letters.front().until <= now)
-            bytes_ -= pop(lane).size();
+            bytes_ -= pop(lane, expired).size();
         if (lane.segments.empty() && !lane.letters.empty() && open_.size() < kOpenMax)
             begin_batch(lane, link, now);
         if (!lane.segments.empty()) return &lane;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <deque>
+#include <list>
 #include <map>
 #include <set>
 
@@ -27,6 +28,8 @@ struct DirectLetter {
         bool is_urgent = false;
     };
     std::optional<Routed> routed{};
+    // Of a question for one. Its letter need not name the host unless it is flooded.
+    crypto::NodeId only_host{};
 
     // As it counts against the bounds.
     std::size_t size() const { return sizeof(*this) + letter.headers.size() + payload.size(); }
@@ -57,7 +60,7 @@ public:
 
     explicit BatchSender(Core& core) : core_(core) {}
 
-    void push(DirectLetter letter);
+    void push(DirectLetter&& letter);
     // A batch without letters, by which the other end learns that the link stands.
     void greet(const Established& link);
     // Of all letters that have not been acknowledged.
@@ -89,13 +92,13 @@ public:
 
 private:
     struct Batch {
-        std::vector<DirectLetter> letters;  // but for those that were given up
+        std::list<DirectLetter> letters;  // but for those that were given up
         Bytes bytes;
         std::size_t unacked = 0;  // segments
         wire::Extra extra = wire::Extra::segment;
     };
     struct Lane {
-        std::deque<DirectLetter> letters;
+        std::list<DirectLetter> letters;
         std::deque<ChunkRef> segments;  // lost ones first
     };
 
@@ -103,7 +106,8 @@ private:
     Lane* next_lane(Length longest, const Established& link, Instant now);
     void begin_batch(Lane& lane, const Established& link, Instant now);
     void write_letters(Batch& batch, Lane& lane, const Established& link, Instant now);
-    DirectLetter pop(Lane& lane);
+    // Moves the first letter of the lane to the end of `to`.
+    const DirectLetter& pop(Lane& lane, std::list<DirectLetter>& to);
 
     Core& core_;
     std::array<Lane, 2> lanes_;  // by Length

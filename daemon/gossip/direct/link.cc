@@ -93,6 +93,12 @@ bool DirectLink::handle_segment(wire::Extra kind, ByteView frame, std::size_t ro
             return false;
         }
         const std::size_t count = wire::segment_count(segment->batch_size);
+        if (count == 1) {
+            whole_.assign(segment->bytes.begin(), segment->bytes.end());
+            if (!take(kind, segment->batch, whole_)) return false;
+            received_.add(segment->batch);
+            return true;
+        }
         found = partial_
                     .emplace(segment->batch,
                              Partial{Bytes(segment->batch_size), std::vector<bool>(count), count})
@@ -101,7 +107,8 @@ bool DirectLink::handle_segment(wire::Extra kind, ByteView frame, std::size_t ro
     }
     Partial& batch = found->second;
     if (batch.has_segment[segment->index]) return true;
-    std::ranges::copy(segment->bytes, batch.bytes.data() + segment->index * wire::kSegmentSize);
+    std::copy_n(segment->bytes.data(), segment->bytes.size(),
+                batch.bytes.data() + segment->index * wire::kSegmentSize);
     if (batch.missing > 1) {
         batch.has_segment[segment->index] = true;
         --batch.missing;

@@ -110,6 +110,7 @@ private:
     bool may_probe_ = false;  // one packet, whatever the uplink says
     bool is_closed_ = false;
     std::vector<ChunkRef> segments_;  // scratch
+    Bytes whole_;                     // scratch, for a batch of one segment
 };
 
 }  // namespace hearsay::gossip

@@ -83,7 +83,7 @@ const DirectLink* DirectLinks::find(const crypto::NodeId& id) const {
     return link == links_.end() ? nullptr : &link->second.link;
 }
 
-void DirectLinks::send(const crypto::NodeId& host, DirectLetter letter) {
+void DirectLinks::send(const crypto::NodeId& host, DirectLetter&& letter) {
     Entry& entry = links_.at(hosts_.at(host).session);
     if (!letter.routed) core_.count(Counter::direct_sent);
     entry.link.sender().push(std::move(letter));
@@ -95,12 +95,12 @@ bool DirectLinks::handle_packet(const Endpoint& from, const wire::Sealed& packet
     if (found == links_.end() || from != found->second.link.facts().at) return false;
     Entry& entry = found->second;
     const bool was_confirmed = entry.link.is_confirmed();
-    entry.link.handle_packet(
-        packet, kReceivingBytesMax - std::min(receiving_bytes_, kReceivingBytesMax),
-        [this, &entry, &now](wire::Extra kind, std::uint32_t number, Bytes& batch) {
-            return check_batch(entry, kind, number, batch, now);
-        },
-        arena_, now);
+    const auto take = [&](wire::Extra kind, std::uint32_t number, Bytes& batch) {
+        return check_batch(entry, kind, number, batch, now);
+    };
+    entry.link.handle_packet(packet,
+                             kReceivingBytesMax - std::min(receiving_bytes_, kReceivingBytesMax),
+                             std::cref(take), arena_, now);
     std::ranges::copy(entry.link.sender().take_acked(), std::back_inserter(acked_routed_));
     if (!was_confirmed && entry.link.is_confirmed()) note_confirmed(entry.link);
     update(entry);
@@ -200,7 +200,8 @@ void DirectLinks::close_if(const std::function<bool(const Established&)>& fits,
 void DirectLinks::handle_timeout(Instant now, Instant paid_up_at) {
     uplink_.set_debt(paid_up_at, core_.config.flood.rate);
     for (const auto& [at, id] : std::exchange(dials_, {})) handshakes_.dial_direct(at, id, now);
-    std::vector<wire::SessionId> due;
+    std::vector<wire::SessionId>& due = due_;
+    due.clear();
     for (auto next = deadlines_.begin(); next != deadlines_.end() && next->first <= now; ++next)
         due.push_back(next->second);
     // The outbox may be full before the last has had its turn.

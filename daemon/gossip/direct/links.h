@@ -56,7 +56,7 @@ public:
     std::optional<Instant> hopeful_since(const crypto::NodeId& host) const;
     bool has_room(const crypto::NodeId& host, std::size_t size) const;
     // Precondition: reach() has just returned true.
-    void send(const crypto::NodeId& host, DirectLetter letter);
+    void send(const crypto::NodeId& host, DirectLetter&& letter);
     // The link on which send() would queue; null: there is none.
     const DirectLink* find(const crypto::NodeId& host) const;
     bool is_sending() const { return sending_bytes_ > 0; }
@@ -136,6 +136,7 @@ private:
     std::size_t receiving_bytes_ = 0;
     bool has_news_ = false;
     wire::FrameArena arena_;
+    std::vector<wire::SessionId> due_;  // scratch
 };
 
 }  // namespace hearsay::gossip

@@ -315,7 +315,8 @@ void Deliverer::follow_clock(Now now) {
 }
 
 bool Deliverer::is_for_us(const Letter& letter) const {
-    const auto& roles = keeping_.decisions().roles_of(core_.self_id);
+    std::span<const std::string> roles;
+    if (!letter.to.empty()) roles = keeping_.decisions().roles_of(core_.self_id);
     return is_for({core_.self_id, membership_.own().says().tags, roles}, letter);
 }
 

@@ -18,6 +18,15 @@ Duration dial_patience_of(const DirectLetter& one) {
     return waits ? std::min(DirectLetters::kDialPatience, time_of(one) / 10) : Duration{};
 }
 
+// Nothing refers to an answer, so its id only has to be unlike others, and needs no hash.
+crypto::Uid letter_uid(const crypto::NodeId& sender, std::uint64_t nonce, const Letter& letter) {
+    if (letter.kind != Letter::Kind::answer) return wire::direct_uid(sender, nonce);
+    crypto::Uid uid = crypto::Uid::from(sender.view());
+    for (std::size_t i = 0; i < sizeof nonce; ++i)
+        uid.bytes[i] = static_cast<std::uint8_t>(nonce >> (8 * i));
+    return uid;
+}
+
 }  // namespace
 
 bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
@@ -28,19 +37,25 @@ bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t
     const std::size_t size = sizeof(DirectLetter) + options.letter->headers.size() + payload.size();
     // A caller that finds no room tries again and again, so this comes before any copy.
     if (!has_room(options.recipients, size)) return false;
-    Waiting one{{std::string(topic), *options.letter, Bytes(payload.begin(), payload.end()),
-                 core_.random.next(), now, now.monotonic + time, options.program},
-                {options.recipients.begin(), options.recipients.end()},
-                ticket};
-    const Way way = way_of(one, now.monotonic);
-    if (way == Way::flood) return flood(one, now);
-    if (way == Way::direct) return send(one);
+    const Recipients recipients = options.recipients;
+    DirectLetter one{std::string(topic),
+                     *options.letter,
+                     Bytes(payload.begin(), payload.end()),
+                     core_.random.next(),
+                     now,
+                     now.monotonic + time,
+                     options.program};
+    if (one.letter.is_for_one && recipients.size() == 1) one.only_host = recipients.front();
+    const Way way = way_of(one, recipients, now.monotonic);
+    if (way == Way::flood) return flood(one, recipients, ticket, now);
+    if (way == Way::direct) return send(one, recipients, ticket);
     if (waiting_bytes_ + size > kWaitingBytesMax) return false;
-    keep(std::move(one), now.monotonic + kRoomPause);
+    keep({std::move(one), {recipients.begin(), recipients.end()}, ticket},
+         now.monotonic + kRoomPause);
     return true;
 }
 
-bool DirectLetters::has_room(std::span<const crypto::NodeId> hosts, std::size_t size) const {
+bool DirectLetters::has_room(Recipients hosts, std::size_t size) const {
     return std::ranges::all_of(hosts, [&](const auto& one) { return links_.has_room(one, size); });
 }
 
@@ -51,9 +66,8 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, Duration pa
     if (member == nullptr || member->is_gone() || !member->has_feature(kFeatureDirectLinks) ||
         !keeping_.is_heard(host))
         return Way::flood;
-    if (links_.reach(
-            host, member->epoch, [&] { return addresses_of(*member, now); }, now))
-        return Way::direct;
+    const auto addresses = [&] { return addresses_of(*member, now); };
+    if (links_.reach(host, member->epoch, std::cref(addresses), now)) return Way::direct;
     const auto since = links_.hopeful_since(host);
     return since && now < *since + patience ? Way::not_yet : Way::flood;
 }
@@ -68,50 +82,50 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const Direc
 }
 
 // Every recipient is dialled, also if one of them makes it the flood this time.
-DirectLetters::Way DirectLetters::way_of(const Waiting& waiting, Instant now) {
-    Way result = waiting.recipients.empty() ? Way::flood : Way::direct;
-    for (const crypto::NodeId& host : waiting.recipients)
-        if (const Way way = way_to(host, waiting.letter, now);
-            way != Way::direct && result != Way::flood)
+DirectLetters::Way DirectLetters::way_of(const DirectLetter& letter, Recipients recipients,
+                                         Instant now) {
+    Way result = recipients.empty() ? Way::flood : Way::direct;
+    for (const crypto::NodeId& host : recipients)
+        if (const Way way = way_to(host, letter, now); way != Way::direct && result != Way::flood)
             result = way;
     return result;
 }
 
-bool DirectLetters::send(Waiting& waiting) {
-    if (!has_room(waiting.recipients, waiting.letter.size())) return false;
+bool DirectLetters::send(DirectLetter& letter, Recipients recipients, PublishTicket ticket) {
+    if (!has_room(recipients, letter.size())) return false;
     Event accepted;
     accepted.kind = EventKind::accepted;
     accepted.member = core_.self_id;
-    accepted.ticket = waiting.ticket;
-    accepted.id.uid = wire::direct_uid(core_.self_id, waiting.letter.nonce);
+    accepted.ticket = ticket;
+    accepted.id.uid = letter_uid(core_.self_id, letter.nonce, letter.letter);
     accepted.is_direct = true;
     core_.outbox.tell(std::move(accepted));
-    if (!waiting.letter.letter.is_about_routes()) core_.count(Counter::messages_published);
-    const auto send_to = [&](const crypto::NodeId& host, DirectLetter letter) {
+    if (!letter.letter.is_about_routes()) core_.count(Counter::messages_published);
+    const auto send_to = [&](const crypto::NodeId& host, DirectLetter&& one) {
         if (host == core_.self_id)
-            own_.push_back(std::move(letter));
+            own_.push_back(std::move(one));
         else
-            links_.send(host, std::move(letter));
+            links_.send(host, std::move(one));
     };
-    for (const crypto::NodeId& host : std::span(waiting.recipients).subspan(1))
-        send_to(host, waiting.letter);
-    send_to(waiting.recipients.front(), std::move(waiting.letter));
+    for (const crypto::NodeId& host : recipients.subspan(1)) send_to(host, DirectLetter(letter));
+    send_to(recipients.front(), std::move(letter));
     return true;
 }
 
-bool DirectLetters::flood(const Waiting& waiting, Now now) {
-    const DirectLetter& one = waiting.letter;
+bool DirectLetters::flood(const DirectLetter& one, Recipients recipients, PublishTicket ticket,
+                          Now now) {
     Letter letter = one.letter;
     letter.patience_ms = one.patience_ms_at(now.monotonic);
+    if (!one.only_host.is_zero() && letter.to.empty()) letter.to = {crypto::to_text(one.only_host)};
     const Member* const only =
-        waiting.recipients.size() == 1 ? membership_.find(waiting.recipients.front()) : nullptr;
+        recipients.size() == 1 ? membership_.find(recipients.front()) : nullptr;
     if (letter.kind == Letter::Kind::question && letter.patience_ms > 0 && only != nullptr)
         letter.epoch = only->epoch;
     const auto lifetime_ms = static_cast<std::uint32_t>(
         std::clamp<std::int64_t>((one.until - now.monotonic) / std::chrono::milliseconds(1),
                                  wire::kLifetimeMsMin, wire::kLifetimeMsMax));
     return gate_.push(one.topic, one.payload, lifetime_ms, {{}, std::move(letter), one.program},
-                      waiting.ticket, now);
+                      ticket, now);
 }
 
 void DirectLetters::keep(Waiting waiting, Instant look_at) {
@@ -132,9 +146,12 @@ void DirectLetters::handle_timeout(Now now) {
         for (Waiting& one : std::exchange(waiting_, {})) {
             // Whoever waits for a ticket gets it, however late.
             if (one.ticket == 0 && one.letter.until <= time) continue;
-            const Way way = way_of(one, time);
-            if (way == Way::not_yet || !(way == Way::flood ? flood(one, now) : send(one)))
-                keep(std::move(one), time + kRoomPause);
+            const Way way = way_of(one.letter, one.recipients, time);
+            const bool has_left =
+                way == Way::flood
+                    ? flood(one.letter, one.recipients, one.ticket, now)
+                    : way == Way::direct && send(one.letter, one.recipients, one.ticket);
+            if (!has_left) keep(std::move(one), time + kRoomPause);
         }
     }
     for (DirectLetter& one : std::exchange(own_, {})) {
@@ -188,9 +205,9 @@ void DirectLetters::read_batch(const crypto::NodeId& sender, std::uint64_t epoch
 }
 
 Delivery DirectLetters::delivery_of(const crypto::NodeId& sender, std::uint64_t epoch,
-                                    const wire::DirectEntry& entry, Letter letter) {
+                                    const wire::DirectEntry& entry, Letter&& letter) {
     Delivery delivery;
-    delivery.id.uid = wire::direct_uid(sender, entry.nonce);
+    delivery.id.uid = letter_uid(sender, entry.nonce, letter);
     delivery.publisher = sender;
     delivery.epoch = epoch | wire::kLetterEpoch;
     delivery.topic = entry.topic;

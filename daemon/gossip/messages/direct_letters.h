@@ -57,6 +57,7 @@ public:
     std::optional<Instant> next_deadline() const { return own_.empty() ? look_at_ : Instant{}; }
 
 private:
+    using Recipients = std::span<const crypto::NodeId>;
     struct Waiting {
         DirectLetter letter;
         std::vector<crypto::NodeId> recipients = {};  // none: only the flood is left
@@ -64,16 +65,16 @@ private:
     };
 
     Way way_to(const crypto::NodeId& host, const DirectLetter& letter, Instant now);
-    Way way_of(const Waiting& waiting, Instant now);
-    bool has_room(std::span<const crypto::NodeId> hosts, std::size_t size) const;
+    Way way_of(const DirectLetter& letter, Recipients recipients, Instant now);
+    bool has_room(Recipients hosts, std::size_t size) const;
     // False: there is no room.
-    bool send(Waiting& waiting);
-    bool flood(const Waiting& waiting, Now now);
+    bool send(DirectLetter& letter, Recipients recipients, PublishTicket ticket);
+    bool flood(const DirectLetter& one, Recipients recipients, PublishTicket ticket, Now now);
     void keep(Waiting waiting, Instant look_at);
     // Into received_. `body` stays until the outputs are taken.
     void read_batch(const crypto::NodeId& sender, std::uint64_t epoch, ByteView body);
     Delivery delivery_of(const crypto::NodeId& sender, std::uint64_t epoch,
-                         const wire::DirectEntry& entry, Letter letter);
+                         const wire::DirectEntry& entry, Letter&& letter);
 
     Core& core_;
     DirectLinks& links_;

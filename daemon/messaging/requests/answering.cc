@@ -179,7 +179,8 @@ void Answering::dispatch_again(Held& held, Instant now) {
 }
 
 bool Answering::hand_to_idlest(Held& held, const Takers& takers, Instant now) {
-    std::vector<Balancer<Number>::Choice> choices;
+    std::vector<Balancer<Number>::Choice>& choices = choices_;
+    choices.clear();
     for (const Number number : takers)
         if (const Responder& one = responders_.at(number); one.open < one.places())
             choices.push_back({number, one.open});
@@ -390,9 +391,9 @@ void Answering::drop_payload(Held& held) {
 }
 
 void Answering::set_due(Held& held, Instant due) {
-    deadlines_.erase({held.due, held.question.id});
+    if (held.due != Instant{}) deadlines_.erase({held.due, held.question.id});
     held.due = due;
-    deadlines_.emplace(due, held.question.id);
+    deadlines_.emplace_hint(deadlines_.end(), due, held.question.id);
 }
 
 void Answering::release(Held& held) {

@@ -156,6 +156,7 @@ private:
     std::map<uid_t, std::size_t> bytes_of_restricted_;
     Number last_number_ = 0;
     Balancer<Number> balancer_;
+    std::vector<Balancer<Number>::Choice> choices_;  // scratch
     std::vector<OutgoingAnswer> answers_;
 };
 

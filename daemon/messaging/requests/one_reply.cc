@@ -19,7 +19,7 @@ void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<K
 
 }  // namespace
 
-void OneReplyQuestions::ask(Request request, std::unique_ptr<OneReplyCall> call) {
+void OneReplyQuestions::ask(Request&& request, std::unique_ptr<OneReplyCall> call) {
     const MemoryAccount memory = request.asker->memory();
     const bool is_prompt = request.size <= kShortMax || count_of(*request.asker) == 0;
     if (!memory.has_room(request.size, is_prompt ? MemoryNeed::prompt : MemoryNeed::backlog))
@@ -37,8 +37,15 @@ void OneReplyQuestions::ask(Request request, std::unique_ptr<OneReplyCall> call)
     const Number number = ++last_number_;
     Key key{request.asker, request.tag.value_or(kUntagged)};
     if (key.second >= kUntagged || questions_.contains(key)) key.second = kUntagged + number;
-    Question asked{key, number, std::move(request), std::move(call), now, until, std::move(charge)};
-    try_next(questions_.emplace(key, std::move(asked)).first->second);
+    Question& question = questions_[key];
+    question.key = key;
+    question.number = number;
+    question.request = std::move(request);
+    question.call = std::move(call);
+    question.asked = now;
+    question.until = until;
+    question.charge = std::move(charge);
+    try_next(question);
 }
 
 std::size_t OneReplyQuestions::count_of(const Program& asker) const {

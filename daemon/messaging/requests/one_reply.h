@@ -60,7 +60,7 @@ public:
     OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
         : asked_(asked), responders_(responders), now_(now) {}
 
-    void ask(Request request, std::unique_ptr<OneReplyCall> call);
+    void ask(Request&& request, std::unique_ptr<OneReplyCall> call);
     std::size_t count_of(const Program& asker) const;
     void handle_accepted(const gossip::Event& accepted);
     // False: it is for no question here.

@@ -82,7 +82,7 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
         answer(std::move(question));
 }
 
-void Questions::answer(IncomingQuestion question) {
+void Questions::answer(IncomingQuestion&& question) {
     if (question.topic == api::kLinksTopic)
         return answering_.add({question, gossip::Letter::Outcome::answered, own_links()});
     if (question.topic == api::kClientsTopic && list_clients)

@@ -60,7 +60,7 @@ private:
     void handle_question(const gossip::Delivery& delivery);
     void handle_answer(const gossip::Delivery& delivery);
     void handle_cancellation(const gossip::Delivery& delivery);
-    void answer(IncomingQuestion question);
+    void answer(IncomingQuestion&& question);
     void note_new_patterns();
     void announce();
     std::string own_links() const;

@@ -85,7 +85,6 @@ public:
     std::optional<gossip::Refusal> send(const host::MeantHost& to, Duration patience, bool is_again,
                                         gossip::PublishTicket& ticket) override {
         gossip::Letter letter;
-        letter.to = {crypto::to_text(to.id)};
         letter.is_for_one = true;
         letter.is_again = is_again;
         return asker_.send(connection_, std::move(letter), {&to.id, 1}, patience, ticket);

@@ -206,6 +206,7 @@ public:
         std::optional<Duration> lifetime;
         gossip::PublishTicket ticket;
         std::optional<gossip::Letter> letter = std::nullopt;
+        std::vector<crypto::NodeId> recipients = {};
     };
     std::vector<Published> published;
     std::optional<Refusal> refusal;               // of every publish
@@ -218,8 +219,12 @@ public:
         if (room == 0) return refusals::kBusy;
         --room;
         ticket = published.size() + 1;
-        published.push_back({std::string(topic), std::string(text_of(payload)), options.lifetime,
-                             ticket, options.letter});
+        published.push_back({std::string(topic),
+                             std::string(text_of(payload)),
+                             options.lifetime,
+                             ticket,
+                             options.letter,
+                             {options.recipients.begin(), options.recipients.end()}});
         return std::nullopt;
     }
     // The event that follows a publish.

@@ -348,13 +348,12 @@ TEST_CASE("a host that has ended when the request is sent is gone at once", "[qu
 TEST_CASE("a request is retried at once if its host ended before it was sent", "[questions]") {
     EndingHosts hosts(2);
     hosts.request(true, true);
-    const auto chosen = hosts.target.published[0].letter->to;
-    hosts.tell(gossip::EventKind::member_failed,
-               crypto::node_id_from_text(chosen.at(0)).value_or(crypto::NodeId{}));
+    const auto chosen = hosts.target.published[0].recipients;
+    hosts.tell(gossip::EventKind::member_failed, chosen.at(0));
     hosts.accept(1);
     CHECK(hosts.statuses().empty());
     REQUIRE(hosts.target.published.size() == 2);
-    CHECK(hosts.target.published[1].letter->to != chosen);
+    CHECK(hosts.target.published[1].recipients != chosen);
 }
 
 TEST_CASE("whom it is linked with a daemon says itself, to all who may read", "[questions]") {
