@@ -15,7 +15,7 @@ from collections.abc import Callable
 
 from differences import LIST, differences_of, is_within
 from release import GOLDEN, Build, newest_release, release, this_tree
-from released_tests import SUITES, ReleasedRun, chosen, tests_of
+from released_tests import SUITES, ReleasedRun, chosen, routed_tests_of, tests_of
 from scenario_run import ScenarioRun, scenario_job
 from scenarios import SCENARIOS
 from support.lab import SKIPPED, Skip
@@ -50,6 +50,13 @@ def released_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun
     return ReleasedRun(this_tree().build.resolve(), commit, chosen(tests, words), listed, jobs)
 
 
+def routed_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun:
+    tests = chosen(routed_tests_of(release(commit, with_programs=False), this_tree()), words or ["e2e"])
+    routed = ReleasedRun(this_tree().build.resolve(), commit, tests, differences_of(commit), jobs)
+    routed.again += " --routed"
+    return routed
+
+
 def scenario_run(commits: list[str], names: list[str], jobs: int | None) -> ScenarioRun:
     for commit in commits:
         built(commit)
@@ -71,6 +78,7 @@ def options_of(releases: list[str]) -> argparse.Namespace:
     parser.add_argument("--release", choices=releases, help="only this one, also for the tests")
     parser.add_argument("--jobs", type=int, choices=range(1, 13), metavar="N",
                         help="at most so many scenarios or tests at a time")
+    parser.add_argument("--routed", action="store_true", help="the release's tests of messaging, all topics routed")
     parser.add_argument("--in-this-process", action="store_true", help=argparse.SUPPRESS)  # one scenario of a run
     parser.add_argument("--list", action="store_true", help="name the scenarios and the tests")
     return parser.parse_intermixed_args()
@@ -87,13 +95,15 @@ def main() -> int:
     if options.list:
         print(*BY_NAME, *(test.name for test in tests_of(release(tested), this_tree())), sep="\n")
         return 0
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit(130))
+    if options.routed:
+        return exit_code_of(routed_run(tested, options.names, options.jobs).verdicts())
     names = [name for word in options.names or GROUPS for name in GROUPS.get(word, [word])]
     scenarios = [name for name in dict.fromkeys(names) if name in BY_NAME]
     words = [name for name in names if name not in BY_NAME]
     tests = released_run(tested, words, options.jobs) if words else None  # a mistyped name shows at once
 
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: sys.exit(130))
     rows, verdicts = [], []
     if scenarios:
         together = scenario_run([options.release] if options.release else releases, scenarios, options.jobs)

@@ -90,14 +90,16 @@ def compile_release(built: Build) -> None:
         *(["hearsay-services", "hearsay-files"] if built.keeps_messages else []), cwd=built.source)
 
 
-def release(commit):
-    """Its programs; takes minutes the first time."""
+def release(commit, with_programs=True):
+    """Building its programs takes minutes the first time."""
     source = pathlib.Path(os.environ.get("HEARSAY_RELEASES") or ROOT / "build/releases").resolve() / commit
     built = Build(source, source / "build/dev", commit)
     built.build.mkdir(parents=True, exist_ok=True)
     with open(source / "build/lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (built.build / "complete").exists():
+        if not with_programs:
+            unpack(commit, source)
+        elif not (built.build / "complete").exists():
             compile_release(built)
             (built.build / "complete").touch()
     return built

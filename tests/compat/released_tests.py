@@ -13,6 +13,7 @@ import re
 import shutil
 import sys
 
+import all_routed
 from differences import Difference, Outcome, is_within, outcome_of
 from release import ROOT, Build, run, unpack
 
@@ -94,6 +95,16 @@ def tests_of(old: Build, new: Build) -> list[Job]:
         tests += [placed(test, "", released, new, old), placed(test, "@new-library", upgraded, new, new)]
         if test.name.startswith("libraries_scenarios_"):
             tests.append(placed(test, "@old-daemon", upgraded, old, new))
+    return tests
+
+
+def routed_tests_of(old: Build, new: Build) -> list[Job]:
+    """The end-to-end tests of messaging, on daemons that route every topic."""
+    tests = [test for test in tests_of(old, new) if any(is_within(test.name, name) for name in all_routed.MESSAGING)]
+    support = pathlib.Path(tests[0].folder).with_name("support")
+    shutil.copy(all_routed.__file__, support)
+    with open(support / "harness.py", "a") as harness:
+        harness.write("\nimport sys\nfrom support import all_routed\nall_routed.route_all(sys.modules[__name__])\n")
     return tests
 
 

@@ -8,7 +8,8 @@ Both have default settings, and Python clients on plain sockets. Their rounds al
   latency  Three hosts: one asks the other two, back to back.
   rate     The same with 256 requests in flight.
 
-The part `messages` is described in scale_messages.py. HEARSAY_BENCH_PARTS=messages chooses parts,
+The parts `messages` and `shapes` are described in scale_messages.py and scale_shapes.py.
+HEARSAY_BENCH_PARTS=messages chooses parts,
 HEARSAY_BENCH_NETWORKS=4,16 the sizes and HEARSAY_BENCH_ROUNDS=1 the rounds.
 HEARSAY_BENCH_SCALE=0.05 makes it a short test of function."""
 import contextlib
@@ -21,6 +22,7 @@ from functools import partial
 from typing import Any
 
 import scale_messages
+import scale_shapes
 from groups import SCALE, Connect, HearsayClient, NatsClient, Processes, Row
 from load import times
 from meters import processor_seconds
@@ -29,7 +31,7 @@ from support.api import connect
 from systems import Hearsay
 
 HOSTS = [int(count) for count in times("NETWORKS", "4,16,32").split(",")]
-PARTS = times("PARTS", "requests,messages").split(",")
+PARTS = times("PARTS", "requests,messages,shapes").split(",")
 ROUNDS = times("ROUNDS", 3)
 PAUSE = 0.005
 IN_FLIGHT = 256
@@ -162,9 +164,10 @@ def request_figures(lab: Any, namespace: str) -> Iterator[scale_messages.Figure]
 
 def run(lab: Any, namespace: str) -> list[Row]:
     parts = {"requests": request_figures(lab, namespace),
-             "messages": scale_messages.figures(lab, namespace, HOSTS, ROUNDS)}
+             "messages": scale_messages.figures(lab, namespace, HOSTS, ROUNDS),
+             "shapes": scale_shapes.figures(lab, namespace, ROUNDS)}
     if unknown := set(PARTS) - set(parts):
-        raise RuntimeError(f"there is no part '{unknown.pop()}', only {' and '.join(parts)}")
+        raise RuntimeError(f"there is no part '{unknown.pop()}', only {', '.join(parts)}")
     figures: dict[tuple[str, str, str], list[float]] = {}
     for part in PARTS:
         for case, unit, name, value in parts[part]:
@@ -176,6 +179,7 @@ def run(lab: Any, namespace: str) -> list[Row]:
 def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     medians = {(row["case"], row["unit"], row["system"]): row["median"] for row in rows}
     yield from scale_messages.targets(medians)
+    yield from scale_shapes.targets(medians)
     for (case, unit, name), ours in medians.items():
         theirs = medians.get((case, unit, "nats"))
         if name == "hearsay" and unit == "bytes":
