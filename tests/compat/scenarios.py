@@ -23,7 +23,7 @@ from lasting import lasting_network, upgraded_two_lans
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
 from leases import parked_jobs
-from loaded_upgrade import loaded_upgrade
+from loaded_upgrade import loaded_upgrade, lossless_upgrade
 from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
@@ -154,4 +154,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
              loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
-             clients_and_drain]
+             clients_and_drain, lossless_upgrade]

@@ -5,6 +5,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "daemon/gossip/statements/sync_state.h"
 #include "wire/limits.h"
 
 namespace hearsay::gossip {
@@ -396,6 +397,11 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
             if (auto* const needed = later.number < from ? nullptr : find_needed(later))
                 refetch_.want(*needed, rank++, now_);
     }
+    // Before the first link nothing can have been offered. A durable reader would get the batch
+    // later all the same, so passing it now would only cost the order that it has asked for.
+    if (cursor.in_order_ && cursor.takes_late_ && !has_had_neighbour_ &&
+        now_ < started_ + SyncState::kFailedAfter && !is_unread_expiring(cursor, filter))
+        return true;
     // A neighbour that has it may yet turn up, but that hope is not worth a message.
     if (refetch_.is_waited_for(*batch, now_) &&
         !(refetch_.is_absent(*batch) && is_unread_expiring(cursor, filter)))

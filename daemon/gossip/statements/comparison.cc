@@ -8,6 +8,9 @@ namespace {
 // Of a round that is answered with many parts the next waits longer: 43 kB a second for a link.
 // With five times that, a slow host of seven neighbours compares and never gets to what it lacks.
 constexpr Duration kPausePerPart = std::chrono::milliseconds(12);
+// Behind a queue the digests of changing statements always differ, and answers at a fixed rate
+// would keep it full. With 2 kB under way on each of eight links, it is 130 ms at 1 Mbit/s.
+constexpr int kPartsPerRoundTrip = 4;
 
 Bytes with_sums(Bytes frame, const Sums& sums) {
     for (const std::uint64_t sum : sums) ByteWriter(frame).u64(sum);
@@ -99,13 +102,15 @@ void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
     const std::uint64_t filled = differing_sums(bytes, Sums{});  // of the others it has nothing
     // Beginning anywhere, so that no bucket waits for all before it.
     const std::size_t first = core_.random.below(kSumCount);
+    const Duration pause =
+        std::max(kPausePerPart, from.round_trip().value_or(Duration::zero()) / kPartsPerRoundTrip);
     std::size_t told = 0;
     for (std::size_t i = 0; i < kSumCount && told < terms_.buckets_together; ++i) {
         const auto bucket = static_cast<std::uint8_t>((first + i) % kSumCount);
         if (((differing & filled) >> bucket & 1) == 0) continue;
         from.queue_extra(*terms_.parts, with_sums({bucket}, statements_.part_sums(bucket)));
         ++told;
-        answer_at += kPausePerPart;
+        answer_at += pause;
     }
 }
 

@@ -4,7 +4,10 @@ web1, web2    the gateway of examples/orders
 app1 to app4  a responder for prices, and a worker that ships orders
 books         a durable subscription to the orders
 admin         the admin key, and a durable subscription to the logs that every host publishes
+
+A host that comes later has the same programs as those whose name differs only in its number.
 """
+import contextlib
 import grp
 import os
 import pathlib
@@ -12,24 +15,32 @@ import select
 import shutil
 import subprocess
 import sys
+import time
 
 from support.installed import GO_CACHE
-from support.lab import Skip, run
+from support.lab import Skip, run, start_hosts
 from support.shop.customers import Customers
 from support.shop.ledger import Ledger
-from support.waiting import PATIENCE, SLACK, eventually
+from support.shop.workload import Workload
+from support.waiting import PATIENCE, SLACK, becomes_true, eventually
 
 GATEWAYS = ("web1", "web2")
 APPS = ("app1", "app2", "app3", "app4")
 NAMES = ("admin", "books", *APPS, *GATEWAYS)
+PROGRAMS = {"web": ["gateway"], "app": ["pricer", "shipper"], "books": ["bookkeeper"], "admin": ["collector"],
+            "laptop": ["viewer"]}
 GROUP = "users"  # stands for the group `hearsay`, which only the package creates
+STOP_TIME = 10  # seconds, as the daemon's unit allows
+WATCHER_LAG = 0.5  # seconds for a watcher to note what its daemon has told it; a guess
 # Each program has a uid of its own, and no right that it does not need.
 ACCOUNTS = {"gateway": (10001, 'ask = ["price"]\npublish = ["orders/new"]'),
             "pricer": (10002, 'answer = ["price"]'),
             "shipper": (10003, 'work = ["shipping"]\nread = ["orders/*"]'),
             "bookkeeper": (10004, 'read = ["orders/*"]'),
             "collector": (10005, 'read = ["logs/*"]'),
-            "logger": (10006, 'publish = ["logs/*"]')}
+            "logger": (10006, 'publish = ["logs/*"]'),
+            "watcher": (10007, 'set = ["stock/*", "open/*"]\nget = ["stock/*", "open/*"]'),
+            "viewer": (10008, 'read = ["logs/*"]')}
 SETTINGS = ('[flood]\nrouted = ["logs/*"]\n[[api.account]]\nusers = ["*"]\n'
             + "".join(f"[[api.account]]\nusers = [{uid}]\n{rights}\n" for uid, rights in ACCOUNTS.values()))
 
@@ -38,11 +49,8 @@ def as_user(uid):
     return ["setpriv", f"--reuid={uid}", f"--regid={grp.getgrnam(GROUP).gr_gid}", "--clear-groups", "--pdeathsig=KILL"]
 
 
-def programs_of(name):
-    """In the order in which they start."""
-    own = (["gateway"] if name in GATEWAYS else ["pricer", "shipper"] if name in APPS else
-           ["bookkeeper"] if name == "books" else ["collector"])
-    return [*own, "logger"]
+def kind_of(name):
+    return name.rstrip("0123456789")
 
 
 class Version:
@@ -61,41 +69,56 @@ class Version:
         run(sys.executable, "-m", "compileall", "-q", folder / "hearsay")
         run("chmod", "-R", "a+rX", folder)
 
-    def command(self, program, host, ledger):
+    def command(self, program, name, ledger, workload):
         def python(script, *words):
             return [sys.executable, self.folder / script, *words]
 
+        def reader(pattern, account):
+            order = "ordered" if workload.has_order_and_values else "unordered"
+            return python("reader.py", name, pattern, order, account.book.path)
+
         return {"gateway": [self.folder / "gateway"],
-                "pricer": [shutil.which("node"), self.folder / "pricer.js"],
-                "shipper": python("shipper.py", self.kind, ledger.shipped.book.path),
-                "bookkeeper": python("reader.py", "orders/*", ledger.booked.book.path),
-                "collector": python("reader.py", "logs/*", ledger.collected.book.path),
-                "logger": python("logger.py", host.name, ledger.lines.path)}[program]
+                "pricer": [shutil.which("node"), self.folder / "pricer.js", workload.price_time],
+                "shipper": python("shipper.py", self.kind, ledger.started.book.path, ledger.shipped.book.path),
+                "bookkeeper": reader("orders/*", ledger.booked),
+                "collector": reader("logs/*", ledger.collected),
+                "viewer": reader("logs/*", ledger.viewed),
+                "watcher": python("watcher.py", name, ledger.deletions.path),
+                "logger": python("logger.py", name, workload.lines, ledger.lines.path)}[program]
 
 
 class Shop:
     """Use it as `with Shop(lab) as shop:`, add each of NAMES, and call open()."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, workload=Workload()):
         try:
             run(*as_user(10001), sys.executable, "-c", "")
         except RuntimeError as error:
             raise Skip(f"programs cannot run as other users here ({error})") from None
-        self.lab = lab
+        self.lab, self.workload = lab, workload
         self.hosts = lab.hosts
         lab.folder.chmod(0o711)
         self.ledger = Ledger(lab.folder / "ledger")
         self.running = {}  # by the names of host and program
-        self.customers = {}
+        self.ports, self.customers = {}, {}  # by the name of a gateway's host
+        self.places = {}
         lab.add_bridge("br")
-        self.places = {name: lab.add_place(name, "br", f"10.80.0.{number}/24") for number, name in enumerate(NAMES, 1)}
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        for name in NAMES:
+        for name in self.hosts:
             self.kill_programs(name)
+
+    def place_of(self, name):
+        """The namespace, with an address on the shop's LAN."""
+        if name not in self.places:
+            self.places[name] = self.lab.add_place(name, "br", f"10.80.0.{len(self.places) + 1}/24")
+        return self.places[name]
+
+    def names_of(self, kind):
+        return [name for name in self.hosts if kind_of(name) == kind]
 
     def add(self, host):
         self.hosts[host.name] = host
@@ -107,9 +130,10 @@ class Shop:
         """The routed topic and the local rights, which take 0.4.0."""
         (self.hosts[name].folder / "conf.d/shop.toml").write_text(SETTINGS)
 
-    def hearsay(self, name, *words):
+    def hearsay(self, name, *words, input=""):
         """What the command prints for root on that host."""
-        done = self.hosts[name].command(*words, timeout=60)
+        done = subprocess.run(self.hosts[name].command_line(*words), input=input, capture_output=True, text=True,
+                              timeout=60 * SLACK + self.workload.longest_job)
         assert done.returncode == 0, f"{name}: hearsay {' '.join(map(str, words))}: {done.stderr}"
         return done.stdout
 
@@ -138,11 +162,24 @@ class Shop:
                    "all hosts to know the queue")
 
     def await_members(self):
-        eventually(lambda: all(list(host.states().values()).count("alive") == len(NAMES)
+        eventually(lambda: all(list(host.states().values()).count("alive") == len(self.hosts)
                                for host in self.hosts.values()), "all hosts to know all", 30)
 
-    def queue(self, name="admin"):
-        return self.hosts[name].ask(op="queues")["queues"][0]
+    def await_copies(self, name):
+        """What the manual asks for between two hosts of a rolling restart."""
+        host = self.hosts[name]
+        if not becomes_true(lambda: host.command("check", "--copies").returncode == 0 or time.sleep(0.5), 60 * SLACK):
+            raise AssertionError(f"{name}: {host.command('check', '--copies').stdout}")
+
+    def restart_daemon(self, name):
+        self.stop_daemon(name)
+        start_hosts([self.hosts[name]])
+
+    def stop_daemon(self, name):
+        assert self.hosts[name].stop(STOP_TIME) == 0, f"{name} did not stop cleanly"
+
+    def queue(self, name=None):
+        return self.hosts[name or self.names_of("admin")[0]].ask(op="queues")["queues"][0]
 
     def holders(self):
         """Those that work."""
@@ -150,18 +187,22 @@ class Shop:
 
     # ---- programs
 
+    def programs_of(self, name):
+        """In the order in which they start."""
+        return [*PROGRAMS[kind_of(name)], *["watcher"] * self.workload.has_order_and_values, "logger"]
+
     def open(self, version):
         """Starts all programs, those that read before those that publish."""
         for name in NAMES:
             self.start_programs(name, version)
 
     def start_programs(self, name, version):
-        for program in programs_of(name):
+        for program in self.programs_of(name):
             self.start_program(name, program, version)
 
     def start_program(self, name, program, version, command=None):
         host = self.hosts[name]
-        command = command or version.command(program, host, self.ledger)
+        command = command or version.command(program, name, self.ledger, self.workload)
         with (host.folder / f"{program}.log").open("ab") as log:
             process = self.running[name, program] = self.lab.start_program(
                 host.namespace, *as_user(ACCOUNTS[program][0]), *command,
@@ -171,29 +212,55 @@ class Shop:
             line = process.stdout.readline().decode() if is_ready else ""
         assert line, f"{program} has not started on {name}: {(host.folder / f'{program}.log').read_text()[-2000:]}"
         if program == "gateway":
-            port = int(line.split(":")[-1].split("/")[0])
-            self.customers[name] = Customers(self.lab, host, port, self.ledger.orders)
+            self.ports[name] = int(line.split(":")[-1].split("/")[0])
+            self.send_customers(name)
+
+    def send_customers(self, name):
+        self.customers[name] = Customers(self.lab, self.hosts[name], self.ports[name], self.ledger.orders,
+                                         self.workload)
 
     def stop_program(self, name, program):
         """As a deployment does. The gateway does not drain by itself, so its customers are sent away first."""
         if program == "gateway":
             self.customers.pop(name).stop()
-        process = self.running.pop((name, program))
+        self.end_process(self.running.pop((name, program)), name, program)
+
+    def end_process(self, process, name, program):
         process.terminate()
-        code = process.wait(PATIENCE * SLACK)
+        code = process.wait(PATIENCE * SLACK + self.workload.longest_job)
         assert code == 0 or program == "gateway", f"{program} on {name} ended with {code}"
 
-    def stop_programs(self, name):
-        for program in reversed(programs_of(name)):
-            self.stop_program(name, program)
+    def stop_programs(self, name, programs=None):
+        """Those that run."""
+        for program in reversed(programs or self.programs_of(name)):
+            if (name, program) in self.running:
+                self.stop_program(name, program)
 
-    def kill_programs(self, name):
-        for program in programs_of(name):
+    def drain(self, name):
+        """Its responder and its worker are then killed, so they cannot finish anything by themselves. Returns how long
+        the drain took."""
+        began = time.monotonic()
+        self.hearsay(name, "drain", "--timeout", f"{40 + self.workload.longest_job:.0f}s")
+        seconds = time.monotonic() - began
+        self.kill_programs(name, PROGRAMS["app"])
+        return seconds
+
+    def kill_programs(self, name, programs=ACCOUNTS):
+        for program in programs:
             if process := self.running.pop((name, program), None):
                 process.kill()
                 process.wait()
-        if name in self.customers:
+        if name in self.customers and "gateway" in programs:
             self.customers.pop(name).stop()
+
+    @contextlib.contextmanager
+    def closed(self, name):
+        """The value that the host holds is rightly deleted within, and until all watchers can have it again."""
+        with self.ledger.absence(f"open/{name}"):
+            yield
+            eventually(lambda: all(host.call("get", keys=[f"open/{name}"])["values"] for host in self.hosts.values()),
+                       f"all hosts to have the value of {name}")
+            time.sleep(WATCHER_LAG * SLACK)
 
     def crashes(self):
         """A sentence for each daemon and program that has ended by itself."""

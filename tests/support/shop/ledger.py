@@ -1,8 +1,10 @@
 """What the application has promised and done, in plain files that hearsay has no part in.
 
 Each line is a JSON object with the `key` of an order or a log line, and the time `at` on the machine's monotonic clock.
+Such a key is `PREFIX-SOURCE-NUMBER...`: a customer or a logger numbers what it sends, one after the other, in hex.
 """
 import collections
+import contextlib
 import dataclasses
 import json
 import math
@@ -18,6 +20,7 @@ class Allowance:
     """What the manual allows a fault to cost. By default that is nothing."""
 
     refusals: bool = False  # orders may be refused
+    unlogged: list = dataclasses.field(default_factory=list)  # the hosts whose log lines may be refused
     repeats: bool = False  # a job or a message may come again, with the `repeat` flag
     unflagged_jobs: bool = False  # and a job also without it
     lost_until: float = -math.inf  # a reader may get a gap in place of what was accepted before then
@@ -61,6 +64,8 @@ class Account:
         self.open = {}  # by key
         self.done = collections.defaultdict(set)  # key -> by what: a queue and a group each do an order
         self.again = []
+        self.newest = collections.Counter()  # by reader and source: the highest number
+        self.late = []
         self.gaps = 0
 
     def promise(self, entry):
@@ -77,6 +82,15 @@ class Account:
             else:
                 self.done[key].add(by)
                 self.open.pop(key, None)
+                if entry.get("ordered"):
+                    self.note_order(entry)
+
+    def note_order(self, entry):
+        _, source, number, *_ = entry["key"].split("-")
+        place, number = (entry["by"], source), int(number, 16)
+        if number < self.newest[place] or entry["out_of_order"]:
+            self.late.append(entry)
+        self.newest[place] = max(number, self.newest[place])
 
     def owed(self, until):
         return [entry for entry in self.open.values() if entry["at"] < until]
@@ -95,9 +109,12 @@ class Ledger:
         folder.mkdir()
         folder.chmod(0o755)
         self.orders, self.lines = Book(folder / "orders"), Book(folder / "lines")
-        self.shipped, self.booked, self.collected = (Account(folder / name)
-                                                     for name in ("shipped", "booked", "collected"))
-        self.refused = []
+        # Nothing is promised to `started`, which has the long jobs, nor to `viewed`, which a passing reader has.
+        self.accounts = [Account(folder / name) for name in ("started", "shipped", "booked", "collected", "viewed")]
+        self.started, self.shipped, self.booked, self.collected, self.viewed = self.accounts
+        self.deletions = Book(folder / "deletions")
+        self.absences = collections.defaultdict(list)  # by the key of a value: from when and until when
+        self.refused, self.unlogged = [], []
         self.retryable = set()
         self.totals = collections.Counter()
 
@@ -113,10 +130,25 @@ class Ledger:
                 if order["status"] == RETRYABLE:
                     self.retryable.add(order["key"])
         for line in self.lines.new_entries():
-            self.totals["log lines"] += 1
-            self.collected.promise(line)
-        for account in (self.shipped, self.booked, self.collected):
+            if line["id"]:
+                self.totals["log lines"] += 1
+                self.collected.promise(line)
+            else:
+                self.unlogged.append(line)
+        for account in self.accounts:
             account.read()
+        self.totals["long jobs"] = len(self.started.done)
+
+    def begin_absence(self, key):
+        """From now on it is true that the value is deleted."""
+        self.absences[key].append(span := [time.monotonic(), math.inf])
+        return span
+
+    @contextlib.contextmanager
+    def absence(self, key):
+        span = self.begin_absence(key)
+        yield
+        span[1] = time.monotonic()
 
     def count(self, what):
         self.read()
@@ -133,8 +165,9 @@ class Ledger:
             return not self.shipped.owed(now) and all(map(allowed.may_lose, unread))
 
         becomes_true(is_settled, seconds * SLACK)
-        return [*self.audit_orders(allowed, now), *self.audit_reader(self.booked, allowed, now),
-                *self.audit_reader(self.collected, allowed, now)]
+        return [*self.audit_orders(allowed, now), *self.audit_lines(allowed), *self.audit_values(),
+                *(sentence for account in (self.booked, self.collected, self.viewed)
+                  for sentence in self.audit_reader(account, allowed, now))]
 
     def audit_orders(self, allowed, now):
         if undone := self.shipped.write_off(now):
@@ -145,7 +178,20 @@ class Ledger:
         if done := self.retryable & self.shipped.done.keys():
             self.retryable -= done
             yield f"orders were shipped although they were refused as safe to retry: {sorted(done)}"
-        yield from self.audit_repeats(self.shipped, allowed.repeats, allowed.unflagged_jobs)
+        for account in (self.started, self.shipped):
+            yield from self.audit_repeats(account, allowed.repeats, allowed.unflagged_jobs)
+
+    def audit_lines(self, allowed):
+        unlogged, self.unlogged = self.unlogged, []
+        if refused := [line for line in unlogged if line["host"] not in allowed.unlogged]:
+            yield f"log lines were refused: {some_of(refused)}"
+
+    def audit_values(self):
+        deletions = self.deletions.new_entries()
+        self.totals["deletions"] += len(deletions)
+        if false := [entry for entry in deletions
+                     if not any(since <= entry["at"] <= until for since, until in self.absences[entry["key"]])]:
+            yield f"values were reported as deleted while they were set: {some_of(false)}"
 
     def audit_reader(self, account, allowed, now):
         missing = account.write_off(now)
@@ -157,6 +203,9 @@ class Ledger:
             yield f"accepted messages were never {account.name}, and there was no gap: {some_of(lost)}"
         if gaps and allowed.lost_until == -math.inf:
             yield f"{gaps} gaps among the {account.name} messages"
+        late, account.late = account.late, []
+        if late:
+            yield f"{account.name} out of order: {some_of(late)}"
         yield from self.audit_repeats(account, allowed.repeats, False)
 
     def audit_repeats(self, account, may_repeat, may_lack_flag):

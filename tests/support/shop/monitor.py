@@ -8,11 +8,18 @@ from support.api import Api
 from support.waiting import SLACK, becomes_true
 
 
-def findings_of(host):
-    """Code -> text, of those that count for `hearsay check`."""
+def status_of(host):
     with Api(host.socket, 10 * SLACK, retry=False) as api:
-        findings = api.call("status")["findings"]
-    return {each["code"]: each["text"] for each in findings if not each.get("advice")}
+        return api.call("status")
+
+
+def findings_in(status):
+    """Code -> text, of those that count for `hearsay check`."""
+    return {each["code"]: each["text"] for each in status["findings"] if not each.get("advice")}
+
+
+def findings_of(host):
+    return findings_in(status_of(host))
 
 
 class Monitor:
@@ -21,9 +28,11 @@ class Monitor:
     def __init__(self, hosts):
         self.hosts = hosts
         self.seen = {}  # by host and code
-        # By host and code: until when it may have that finding. Eight daemons share one machine with their programs,
-        # and perhaps with other tests, and `late` is about that machine.
-        self.lasting = {(name, "late"): math.inf for name in hosts}
+        # Codes, and pairs of a host and a code. Eight daemons share one machine with their programs, and perhaps with
+        # other tests, and `late` is about that machine.
+        self.ignored = {"late"}
+        # `check` warns of a loss for ten minutes. Those until this time have been accounted for, and no later one.
+        self.losses_until = -math.inf
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 
@@ -42,8 +51,14 @@ class Monitor:
                     self.seen.update({(host.name, code): text for code, text in self.news_of(host).items()})
 
     def news_of(self, host):
-        return {code: text for code, text in findings_of(host).items()
-                if time.monotonic() > self.lasting.get((host.name, code), -math.inf)}
+        asked_at = time.monotonic()
+        return self.news_in(status_of(host), host.name, asked_at)
+
+    def news_in(self, status, name, asked_at):
+        findings = findings_in(status)
+        if all(asked_at - loss["age"] <= self.losses_until for loss in status["delivery"]["losses"]):
+            findings.pop("messages_missed", None)
+        return {code: text for code, text in findings.items() if not {code, (name, code)} & self.ignored}
 
     def require_warning(self, code, names, seconds):
         """Yields a sentence for each of these hosts on which `hearsay check` does not come to warn of that."""

@@ -4,8 +4,7 @@ import pathlib
 import shutil
 import time
 
-from support.shop.application import GATEWAYS
-from support.shop.customers import RATE
+from support.shop.ledger import Allowance
 from support.waiting import eventually
 
 RECOVERY = 40  # seconds; every member list is right within 15, and the programs have to catch up
@@ -19,7 +18,7 @@ def usage_of(host):
 
 
 class Review:
-    """With `keep`, the logs and the ledger are copied there at the end."""
+    """With `keep`, the logs, the ledger and the last status of each host are copied there at the end."""
 
     def __init__(self, shop, monitor, keep=None):
         self.shop, self.monitor, self.keep = shop, monitor, keep
@@ -32,8 +31,11 @@ class Review:
 
     def __exit__(self, kind, *_):
         if self.keep:
+            for host in self.shop.hosts.values():
+                (host.folder / "status.json").write_text(host.command("status", "--json").stdout)
+                (host.folder / "links").write_text(host.command("links").stdout)
             shutil.copytree(self.shop.lab.folder, self.keep, dirs_exist_ok=True,
-                            ignore=shutil.ignore_patterns("api*", "ballast", "version*"))
+                            ignore=shutil.ignore_patterns("api*", "ballast", "hub-*", "version*"))
         if kind or self.broken:
             print(self.shop.lab.logs())
         assert kind or not self.broken, f"{len(self.broken)} promises were broken:\n" + "\n".join(self.broken)
@@ -52,7 +54,7 @@ class Review:
 
     def await_orders(self):
         """The shop is open: it accepts a second's worth of orders more."""
-        wanted = self.shop.ledger.count("orders") + RATE * len(GATEWAYS)
+        wanted = self.shop.ledger.count("orders") + self.shop.workload.orders * len(self.shop.customers)
         eventually(lambda: self.shop.ledger.count("orders") >= wanted, f"{self.step}: orders to be accepted", RECOVERY)
 
     def conclude(self, allowed, warnings=(), backoff=0):
@@ -63,7 +65,7 @@ class Review:
         self.monitor.await_quiet(RECOVERY + backoff)
         if self.shop.customers:
             self.await_orders()
-        self.note(self.shop.ledger.audit(allowed, RECOVERY + backoff))
+        self.note(self.shop.ledger.audit(allowed, RECOVERY + backoff + self.shop.workload.longest_job))
         self.note(self.monitor.false_alarms(warnings))
         memory, descriptors = map(max, zip(*map(usage_of, self.shop.hosts.values())))
         self.say(f"  so far {self.totals()}; at most {memory:.0f} MB and {descriptors} descriptors in a daemon")
@@ -71,12 +73,16 @@ class Review:
     def totals(self):
         return ", ".join(f"{count} {what}" for what, count in self.shop.ledger.totals.items() if count)
 
-    def require_empty_queue(self):
-        """After the last order."""
+    def close_shop(self):
+        """After the last order the queue is empty, and nothing is owed."""
         def is_empty(name):
             queue = self.shop.queue(name)
             counts = queue["counts"] or {}
             return [counts.get(key) for key in ("waiting", "delayed", "failed")] == [0, 0, 0] and not queue["only_here"]
 
+        self.begin("closing")
+        for name in list(self.shop.customers):
+            self.shop.stop_program(name, "gateway")
         for name in self.shop.hosts:
-            eventually(lambda: is_empty(name), f"an empty queue on {name}", RECOVERY)
+            eventually(lambda: is_empty(name), f"an empty queue on {name}", RECOVERY + self.shop.workload.longest_job)
+        self.conclude(Allowance())

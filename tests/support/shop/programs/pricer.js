@@ -1,11 +1,12 @@
 "use strict";
-// Answers `price`, and drains on SIGTERM.
+// pricer.js SECONDS: answers `price` after so long, and drains on SIGTERM.
 
+const { setTimeout } = require("node:timers/promises");
 const { connect } = require("hearsay");
 
 async function main() {
   const client = await connect();
-  const responder = await client.answer("price", () => "3.50");
+  const responder = await client.answer("price", () => setTimeout(1000 * Number(process.argv[2]), "3.50"));
   // The library of 0.3.0 cannot drain a responder.
   process.once("SIGTERM", () => Promise.resolve(responder.drain?.()).then(() => client.close()));
   console.log("ready");

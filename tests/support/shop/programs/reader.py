@@ -1,4 +1,4 @@
-"""reader.py PATTERN FILE: a durable subscription, which notes each message and each gap."""
+"""reader.py HOST PATTERN ordered|unordered FILE: a durable subscription, which notes each message and each gap."""
 import json
 import signal
 import sys
@@ -7,19 +7,24 @@ import time
 
 import hearsay
 
-pattern, path = sys.argv[1:]
+host, pattern, order, path = sys.argv[1:]
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 
-with hearsay.follow(pattern, name="reader") as messages, open(path, "a", buffering=1) as file:
+
+def note(key, **more):
+    file.write(json.dumps({"key": key, "by": host, **more, "at": time.monotonic()}) + "\n")
+
+
+with hearsay.follow(pattern, name="reader", ordered=order == "ordered") as messages, \
+        open(path, "a", buffering=1) as file:
     print("ready", flush=True)
-    gaps = 0
+    losses = 0
     while not stopping.is_set():
         message = messages.receive(timeout=0.2)
-        if messages.gaps > gaps:
-            gaps = messages.gaps
-            file.write(json.dumps({"key": "gap", "at": time.monotonic()}) + "\n")
+        if messages.gaps + messages.lagged > losses:
+            losses = messages.gaps + messages.lagged
+            note("gap")
         if message:
-            key = message.headers.get("traceparent") or message.text().split()[0]
-            file.write(json.dumps({"key": key, "repeat": message.repeat, "id": message.id,
-                                   "at": time.monotonic()}) + "\n")
+            note(message.headers.get("traceparent") or message.text().split()[0], repeat=message.repeat, id=message.id,
+                 ordered=order == "ordered", out_of_order=getattr(message, "out_of_order", False))  # new in 0.5.0
