@@ -248,6 +248,28 @@ withHosts("a posted message is a copy, with options of its own", 1, async (clien
   await assert.rejects(client.post("t", ""), { code: "closed" });
 });
 
+withHosts("the requests and replies of one turn share their writes", 1, async (client) => {
+  const waiting = [];
+  await client.answer("t", () => new Promise((resolve) => {
+    if (waiting.push(resolve) === 256) for (const answer of waiting) answer("");
+  }), { concurrency: 256 });
+  const { prototype } = require("node:net").Socket;
+  const { write } = prototype;
+  let writes = 0;
+  prototype.write = function (...given) {
+    writes += /"op":"(ask|reply)"/.test(given[0]);
+    return write.apply(this, given);
+  };
+  performance.now = () => 0; // a busy machine would end the gathering
+  try {
+    await Promise.all(Array.from({ length: 256 }, () => client.askOne("t")));
+  } finally {
+    delete prototype.write;
+    delete performance.now;
+  }
+  assert.ok(writes >= 2 && writes <= 4, `${writes} writes`);
+});
+
 withHosts("an exit before flush() says what it may have lost", 1, async (_, alpha) => {
   const program = `require(${JSON.stringify(require.resolve("../../client/node"))})
     .connect({ socket: process.argv[1] }).then((client) => client.post("t", "")).then(process.exit)`;

@@ -46,6 +46,15 @@ class Posts(unittest.TestCase):
         self.client.flush()
         self.assertEqual(len(self.client.queue_jobs("work")), 2)
 
+    def test_addressed_and_sealed_messages_stay_so(self):
+        messages = self.enterContext(hearsay.subscribe("t", path=self.host.path))
+        kinds = [False] * 50 + [True] * 50
+        key = self.client.ask("key")["node"]
+        for sealed in kinds:
+            self.client.post("t", "", to=key, sealed=sealed)
+        self.client.flush()
+        self.assertEqual([messages.receive(PATIENCE).sealed for _ in kinds], kinds)
+
     def test_what_cannot_be_sent_fails_at_once(self):
         for topic, payload in ("t", bytes(2 << 20)), ("t" * 65_500, ""):
             self.assertRaises(hearsay.Refused, self.client.post, topic, payload)

@@ -101,6 +101,19 @@ class Requests(unittest.IsolatedAsyncioTestCase):
             forgotten.run_until_complete(ask(2))
         eventually(lambda: self.connections() == before + 1, "only the last one to be left")
 
+    async def test_the_requests_and_replies_of_one_turn_share_their_writes(self):
+        async def echo(question):
+            await everybody.wait()
+            return question.payload
+
+        writes, send, everybody = [], hearsay._Connection.send_some, asyncio.Barrier(256)
+        async with hearsay.AsyncClient(self.path) as client:
+            await client.answer("work", echo, limit=256)
+            with unittest.mock.patch.object(hearsay._Connection, "send_some",
+                                            lambda *given: writes.append(None) or send(*given)):
+                await asyncio.gather(*(client.ask_one("work") for _ in range(256)))
+        self.assertLessEqual(len(writes), 24)
+
     async def test_a_task_is_cancelled_alone_before_or_after_its_request_has_an_id(self):
         questions = self.questions()
         early, late, kept = (asyncio.create_task(hearsay.ask_one_async("work", word, path=self.path, timeout=600))

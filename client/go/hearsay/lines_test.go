@@ -1,11 +1,30 @@
 package hearsay
 
 import (
+	"context"
 	"encoding/json"
+	"net"
 	"reflect"
 	"testing"
 	"unicode/utf8"
 )
+
+func TestRequestsThatWaitShareAWrite(t *testing.T) {
+	near, far := net.Pipe() // each read gets at most one write
+	c := newConn(context.Background(), near, 16)
+	defer c.close()
+	for i := 0; i < 256; i++ {
+		if err := c.send(c.ctx, request{"op": "ping"}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for left, writes := 256*len(`{"op":"ping"}`+"\n"), 0; left > 0; writes++ {
+		size, err := far.Read(make([]byte, left))
+		if left -= size; err != nil || writes == 2 {
+			t.Fatal("more than two writes", err)
+		}
+	}
+}
 
 // What encoding/json reads as an object is read alike, and written so that it reads the same again.
 func FuzzLinesAgreeWithEncodingJSON(f *testing.F) {
