@@ -79,6 +79,8 @@ class _States:
 
 def _delay_of(eta: object) -> float | None:
     """A task with a countdown waits on disk, not in a worker's memory. The worker waits for whatever is left."""
+    if eta is None:
+        return None
     try:
         due = datetime.datetime.fromisoformat(str(eta))
     except ValueError:

@@ -361,6 +361,9 @@ class Channel(virtual.Channel):
                 callback(message)
         return has_delivered
 
+    def has_messages(self) -> bool:
+        return any(reader.inbox.items for reader in list(self._readers.values()))
+
     def _take(self, inbox: _Inbox, no_ack: bool) -> Any:
         while message := inbox.take():
             tag = uuid.uuid4().hex  # the publisher's would not tell a repeat from the first delivery
@@ -468,15 +471,17 @@ class Transport(virtual.Transport):
 
     def _deliver_some(self) -> bool:
         self.waker.clear()
-        has_delivered = True
+        has_more = True
         try:
             has_delivered = any([channel.deliver() for channel in list(self.channels)])
+            has_more = has_delivered and any(channel.has_messages() for channel in list(self.channels))
         finally:
-            if has_delivered:  # there may be more
+            if has_more:  # otherwise Celery's loop would make a turn for nothing after each task
                 self.waker.wake()
         return has_delivered
 
 
+@functools.lru_cache(maxsize=256)
 def _quoted(name: str | None) -> str:
     """So that it has neither a wildcard nor a slash."""
     return urllib.parse.quote(name or "", safe="@")
