@@ -93,6 +93,9 @@ func readMembers(line []byte, target func(key []byte) any) error {
 	if len(rest) < 2 || rest[0] != '{' || rest[len(rest)-1] != '}' {
 		return errNoObject
 	}
+	if len(bytes.TrimSpace(rest[1:])) == 1 {
+		return nil
+	}
 	for len(rest) > 2 {
 		var key, value []byte
 		if key, rest = cutValue(rest[1:]); len(key) < 2 || len(rest) == 0 || rest[0] != ':' {

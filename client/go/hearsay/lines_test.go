@@ -29,7 +29,7 @@ func TestRequestsThatWaitShareAWrite(t *testing.T) {
 // What encoding/json reads as an object is read alike, and written so that it reads the same again.
 func FuzzLinesAgreeWithEncodingJSON(f *testing.F) {
 	for _, line := range []string{`{}`, `{"id":7,"ok":true,"took":1e-3,"peer":null}`, `{"a":"`, `[1]`, `{"a"}`, `{:}`,
-		` { "a" : [1, {"b": "}],:"}] , "c": {"d": {}} } `, `{"a":"\\","b":"\"é\u00e9\n","size":-1}`} {
+		` { }`, ` { "a" : [1, {"b": "}],:"}] , "c": {"d": {}} } `, `{"a":"\\","b":"\"é\u00e9\n","size":-1}`} {
 		f.Add([]byte(line))
 	}
 	f.Fuzz(func(t *testing.T, line []byte) {
