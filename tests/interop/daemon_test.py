@@ -8,12 +8,13 @@ from requirements import require
 
 require("nacl", "flatbuffers")
 
-from protocol import headers
+from protocol import batch, headers, routes
 from protocol.names import Identity, Network, base32
 from protocol.peer import Peer
 from protocol.records import READS_MIXED
 from support.harness import Case
 from support.python_client import hearsay
+from support.routes import await_route
 from support.waiting import eventually
 
 SECONDS = 10  # for any one thing to happen
@@ -151,6 +152,36 @@ class Conversation(Case):
         peer.run_until(lambda: False, 0.2)
         self.assertCountEqual([(m.topic, m.payload) for m in older.messages], sent)
         self.assertCountEqual([(m.id, (m.topic, m.payload)) for m in peer.messages], zip(ids, sent))
+
+    def test_the_daemon_shows_the_number_among_all_streams_only_if_it_is_well_formed(self):
+        daemon, network = self.started()
+        peer = self.peer(network, features=READS_MIXED)
+        self.joined(daemon, peer)
+        types = [batch.TOPIC_PART, routes.RUN_SEQ_PART, batch.PAYLOAD_PART]
+        with daemon.api() as api:
+            api.call("subscribe", topics=["news"])
+            for part, number in ((routes.run_seq(58), 58), (routes.run_seq(0), None), (b"", None),
+                                 (routes.run_seq(59)[:4], None), (routes.run_seq(60) + b"\0", None)):
+                made = peer.publish_parts(b"news", [b"news", part, b"x"], types, 60_000)
+                self.until(peer, lambda: not api.is_silent(0.01), "the message")
+                head, _ = api.next_event("message")
+                self.assertEqual((head["id"], head["epoch"], head["seq"]),
+                                 (f"{made.uid.hex()}/0", peer.epoch, number or made.header.seq))
+
+    def test_it_reads_one_sequence_from_a_daemon_that_has_routed(self):
+        source, *_ = self.network_of("source", "b", "c", config='[flood]\nrouted = ["t"]\n')
+        with source.api() as api:
+            await_route(api, "t")
+            api.call("subscribe", topics=["*"])
+            for topic in ("t", "flooded") * 3:
+                api.call("publish", b"x", topic=topic)
+            heads = [api.next_event("message")[0] for _ in range(6)]
+        # It knows no routes, so their batches are flooded for it.
+        peer = self.peer(Network.from_token(source.call("network.token")["token"]), features=READS_MIXED)
+        self.joined(source, peer)
+        self.until(peer, lambda: sum(m.payload == b"x" for m in peer.messages) == 6, "all of them")
+        self.assertEqual({m.id: (m.epoch, m.seq) for m in peer.messages if m.payload},
+                         {head["id"]: (heads[0]["epoch"], heads[0]["seq"] + i) for i, head in enumerate(heads)})
 
     def test_what_was_published_before_it_came_is_repaired_both_ways(self):
         daemon, network = self.started()

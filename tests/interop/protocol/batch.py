@@ -204,14 +204,21 @@ def parts_of(messages):
     return zip(*parts)
 
 
-def messages_in(body):
-    """The (topic, payload, encoded headers) of a mixed body."""
-    messages, topic, headers, is_empty, at = [], None, b"", False, 0
+def parts_in(body):
+    """The (type, bytes) of a mixed body."""
+    at = 0
     while at < len(body):
         demand(at + 4 <= len(body), "a body that ends within a length")
         size, kind = int.from_bytes(body[at:at + 3], "little"), body[at + 3]
         demand(size <= PAYLOAD_MAX and at + 4 + size <= len(body), "a part behind the body")
-        part, at = body[at + 4:at + 4 + size], at + 4 + size
+        yield kind, body[at + 4:at + 4 + size]
+        at += 4 + size
+
+
+def messages_in(body):
+    """The (topic, payload, encoded headers) of a mixed body."""
+    messages, topic, headers, is_empty = [], None, b"", False
+    for kind, part in parts_in(body):
         demand(topic or kind == TOPIC_PART, "a mixed body that begins with no topic")
         if kind == TOPIC_PART:
             demand(is_topic(part) and not is_empty, "a topic that is none, or follows another")

@@ -9,7 +9,7 @@ import select
 import socket
 import time
 
-from . import batch, flatbuffers_codec, frames, packets, records
+from . import batch, flatbuffers_codec, frames, packets, records, routes
 from .errors import Refused, demand
 from .handshake import FLATBUFFERS, Caller, Door
 from .sealed import PLAINTEXT_UNPROBED, frames_in, plaintext_of
@@ -30,7 +30,9 @@ class Message:
     payload: bytes
     id: str  # as the local API writes it
     hops: int
-    headers: bytes = b""  # encoded
+    headers: bytes  # encoded
+    epoch: int  # these two as programs see them
+    seq: int
 
 
 class Link:
@@ -381,9 +383,10 @@ class Peer:
             return
         messages = (batch.messages_in(body) if header.flags & batch.MIXED
                     else [(header.topic, payload, b"") for payload in batch.payloads_in(body)])
+        numbers = routes.shown_numbers(header, body)
         for index, (topic, payload, headers) in enumerate(messages):
             self.messages.append(Message(header.publisher, topic.decode(), payload,
-                                         f"{uid.hex()}/{index}", hops + 1, headers))
+                                         f"{uid.hex()}/{index}", hops + 1, headers, *numbers))
 
     def handle_record(self, uid, chunk):
         header = chunk.header

@@ -1,6 +1,8 @@
 """Section 30: the values, batches and letters of routes."""
 import struct
 
+from .batch import MIXED, parts_in
+
 FOLLOWS_PART = 3
 RUN_SEQ_PART = 4
 NO_AGE = 2**32 - 1
@@ -33,6 +35,13 @@ def follows(streams):
 
 def run_seq(number):
     return struct.pack("<Q", number)
+
+
+def shown_numbers(header, body):
+    """The `epoch` and `seq` that programs see."""
+    part = dict(parts_in(body)).get(RUN_SEQ_PART, b"") if header.flags & MIXED else b""
+    number = int.from_bytes(part, "little") if len(part) == 8 else 0
+    return (header.epoch % 2**47, number) if number else (header.epoch % 2**63, header.seq)
 
 
 def routed_batch(age_ms, batch):
