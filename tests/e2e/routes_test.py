@@ -207,8 +207,42 @@ class Routes(JobsCase):
         self.assertEqual({head["epoch"] for head in heads}, {self.source.call("status")["self"]["epoch"]})
         self.assertEqual([head["seq"] - heads[0]["seq"] for head in heads], list(range(30)))
 
+    def test_since_is_in_order_beside_an_earlier_reader(self):
+        self.start()
+        earlier, (host, _) = self.publish_routed("t/a", copies=3, lifetime=600)
+        time.sleep(1.5)  # a subscriber may get what was published just before it came
+        plain = self.subscribe(host, "t/a")
+        later = self.publish("t/a", lifetime=600)
+        self.assertCountEqual(read(plain, 5), later)
+        self.assertEqual(read(self.subscribe(host, "t/a", since=600, ordered=True), 10), earlier + later)
+
+    def test_readers_resume_in_order_across_routes_and_a_restart_of_their_host(self):
+        self.keeps_ports = True
+        topics = "t/a", "t/b", "flooded"
+        by_id = self.start(*topics, ordered=True)
+        by_name = self.subscribe(self.reader, *topics, ordered=True, name="position")
+        self.subscribe(self.others[0], "t/b")
+        await_route(self.api, "t/a")
+
+        def publish_each():
+            sealed = {"to": [key], "sealed": True}
+            return [self.publish(topic, count=1, **options)[0] for topic in topics for options in ({}, sealed)]
+
+        key = key_of(self.reader)
+        sent = publish_each()
+        last = [next_message(by_id) for _ in sent][-1][0]["id"]
+        self.assertEqual(read(by_name, len(sent)), sent)
+        by_name.call("confirm", message=last)
+        self.reader.stop()
+        before = routed_count(self.api)
+        sent = publish_each()
+        self.assertGreater(routed_count(self.api), before)
+        self.reader.start()
+        for options in {"since": last}, {"name": "position"}:
+            self.assertEqual(read(self.subscribe(self.reader, *topics, ordered=True, **options), len(sent)), sent)
+
     def test_topics_lists_routed_topics_on_a_host_that_they_spare(self):
-        self.start("t/a")
+        self.start("t/a", "t/b")  # a second topic for the same hosts brings its whole level
         _, spared = self.publish_routed("t/a", copies=2)
         self.publish("t/b", count=1)
 
