@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Everything a package must prove before anybody installs it: lintian, the sandbox of its service,
 # and its whole life on two clean Debian hosts that talk to each other.
-# Usage: check.sh [codec|setup|rolling|trust|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
-# codec, setup, rolling, trust: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
+# Usage: check.sh [codec|setup|rolling|replace|trust|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
+# codec, setup, rolling, replace, trust: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/package
@@ -97,6 +97,7 @@ check_fleet() {
 check_setup() { check_fleet setup.sh "three fresh hosts, two commands each; health; removal"; }
 check_trust() { check_fleet trust.sh "rights of local accounts, the audit trail, recovery and cloning on two booted hosts"; }
 check_rolling() { check_fleet rolling.sh "one command upgrades and reboots hosts one at a time"; }
+check_replace() { check_fleet replace.sh "the holders of a queue are replaced one by one"; }
 
 check_services() {
     local root mode debs=("$deb" "$packages"/hearsay-services_*.deb)
@@ -170,7 +171,7 @@ if [ "${1:-}" = repo ]; then
     exit
 fi
 case ${1:-} in
-    codec | setup | rolling | trust)
+    codec | setup | rolling | replace | trust)
         "check_$1"
         closing_line
         exit ;;
@@ -183,6 +184,7 @@ check_codec
 check_services
 check_setup
 check_rolling
+check_replace
 heading "a clean Debian root"
 if root=$(clean_root); then
     pass "$suite, $(du -sh "$root" | cut -f1)"
