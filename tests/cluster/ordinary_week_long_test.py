@@ -104,23 +104,11 @@ class OrdinaryWeek(Plan):
         self.conclude()
 
     def restarts(self):
-        """Of each daemon, under its programs and their running jobs.
-
-        A daemon that stops cuts off the calls that are under way. So a short drain sends requests elsewhere, without
-        waiting for the jobs, and the programs that make calls are left without work meanwhile.
-        """
+        """Of each daemon, as by an upgrade of its package: under its programs, their calls and their running jobs."""
         for name in self.in_turn(self.hosts):
-            if is_gateway := name in self.shop.customers:
-                self.shop.customers.pop(name).stop()
-            self.hosts[name].command("drain", "--timeout", "2s")
-            self.shop.stop_program(name, "logger")
             with self.shop.closed(name):
                 self.shop.restart_daemon(name)
-                self.shop.start_program(name, "logger", self.version)
                 self.shop.await_copies(name)
-            self.shop.hearsay(name, "drain", "--undo")
-            if is_gateway:
-                self.shop.send_customers(name)
         self.conclude()
 
     def late_reboots(self):

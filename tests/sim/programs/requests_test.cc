@@ -242,7 +242,7 @@ TEST_CASE("hosts that have no part in a request see nothing of it", "[sim][progr
 
 TEST_CASE("a request costs no signature, and one where a handler answers",
           "[sim][programs][requests]") {
-    Service service({{}});
+    Service service(std::vector<Responder::Habits>(1));
     const auto signatures_for = [&](std::size_t count) {
         const std::uint64_t before = service.network.counter_total(Counter::batches_verified);
         service.ask(count, 50ms, {0, true});
