@@ -142,27 +142,11 @@ void invite(Visit& visit, const NetworkOptions& options) {
             config::hint::sudo() + "hearsay network join\n");
 }
 
-// Once a network is closed, a token without an open invitation lets nobody in by itself.
-bool is_let_in_by_hand(Visit& visit) {
-    try {
-        const auto rules = visit.ask<api::Rules>();
-        return rules.is_closed && (rules.invitations.empty() || !rules.keeper.is_here);
-    } catch (const Stop&) {
-        return false;  // a daemon of the first release knows no keeper
-    }
-}
-
 void token(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     if (options.is_new) return invite(visit, options);
     const Json reply = visit.ask("network.token");
-    std::string advice;
-    if (is_let_in_by_hand(visit))
-        advice =
-            "Hosts that join with this token wait for approval. For a token that admits them at "
-            "once, run on a host with the admin key: " +
-            config::hint::sudo() + "hearsay network token --new\n";
-    print_token(reply, options.is_json, advice);
+    print_token(reply, options.is_json, admission_advice(visit));
 }
 
 // Says what is trusted now, so that the operator sees it if that is not the expected network.

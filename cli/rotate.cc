@@ -106,7 +106,8 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
                 "\nIf one of them is online, `hearsay check` on it may name the cause."
                 "\nOffline hosts get it when they return; an older hearsay needs this token: " +
                 config::hint::sudo() +
-                "hearsay network join\nThen run this again. To finish without them, or with an "
+                "hearsay network join\nFor a host that is gone for good: " + config::hint::sudo() +
+                "hearsay network ban HOST\nThen run this again. To finish without them, or with an "
                 "older hearsay: " +
                 config::hint::sudo() + "hearsay network rotate --force"};
     }
@@ -119,7 +120,8 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
     std::string advice = "The secret has been rotated. This token replaces all earlier ones.\n";
     if (!behind.empty())
         advice += "Still accepting the old secret too: " + with_reasons(behind) + "\n";
-    print_rotated(visit.ask("network.token"), cut_off, options, advice + cut_off_text(cut_off));
+    advice += cut_off_text(cut_off) + admission_advice(visit);
+    print_rotated(visit.ask("network.token"), cut_off, options, advice);
 }
 
 // Who may be cut off by `finish`; stops if a living host is known to be.

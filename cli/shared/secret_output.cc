@@ -5,7 +5,8 @@
 
 #include <cstdio>
 
-#include "cli/shared/visit.h"
+#include "api/rules.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -29,6 +30,19 @@ void print_secret(const char* name, const std::string& secret, const std::string
     }
     std::printf("%s\n", secret.c_str());
     if (is_on_screen) advise(advice);
+}
+
+// Once a network is closed, a token without an open invitation lets nobody in by itself.
+std::string admission_advice(Visit& visit) {
+    try {
+        const auto rules = visit.ask<api::Rules>();
+        if (!rules.is_closed || (!rules.invitations.empty() && rules.keeper.is_here)) return "";
+    } catch (const Stop&) {
+        return "";  // a daemon of the first release knows no keeper
+    }
+    return "Hosts that join with this token wait for approval. For a token that admits them at "
+           "once, run on a host with the admin key: " +
+           config::hint::sudo() + "hearsay network token --new\n";
 }
 
 }  // namespace hearsay::client

@@ -2,11 +2,16 @@
 
 #include <string>
 
+#include "cli/shared/visit.h"
+
 namespace hearsay::client {
 
 // Prints a secret alone on standard output, for scripts, and `advice` about it on standard error.
 // On a terminal the secret comes first. Elsewhere a line calls it `name`; after `2>&1` that line
 // and the secret come last. Call it after all other output.
 void print_secret(const char* name, const std::string& secret, const std::string& advice);
+
+// For whoever is given the network's token. Empty, unless that token admits nobody by itself.
+std::string admission_advice(Visit& visit);
 
 }  // namespace hearsay::client

@@ -144,7 +144,9 @@ class Secret(Kept):
         waiting = self.joined("waiting", old, b)
         eventually(lambda: waiting.call("network.rules")["own"] == "waiting", "it to wait")
         self.assertIn("alpha", b.command("network", "rotate").stderr)
-        new = self.good(a.command("network", "rotate")).stdout
+        rotated = self.good(a.command("network", "rotate"))
+        self.assertIn("network token --new", rotated.stderr)  # the ban has ended all invitations
+        new = rotated.stdout
         self.assertNotEqual(new, old)
         self.assertEqual([secrets_of(daemon) for daemon in (a, b, c, out, waiting)], [new] * 3 + [old] * 2)
         self.assertEqual(b.call("network.show")["network"]["secrets"], 1)
@@ -160,6 +162,7 @@ class Secret(Kept):
         first = a.command("network", "rotate", "--wait", "1s")
         self.assertEqual(first.returncode, 1)
         self.assertIn("the new one: gamma (away)\n", first.stderr)
+        self.assertIn("network ban HOST", first.stderr)
         with subprocess.Popen(a.command_line("network", "rotate", "--wait", "20s"), text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as second:
             self.assertEqual(second.stderr.readline(), "Waiting for gamma (away)\n")
