@@ -53,6 +53,7 @@ OPERATIONS = [
     ("channel.close", {"channel": 1}, ""),
     ("tags.set", {"tags": ["a=1"]}, ""),
     ("disconnect", {"member": "delta"}, ""),
+    ("short", {}, ""),
 
     ("subscribe", {"topics": ["jobs"], "name": "worker"}, "readers"),
     ("publish", {"topic": "jobs", "payload": b"x", "lifetime": DAY}, "kept"),

@@ -61,8 +61,9 @@ class AsyncClient(_Operations):
             raise
         return self
 
-    async def __aexit__(self, *raised: object) -> None:
-        with contextlib.suppress(PostFailed) if any(raised[:1]) else contextlib.nullcontext():  # the log has it too
+    async def __aexit__(self, *_: object) -> None:
+        has_raised = any(_[:1])
+        with contextlib.suppress(PostFailed) if has_raised else contextlib.nullcontext():  # the log has it too
             await self.close()
 
     async def close(self) -> None:

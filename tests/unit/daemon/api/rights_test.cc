@@ -120,6 +120,7 @@ constexpr RightsRow kRightsRows[] = {
     {"runs", "", kAnybody},
     {"health.report", R"("name":"files")", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
     {"ping", "", kAnybody},
+    {"short", "", kAnybody},
     {"version", "", kAnybody},
     {"status", "", kAnybody},
     {"members", "", kAnybody},
