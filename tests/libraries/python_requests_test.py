@@ -107,12 +107,27 @@ class Requests(unittest.IsolatedAsyncioTestCase):
             return question.payload
 
         writes, send, everybody = [], hearsay._Connection.send_some, asyncio.Barrier(256)
+        self.enterContext(unittest.mock.patch.object(hearsay._async_connection, "_GATHER_TIME", PATIENCE))
         async with hearsay.AsyncClient(self.path) as client:
             await client.answer("work", echo, limit=256)
             with unittest.mock.patch.object(hearsay._Connection, "send_some",
                                             lambda *given: writes.append(None) or send(*given)):
                 await asyncio.gather(*(client.ask_one("work") for _ in range(256)))
         self.assertLessEqual(len(writes), 24)
+
+    async def test_a_reply_does_not_wait_for_later_handlers_that_keep_the_loop_busy(self):
+        async def compute(question):
+            await everybody.wait()
+            eventually(lambda: sum(call.done() for call in calls) == len(handled), "the earlier replies")
+            handled.append(question)
+            time.sleep(0.01)
+            return ""
+
+        handled, everybody = [], asyncio.Barrier(4)
+        async with hearsay.AsyncClient(self.path) as client:
+            await client.answer("work", compute, limit=4)
+            calls = [self.threads.submit(self.ask) for _ in range(4)]
+            self.assertEqual(await asyncio.gather(*map(asyncio.wrap_future, calls)), [""] * 4)
 
     async def test_a_task_is_cancelled_alone_before_or_after_its_request_has_an_id(self):
         questions = self.questions()

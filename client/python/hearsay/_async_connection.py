@@ -4,6 +4,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import itertools
+import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -19,6 +20,7 @@ _Line = dict[str, Any]
 _Made = TypeVar("_Made")
 
 _GATHERED_MAX = 32  # requests; the daemon works on them while the program makes more
+_GATHER_TIME = 0.001  # seconds since the last write; handlers that keep the loop busy must not hold up replies
 
 
 class _Writer:
@@ -27,12 +29,13 @@ class _Writer:
     def __init__(self, loop: asyncio.AbstractEventLoop, connection: _Connection) -> None:
         self._loop, self.connection = loop, connection
         self._gathered: list[bytes] = []
+        self._written_at = 0.0
         self._unsent: collections.deque[memoryview] = collections.deque()
 
     def write(self, request: bytes, may_gather: bool = False) -> None:
         """With `may_gather` it is written together with the others of this turn of the loop."""
         self._gathered.append(request)
-        if not may_gather or len(self._gathered) >= _GATHERED_MAX:
+        if not may_gather or len(self._gathered) >= _GATHERED_MAX or time.monotonic() - self._written_at > _GATHER_TIME:
             self._flush()
         elif len(self._gathered) == 1:
             self._loop.call_soon(self._flush)
@@ -52,6 +55,7 @@ class _Writer:
         elif rest := self.connection.send_some(data):
             self._unsent.append(rest)
             self._loop.add_writer(self.connection, self._write_rest)
+        self._written_at = time.monotonic()
 
     def _write_rest(self) -> None:
         while self._unsent:
