@@ -64,14 +64,31 @@ class Posts(unittest.TestCase):
         self.assertRaises(hearsay.Closed, self.client.post, "t", "")
 
     def test_a_failure_ends_a_with_unless_another_exception_does(self):
-        with self.assertLogs("hearsay"), self.assertRaises(hearsay.PostFailed) as raised:
+        logged = self.enterContext(self.assertLogs("hearsay")).records
+        with self.assertRaises(hearsay.PostFailed) as raised:
             with hearsay.Client(self.host.path) as client:
                 client.post("", "")
         failure = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((failure.count, failure.cause.code, failure.retryable), (1, "bad_topic", False))
-        with self.assertLogs("hearsay"), self.assertRaises(KeyError), hearsay.Client(self.host.path) as client:
+        with self.assertRaises(KeyError), hearsay.Client(self.host.path) as client:
             client.post("", "")
             raise KeyError
+        eventually(lambda: len(logged) == 2, "both failures in the log")
+
+    def test_a_handler_of_the_log_can_use_the_client_whose_failure_it_gets(self):
+        for number, call in enumerate(("post", "publish"), 1):
+            self.run_program("import logging\n"
+                             "class Handler(logging.Handler):\n"
+                             "    def emit(self, record):\n"
+                             "        if record.name == 'root':\n"
+                             "            client.post('', '')\n"
+                             "            for _ in range(20_000): client.post('u', '')\n"
+                             "        else:\n"
+                             f"            client.{call}('t', record.name)\n"
+                             "logging.root.addHandler(Handler())\n"
+                             "logging.error('')")
+            with hearsay.subscribe("t", path=self.host.path, since=60) as messages:
+                self.assertEqual([messages.receive(PATIENCE).text() for _ in range(number)], ["hearsay"] * number)
 
     def test_threads_and_a_signal_handler_keep_their_order(self):
         def post(name, count):
@@ -110,6 +127,16 @@ class Posts(unittest.TestCase):
                          "multiprocessing.get_context('fork').Process(target=client.post, args=('t', 'child')).start()")
         texts = self.published()
         self.assertEqual((texts.count("parent"), texts.count("child")), (3000, 1))
+
+    def test_daemon_threads_that_keep_posting_do_not_keep_the_program(self):
+        self.run_program("import atexit, threading, time\n"
+                         "def measure():\n"
+                         "    while True: client.post('u', ''), time.sleep(0.001)\n"
+                         "for _ in range(3): threading.Thread(target=measure, daemon=True).start()\n"
+                         "atexit.register(client.post, 't', 'exit handler')\n"
+                         "threading.Timer(0.2, client.post, ('t', 'last thread')).start()\n"
+                         "client.post('t', 'main')")
+        self.assertEqual(sorted(self.published()), ["exit handler", "last thread", "main"])
 
     def test_an_exit_handler_can_post_and_a_failure_at_the_exit_is_logged(self):
         ended = self.run_program("import atexit\natexit.register(client.post, 't', 'last')\nclient.post('', '')")

@@ -622,7 +622,8 @@ class Posts(Hosts):
     def test_refusals_are_counted_and_reported_once(self):
         program = self.obeying(self.host, "pour t/a 2 8", "pour t/\x01 1500 8", "pour t/b 1 8")
         self.assertEqual([program("flush"), program("flush")], ["failed 1500 bad_topic", "ok"])
-        self.assertEqual(program.log.count("may not have been published"), LANGUAGE != "c")  # it has no log
+        logged = int(LANGUAGE != "c")  # it has no log
+        eventually(lambda: program.log.count("may not have been published") == logged, "one line in the log")
         self.assertEqual([program("pour t/\x01 1 8"), program("close")], ["ok", "failed 1 bad_topic"])
         self.assertEqual(self.published(3), [("t/a", 0), ("t/a", 1), ("t/b", 0)])
 

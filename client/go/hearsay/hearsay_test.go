@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"reflect"
 	"sort"
 	"strings"
@@ -376,6 +377,27 @@ func TestAPostedMessageIsACopyWithOptionsOfItsOwn(t *testing.T) {
 	equal(t, code(client.Post(ctx, "t", make([]byte, 2<<20), nil)), "payload_too_large")
 	equal(t, client.Close(), nil)
 	equal(t, client.Post(ctx, "t", nil, nil), hearsay.ErrClosed)
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (write writerFunc) Write(line []byte) (int, error) { return write(line) }
+
+func TestTheWriterOfTheLogCanUseTheClientWhoseFailureItGets(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	messages := must(hosts[0].Client().Subscribe(ctx, []string{"log"}, nil))
+	var client *hearsay.Client
+	logger := log.New(writerFunc(func(line []byte) (int, error) {
+		_, err := client.Publish(ctx, "log", line, nil)
+		return len(line), err
+	}), "", 0)
+	client = must(hearsay.Connect(ctx, &hearsay.Options{Socket: hosts[0].Socket, Logger: logger}))
+	equal(t, client.Post(ctx, "", nil, nil), nil)
+	for i := 0; i < 20_000; i++ {
+		equal(t, client.Post(ctx, "t", nil, nil), nil)
+	}
+	equal(t, strings.Contains(string(must(messages.Next(ctx)).Payload), "may not have been published"), true)
+	equal(t, code(client.Close()), "bad_topic")
 }
 
 func TestBadInputSendsNothing(t *testing.T) {

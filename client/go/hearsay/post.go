@@ -166,6 +166,8 @@ func (o *outbox) change(apply func()) {
 	}
 }
 
+// sendPosted leaves logging to other goroutines: the log's writer may call Post, and so wait for
+// this one while it holds the log's mutex.
 func (c *Client) sendPosted() {
 	for o := &c.outbox; ; {
 		var batches []*batch
@@ -203,7 +205,7 @@ func (c *Client) sendBatches(batches []*batch) {
 			}
 		})
 		if isFirst { // the program may not flush for a long time
-			c.logf("posted messages may not have been published: %v", err)
+			go c.logf("posted messages may not have been published: %v", err)
 		}
 	}
 }
@@ -238,9 +240,17 @@ func (c *Client) countFailed(count int, reply func() (*frame, error)) (int, erro
 	if err := readMembers(f.line, func(key []byte) any { return targets[string(key)] }); err != nil {
 		return count, err
 	}
-	c.logTooOld(tooOld)
+	if len(tooOld) > 0 || len(f.Warnings) > 0 {
+		go func() {
+			c.logTooOld(tooOld)
+			_ = c.check(f) // its error is returned below
+		}()
+	}
+	if f.Error == nil {
+		return 0, nil
+	}
 	if refused == 0 { // an error is about all of them
 		refused = count
 	}
-	return refused, c.check(f)
+	return refused, f.Error.err()
 }

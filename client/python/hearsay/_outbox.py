@@ -25,6 +25,8 @@ _KEYS_OF_ONE = len(b'{"id":1,"size":1048576,')
 # In the place of a message's head, these wake a caller: when all before them have been taken, or answered.
 _TAKEN, _ANSWERED = b"taken", b"answered"
 
+_THREAD_NAME = "hearsay.post"
+
 _outboxes: weakref.WeakSet[_Outbox] = weakref.WeakSet()
 
 
@@ -44,7 +46,10 @@ def _plain_head_of(topic: str) -> bytes:
 class _Outbox:
     """A thread sends all messages that wait, and takes the next when the daemon has answered. So a lone message leaves
     at once, and a loop fills its requests. The thread and its connection end when nothing is left. It is no daemon
-    thread, so a program that ends waits for it.
+    thread, so a program that ends waits for it. From then on it makes one more round, and each caller sends its own
+    message, or a daemon thread that keeps posting would keep the program for ever.
+
+    The thread does not log, since a handler of the log may post, or hold its lock while it waits for the thread.
 
     Callers only append to a deque and take no lock, since a signal handler may interrupt them anywhere.
     """
@@ -60,7 +65,8 @@ class _Outbox:
         """Also in the child of a fork: what waits is the parent's to send."""
         self._waiting: collections.deque[tuple[bytes, Any]] = collections.deque()
         self._bytes = 0
-        self._is_sending = False
+        self._is_sending = self._is_exiting = False
+        self._remarks: collections.deque[Callable[[], None]] = collections.deque()  # each writes to the log
         self._running = threading.Lock()  # held by the thread
         self._alarm = threading.Lock()    # is released to wake it
         self._connection: _Connection | None = None
@@ -79,6 +85,8 @@ class _Outbox:
         self._waiting.append((head, payload))
         if not self._is_sending:
             self._rouse()
+        if self._is_exiting and not self.is_empty():
+            self.wait(_ANSWERED)
         return True
 
     def is_empty(self) -> bool:
@@ -89,13 +97,16 @@ class _Outbox:
         woken.acquire()
         self._waiting.append((until, woken.release))
         self._rouse()
-        woken.acquire()
+        while not woken.acquire(timeout=_LINGER):
+            self._rouse()  # the last round may have begun before this call
 
     async def wait_async(self, until: bytes) -> None:
         import asyncio
         woken = asyncio.get_running_loop().create_future()
         self._waiting.append((until, functools.partial(woken.get_loop().call_soon_threadsafe, _settle, woken, None)))
         self._rouse()
+        if self._is_exiting:
+            self.wait(until)
         await woken
 
     def check(self) -> None:
@@ -110,12 +121,9 @@ class _Outbox:
                 with contextlib.suppress(RuntimeError):  # another caller was quicker
                     self._alarm.release()
             return
-        main = threading.main_thread()
-        if main.is_alive() or threading.current_thread() is not main:  # else nobody would wait for a new thread
-            with contextlib.suppress(RuntimeError):
-                threading.Thread(target=self._run, name="hearsay.post", daemon=False).start()
-                return
-        self._run()
+        self._is_exiting |= _has_program_ended()  # then nobody would wait for a new thread
+        if self._is_exiting or not _start_thread(self._run):
+            self._run()
 
     # ---- the thread
 
@@ -123,12 +131,20 @@ class _Outbox:
         while self._waiting and self._running.acquire(blocking=False):
             try:
                 while self._waiting or self.is_open and self._alarm.acquire(timeout=_LINGER):
+                    is_last = self._is_exiting = self._is_exiting or _has_program_ended()
                     self._is_sending = True
                     self._send_waiting()
                     self._is_sending = False
+                    if is_last:
+                        break
+                    if self._remarks:
+                        _start_thread(self._log_remarks)
             finally:
                 self._disconnect()
                 self._running.release()
+            self._log_remarks()
+            if self._is_exiting:
+                return
 
     def _send_waiting(self) -> None:
         self._bytes = 0
@@ -168,8 +184,8 @@ class _Outbox:
         if not (reply := reply or connection.receive(0)):  # it may have come while the daemon was asked
             raise NoAnswer(f"the daemon has not answered `publish` in {self._timeout:g} s")
         try:
-            _tell_warnings(_checked(reply))
-            _tell_too_old(reply)
+            if _checked(reply).get("warnings") or reply.get("too_old"):
+                self._remarks += functools.partial(_tell_warnings, reply), functools.partial(_tell_too_old, reply)
         except Refused as error:
             if "id" not in reply:  # the connection itself is refused
                 raise
@@ -190,7 +206,28 @@ class _Outbox:
                 self._failures[0].count += count
                 return
             self._failures.append(PostFailed(error, count))
-        _log.warning("posted messages may not have been published: %s", error)  # a flush may be far off
+        # A flush may be far off.
+        self._remarks.append(functools.partial(_log.warning, "posted messages may not have been published: %s", error))
+
+    def _log_remarks(self) -> None:
+        with contextlib.suppress(IndexError):
+            while True:
+                self._remarks.popleft()()
+
+
+def _has_program_ended() -> bool:
+    """Only exit handlers, daemon threads and those of outboxes still run."""
+    main = threading.main_thread()
+    return not main.is_alive() and (threading.current_thread() is main or all(
+        thread is main or thread.daemon or thread.name == _THREAD_NAME for thread in threading.enumerate()))
+
+
+def _start_thread(target: Callable[[], None]) -> bool:
+    try:
+        threading.Thread(target=target, name=_THREAD_NAME, daemon=False).start()
+    except RuntimeError:  # there can be no further thread
+        return False
+    return True
 
 
 def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[tuple[int, bytes]]:
