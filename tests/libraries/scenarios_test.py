@@ -202,6 +202,28 @@ class StoppingDaemon(OldDaemon):
         return data
 
 
+class ClosingDaemon(OldDaemon):
+    """Like a daemon that stops: after the first request with the topic t/last, that connection takes no more bytes.
+    It gets its reply when `may_reply` is set, and is closed a moment later."""
+
+    def __init__(self, host):
+        self.is_closing, self.may_reply = threading.Event(), threading.Event()
+        super().__init__(host)
+
+    def finish_request(self, program, _):
+        with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
+            daemon.connect(self.target)
+            while data := (source := select.select([program, daemon], [], [])[0][0]).recv(1 << 16):
+                (daemon if source is program else program).sendall(data)
+                if b'"t/last"' in data and not self.is_closing.is_set():
+                    program.shutdown(socket.SHUT_RD)
+                    self.is_closing.set()
+                    self.may_reply.wait(PATIENCE)
+                    program.sendall(daemon.recv(1 << 16))
+                    time.sleep(0.2)
+                    return
+
+
 def setUpModule():
     build_driver(LANGUAGE)
 
@@ -489,6 +511,18 @@ class Faults(Hosts):
         self.host.start()
         self.assertEqual(program.answer(), "refused no_responders")
 
+    @unittest.skipIf(LANGUAGE in ("c", "node"), "a write that fails is reported")
+    def test_requests_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
+        self.start_hosts(1)
+        self.obeying(self.host, "answer t/* 8")
+        closing = self.old_daemon(ClosingDaemon)
+        program = self.obeying(closing, "send t/a 2 30000")
+        self.assertEqual([program("collect t/a"), program("send t/last 1 30000")], ["2 0 0", "ok"])
+        self.assertTrue(closing.is_closing.wait(PATIENCE))
+        self.assertEqual(program("send t/b 5 30000"), "ok")
+        closing.may_reply.set()
+        self.assertEqual([program("collect t/last"), program("collect t/b")], ["1 0 0", "5 0 0"])
+
     @unittest.skipIf(LANGUAGE == "c", "its released order is newest first, and each item has its time")
     def test_watch_ends_on_the_newer_of_two_values(self):
         self.start_hosts(2)
@@ -657,6 +691,16 @@ class Posts(Hosts):
         self.host.start()
         self.assertEqual([program.answer(), program("flush")], ["ok", "ok"])
         self.assertEqual(self.published(3000), [("t/a", number) for number in range(3000)])
+
+    @unittest.skipIf(LANGUAGE in ("c", "node"), "a write that fails is reported")
+    def test_messages_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
+        closing = self.old_daemon(ClosingDaemon)
+        program = self.obeying(closing, "pour t/last 1 8")
+        self.assertTrue(closing.is_closing.wait(PATIENCE))
+        self.assertEqual(program("pour t/# 30 8"), "ok")
+        closing.may_reply.set()
+        self.assertEqual(program("flush"), "ok")
+        self.assertEqual(self.published(31), [("t/last", 0), *((f"t/{number % 3}", number) for number in range(30))])
 
     @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
     def test_messages_share_requests(self):

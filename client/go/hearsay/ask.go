@@ -2,6 +2,7 @@ package hearsay
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -89,10 +90,21 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 	if o.Retry {
 		r["retry"] = true
 	}
-	var answers Answers
 	if err := r.setRecipients(o.To, o.Sealed); err != nil {
-		return answers, err
+		return Answers{}, err
 	}
+	for {
+		if answers, err := c.tryToAsk(ctx, r, payload, o); err != errUnsent {
+			return answers, err
+		}
+	}
+}
+
+// errUnsent says that a question is for the next daemon.
+var errUnsent = errors.New("not sent")
+
+func (c *Client) tryToAsk(ctx context.Context, r request, payload []byte, o AskOptions) (Answers, error) {
+	var answers Answers
 	m, release, err := c.placeFor(ctx, len(payload))
 	if err != nil {
 		return answers, c.explain(ctx, err)
@@ -171,6 +183,9 @@ func collect(ctx context.Context, m *mux, r request, payload []byte, release fun
 		}()
 	} else {
 		release()
+	}
+	if m.isForNextDaemon(x, err) {
+		return nil, errUnsent
 	}
 	return frames, err
 }

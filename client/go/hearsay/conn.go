@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 )
 
@@ -91,6 +92,10 @@ type conn struct {
 	unsent            []byte
 	hasUnsent, isRoom signal
 	first             chan struct{} // held by the sender that is next, while there is no room
+
+	added      atomic.Int64 // bytes, to unsent
+	written    int64        // of those; belongs to the writer until it has ended
+	writerDone chan struct{}
 }
 
 // signal wakes one goroutine, now or when it next waits.
@@ -106,7 +111,8 @@ func (s signal) raise() {
 // newConn takes over the socket, and closes it when ctx ends.
 func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *conn {
 	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize),
-		hasUnsent: make(signal, 1), isRoom: make(signal, 1), first: make(chan struct{}, 1)}
+		hasUnsent: make(signal, 1), isRoom: make(signal, 1), first: make(chan struct{}, 1),
+		writerDone: make(chan struct{})}
 	c.ctx, c.close = context.WithCancel(ctx)
 	go func() {
 		<-c.ctx.Done()
@@ -119,6 +125,7 @@ func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *co
 // write has its own goroutine, so that a caller who gives up leaves no half request behind, and
 // all that has been sent meanwhile takes one system call.
 func (c *conn) write() {
+	defer close(c.writerDone)
 	var data []byte
 	for {
 		select {
@@ -131,7 +138,8 @@ func (c *conn) write() {
 		c.mutex.Unlock()
 		c.isRoom.raise()
 		// The reader meets the same failure, after any reason that the daemon has sent.
-		_, _ = c.socket.Write(data)
+		count, _ := c.socket.Write(data)
+		c.written += int64(count)
 		if cap(data) > 2*unsentMax { // a large payload does not stay for good
 			data = nil
 		}
@@ -173,6 +181,7 @@ func (c *conn) add(data []byte) bool {
 	before := len(c.unsent)
 	if before < unsentMax {
 		c.unsent = append(c.unsent, data...)
+		c.added.Add(int64(len(data)))
 	}
 	c.mutex.Unlock()
 	if before == 0 {

@@ -28,6 +28,7 @@ type mux struct {
 type exchange struct {
 	key        string // the id of the request, and after the reply that of its question
 	isQuestion bool   // events follow its reply
+	offset     int64  // its request begins here in the connection, or later
 	frames     []*frame
 	replied    chan struct{} // of a question
 	complete   chan struct{}
@@ -93,7 +94,7 @@ func (m *mux) route(f *frame) {
 
 // begin sends a request. Unless the exchange completes, the caller must forget or cancel it.
 func (m *mux) begin(ctx context.Context, r request, payload []byte, isQuestion bool) (*exchange, error) {
-	x := &exchange{isQuestion: isQuestion, complete: make(chan struct{})}
+	x := &exchange{isQuestion: isQuestion, offset: m.added.Load(), complete: make(chan struct{})}
 	if isQuestion {
 		x.replied = make(chan struct{})
 	}
@@ -124,6 +125,17 @@ func (m *mux) wait(ctx context.Context, x *exchange) (frames []*frame, err error
 		err = nil
 	}
 	return x.frames, err
+}
+
+// isForNextDaemon reports whether wait has failed because the daemon stopped to read before the
+// first byte of this request. That is never so for the first of a connection, or a daemon that
+// closes each would be dialled for ever.
+func (m *mux) isForNextDaemon(x *exchange, err error) bool {
+	if err != ErrDisconnected {
+		return false
+	}
+	<-m.writerDone
+	return x.offset > 0 && x.offset >= m.written
 }
 
 // forget reports whether the exchange was still open.

@@ -178,62 +178,66 @@ func (c *Client) sendPosted() {
 		if len(batches) == 0 {
 			return
 		}
-		c.sendBatches(batches)
+		for len(batches) > 0 {
+			batches = c.sendBatches(batches)
+		}
 	}
 }
 
 // sendBatches sends all before it waits for the first reply, since each may have a single message.
-func (c *Client) sendBatches(batches []*batch) {
-	m, err := c.muxOf(c.ctx, c.publishing)
-	replies := make([]func() (*frame, error), len(batches))
+// It returns those that are for the next daemon.
+func (c *Client) sendBatches(batches []*batch) []*batch {
+	m, dialErr := c.muxOf(c.ctx, c.publishing)
+	exchanges, errs := make([]*exchange, len(batches)), make([]error, len(batches))
 	for i, b := range batches {
-		if err == nil && m.ctx.Err() != nil { // the rest waits for the next daemon
-			m, err = c.muxOf(c.ctx, c.publishing)
-		}
-		replies[i] = b.send(c.ctx, m, err)
-	}
-	for i, b := range batches {
-		failed, err := c.countFailed(len(b.sizes), replies[i])
-		isFirst := false
-		c.outbox.change(func() {
-			c.outbox.answered += uint64(len(b.sizes))
-			if isFirst = err != nil && c.outbox.failure == nil; isFirst {
-				c.outbox.failure = &PostError{Err: err}
-			}
-			if err != nil {
-				c.outbox.failure.Count += failed
-			}
-		})
-		if isFirst { // the program may not flush for a long time
-			go c.logf("posted messages may not have been published: %v", err)
+		if errs[i] = dialErr; dialErr == nil {
+			exchanges[i], errs[i] = b.begin(c.ctx, m)
 		}
 	}
+	for i, b := range batches {
+		var reply *frame
+		err := errs[i]
+		if err == nil {
+			if reply, err = m.reply(c.ctx, exchanges[i]); m.isForNextDaemon(exchanges[i], err) {
+				return batches[i:]
+			}
+		}
+		failed := len(b.sizes)
+		if err == nil {
+			failed, err = c.countFailed(failed, reply)
+		} else {
+			err = c.explain(c.ctx, err)
+		}
+		c.noteAnswer(len(b.sizes), failed, err)
+	}
+	return nil
 }
 
-// send returns a function that waits for the reply. err says why there is no connection.
-func (b *batch) send(ctx context.Context, m *mux, err error) func() (*frame, error) {
+func (b *batch) begin(ctx context.Context, m *mux) (*exchange, error) {
 	if len(b.sizes) == 1 {
 		b.request["size"] = b.sizes[0]
 	} else {
 		b.request["sizes"] = b.sizes
 	}
-	var x *exchange
-	if err == nil {
-		x, err = m.begin(ctx, b.request, b.payloads, false)
-	}
-	return func() (*frame, error) {
-		if err != nil {
-			return nil, err
-		}
-		return m.reply(ctx, x)
-	}
+	return m.begin(ctx, b.request, b.payloads, false)
 }
 
-func (c *Client) countFailed(count int, reply func() (*frame, error)) (int, error) {
-	f, err := reply()
-	if err != nil {
-		return count, c.explain(c.ctx, err)
-	}
+func (c *Client) noteAnswer(count, failed int, err error) {
+	o := &c.outbox
+	o.change(func() {
+		o.answered += uint64(count)
+		if err == nil {
+			return
+		}
+		if o.failure == nil { // the program may not flush for a long time
+			o.failure = &PostError{Err: err}
+			go c.logf("posted messages may not have been published: %v", err)
+		}
+		o.failure.Count += failed
+	})
+}
+
+func (c *Client) countFailed(count int, f *frame) (int, error) {
 	var refused int
 	var tooOld []string
 	targets := map[string]any{"refused": &refused, "too_old": &tooOld}

@@ -10,7 +10,7 @@ import time
 from typing import Any
 
 from ._connection import _LINGER, _SHORT, _Connection, _ShortLines
-from ._errors import NoAnswer, Refused
+from ._errors import NoAnswer, NotRunning, Refused
 from ._protocol import ANSWER_TIMEOUT, _checked, _explained, _line_of, _tell_too_old, _tell_warnings
 from ._records import Answer, _answer_of
 
@@ -86,7 +86,10 @@ def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer | N
     if (connection := _kept.take(path)) is None:
         connection, data = _AskingConnection(path), _SHORT + data
     try:
+        before = connection.written
         connection.send(data, ANSWER_TIMEOUT)
+        if connection.written == before and connection.lines.is_agreed:
+            raise NotRunning(f"the daemon at {path} is stopping")
         line, payloads = _last_line(connection, request)
     except BaseException:
         connection.end()  # which cancels the request

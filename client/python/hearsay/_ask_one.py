@@ -5,6 +5,7 @@ import collections
 import copy
 import dataclasses
 import functools
+import math
 import os
 import time
 from collections.abc import Iterable, Mapping
@@ -104,15 +105,18 @@ async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,
     import asyncio
     _check_size(payload)
     key = asyncio.get_running_loop(), path, os.geteuid()
+    began = time.monotonic()
     try:
-        asker = _Asker.shared(key)
-    except NotRunning:
+        outcome = await _Asker.shared(key).ask(request, payload)
+    except NotRunning as error:
+        outcome = error
+    if isinstance(outcome, NotRunning):
         if patience is None:
             patience = ANSWER_TIMEOUT if path in _reached else 0.0
-        began, timeout = time.monotonic(), request.get("timeout", _TIMEOUT_DEFAULT)
-        asker = await _when_running(lambda: _Asker.shared(key), min(patience, timeout))
+        timeout = request.get("timeout", _TIMEOUT_DEFAULT)
+        asker = await _when_running(lambda: _Asker.shared(key), min(patience, timeout - (time.monotonic() - began)))
         request = {**request, "timeout": max(_TIMEOUT_MIN, timeout - (time.monotonic() - began))}
-    outcome = await asker.ask(request, payload)
+        outcome = await asker.ask(request, payload)
     if outcome is None:
         outcome = await _Asker(key).ask(request, payload)
     if isinstance(outcome, Exception):
@@ -125,8 +129,9 @@ class _Call:
     request: dict[str, Any]
     payload: bytes
     began: float
-    number: int = 0          # its id, once it has been sent
-    has_reply: bool = False  # from then on the daemon keeps the deadline
+    number: int = 0           # its id, once it has been sent
+    offset: float = math.inf  # likewise, where it begins in the connection
+    has_reply: bool = False   # from then on the daemon keeps the deadline
 
 
 class _Asker:
@@ -181,6 +186,7 @@ class _Asker:
                 self._connection.send({"op": "cancel", "ask": call.number}, b"", lambda _: None)
 
     def _send(self, outcome: _Outcome, call: _Call) -> None:
+        call.offset = self._connection.offset
         call.number = self._connection.send(call.request, call.payload,
                                             functools.partial(self._note_reply, outcome, call), len(self._calls) > 1)
 
@@ -276,8 +282,9 @@ class _Asker:
 
     def _fail_all(self, error: Error) -> None:
         self._close()
-        for outcome in self._calls:  # each raises an exception of its own
-            _settle(outcome, copy.copy(error))
+        for outcome, call in self._calls.items():  # each raises an exception of its own
+            is_unsent = self._connection.lines.is_agreed and call.offset >= self._connection.written
+            _settle(outcome, NotRunning(str(error)) if is_unsent else copy.copy(error))
 
 
 class _Linger:

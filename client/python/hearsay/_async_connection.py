@@ -81,6 +81,8 @@ class _AsyncConnection:
         self._ids = itertools.count(1)
         self._on_reply: dict[int, Callable[[_Line], None]] = {}
         self._is_open = True
+        self.offset = self._connection.written  # of the next request, in bytes
+        self.written = 0  # once it is closed: how many of those the daemon may have
         loop.add_reader(self._connection, self._read)
         if asks_for_short_lines:
             self.write(_SHORT)
@@ -94,6 +96,7 @@ class _AsyncConnection:
 
     def write(self, request: bytes, may_gather: bool = False) -> None:
         if self._is_open:
+            self.offset += len(request)
             self._writer.write(request, may_gather)
 
     def is_open(self) -> bool:
@@ -113,6 +116,7 @@ class _AsyncConnection:
             self._loop.remove_reader(self._connection)
             self._writer.close()
             self._connection.end()
+            self.written = self._connection.written
             del self._connection, self._writer  # which frees the descriptor now
 
     def _read(self) -> None:

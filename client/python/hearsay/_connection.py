@@ -108,6 +108,7 @@ class _Connection:
         self._came: list[Any] = []
         self._needed = 0  # bytes that the first line and its payloads have, if that is known
         self._readable: Any = None  # a future, while a task waits
+        self.written = 0  # bytes; a daemon that stops takes no more, and what lies beyond can go to the next one
         self._process = _process
         try:
             # gevent and eventlet replace socket.socket by a class whose methods are no single calls into C.
@@ -171,7 +172,9 @@ class _Connection:
         """Without waiting. Returns what there was no room for."""
         try:
             while data:
-                data = data[self._socket.send(data, socket.MSG_NOSIGNAL):]
+                count = self._socket.send(data, socket.MSG_NOSIGNAL)
+                self.written += count
+                data = data[count:]
         except OSError as error:
             if not _is_of_call(error):
                 raise

@@ -27,6 +27,8 @@ _TAKEN, _ANSWERED = b"taken", b"answered"
 
 _THREAD_NAME = "hearsay.post"
 
+_Request = tuple[int, bytes]  # with the number of its messages
+
 _outboxes: weakref.WeakSet[_Outbox] = weakref.WeakSet()
 
 
@@ -149,7 +151,7 @@ class _Outbox:
     def _send_waiting(self) -> None:
         self._bytes = 0
         taken = list(itertools.starmap(self._waiting.popleft, [()] * len(self._waiting)))
-        requests: list[tuple[int, bytes]] = []
+        requests: list[_Request] = []
         wakers: dict[bytes, list[Callable[[], object]]] = {_TAKEN: [], _ANSWERED: []}
         for head, group in itertools.groupby(taken, operator.itemgetter(0)):
             entries = list(map(operator.itemgetter(1), group))
@@ -157,25 +159,37 @@ class _Outbox:
                 wakers[head] += entries
             else:
                 requests += _requests_of(head, entries)
+        try:
+            while requests:
+                requests = self._exchange(requests, wakers[_TAKEN])
+        finally:
+            _wake(wakers[_TAKEN] + wakers[_ANSWERED])
+
+    def _exchange(self, requests: list[_Request], takers: list[Callable[[], object]]) -> list[_Request]:
+        """Returns those that are for the next daemon, since this one has stopped to read before their first byte."""
+        unsent: list[_Request] = []
+        is_new = False
         unanswered = sum(count for count, _ in requests)
         try:
-            try:
-                connection = self._send(b"".join(data for _, data in requests)) if requests else None
-            finally:
-                _wake(wakers[_TAKEN])  # not earlier, or the caller would keep the GIL from this thread
-            while connection and unanswered:
+            if self._connection is None or self._connection.has_ended():
+                self._connection = _connect_within(self._path, self._restart_wait)
+                is_new = True
+            connection, data = self._connection, b"".join(data for _, data in requests)
+            end = connection.written + len(data)
+            connection.send(data, self._timeout, self._is_held)
+            _wake(takers)  # not earlier, or the caller would keep the GIL from this thread
+            # A new connection settles at least one, or a daemon that refuses each would be dialled for ever.
+            while len(requests) > is_new and (end := end - len(requests[-1][1])) >= connection.written:
+                unanswered -= requests[-1][0]
+                unsent.append(requests.pop())
+            while unanswered:
                 unanswered -= self._take_reply(connection)
         except Exception as error:
             self._disconnect()
             self._note_failure(unanswered, error)
-        finally:
-            _wake(wakers[_ANSWERED])
-
-    def _send(self, data: bytes) -> _Connection:
-        if self._connection is None or self._connection.has_ended():
-            self._connection = _connect_within(self._path, self._restart_wait)
-        self._connection.send(data, self._timeout, self._is_held)
-        return self._connection
+        if unsent:
+            self._disconnect()
+        return unsent[::-1]
 
     def _take_reply(self, connection: _Connection) -> int:
         """Returns for how many messages it was, which is the id of its request."""
@@ -230,8 +244,8 @@ def _start_thread(target: Callable[[], None]) -> bool:
     return True
 
 
-def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[tuple[int, bytes]]:
-    """Each with the number of its messages. A job id is for one, and a long head has no room for many sizes."""
+def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[_Request]:
+    """A job id is for one, and a long head has no room for many sizes."""
     is_alone = b'"job_id":' in head or len(head) > _LINE_MAX // 2
     for part in ([payload] for payload in payloads) if is_alone else _parts_of(payloads):
         sizes = f'"sizes":{list(map(len, part))}' if len(part) > 1 else f'"size":{len(part[0])}'
@@ -239,9 +253,9 @@ def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[tuple[int, byte
 
 
 def _wake(wakers: list[Callable[[], object]]) -> None:
-    for wake in wakers:
+    while wakers:
         with contextlib.suppress(RuntimeError):  # its loop has ended
-            wake()
+            wakers.pop(0)()
 
 
 def _reset_all() -> None:
