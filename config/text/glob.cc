@@ -96,8 +96,36 @@ std::string starred(std::string_view text, std::size_t size) {
     return std::string(text.substr(0, size)) + "*";
 }
 
+namespace {
+
+// A pattern is cut short along with the others, also where that merges it with none. This gives it
+// back the common beginning of those that it stands for, as far as `room` more bytes allow.
+std::vector<std::string> narrowed(const std::set<std::string>& wide,
+                                  const std::set<std::string>& exact, std::size_t room) {
+    std::set<std::string> result;
+    for (const std::string& pattern : wide) {
+        std::string narrow = pattern;
+        if (!exact.contains(pattern)) {
+            const std::string stem = pattern.substr(0, pattern.size() - 1);
+            const auto first = exact.lower_bound(stem);
+            std::size_t size = std::min<std::size_t>(first->size(), UINT8_MAX - 1);
+            for (auto each = first; each != exact.end() && each->starts_with(stem); ++each)
+                size =
+                    std::min(size, static_cast<std::size_t>(
+                                       std::ranges::mismatch(*first, *each).in1 - first->begin()));
+            narrow = starred(*first, std::min(size, stem.size() + room));
+            room -= narrow.size() - pattern.size();
+        }
+        result.insert(std::move(narrow));
+    }
+    return {result.begin(), result.end()};
+}
+
+}  // namespace
+
 std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
                                            std::size_t bytes_max) {
+    const std::set<std::string> exact = patterns;
     while (true) {
         std::size_t bytes = 0;
         std::size_t longest = 0;
@@ -106,7 +134,7 @@ std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::
             longest = std::max(longest, pattern.size());
         }
         if (patterns.size() <= count_max && bytes <= bytes_max && longest <= UINT8_MAX)
-            return {patterns.begin(), patterns.end()};
+            return narrowed(patterns, exact, std::min<std::size_t>(bytes_max - bytes, UINT16_MAX));
         if (longest <= 1) return {"*"};
         std::set<std::string> shorter;
         for (const std::string& pattern : patterns)

@@ -46,4 +46,13 @@ TEST_CASE("many numbered topics become their common prefixes") {
     CHECK(fitted.back() == "jobs/9*");
 }
 
+TEST_CASE("a long prefix is not cut short for the sake of other patterns") {
+    std::set<std::string> patterns;
+    for (int number = 0; number < 30; ++number) {
+        patterns.insert("user/gateway1/" + std::to_string(number));
+        patterns.insert("room" + std::to_string(number) + "/x");
+    }
+    CHECK(covering_patterns(patterns, 24, 900).back() == "user/gateway1/*");
+}
+
 }  // namespace hearsay::config
