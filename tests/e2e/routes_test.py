@@ -123,6 +123,16 @@ class Routes(JobsCase):
         self.source.stop(signal.SIGKILL)
         self.assert_replayed(spared[0], "t/a", payloads)
 
+    def test_a_host_that_has_just_started_passes_on_what_it_was_handed(self):
+        self.start()
+        payloads, spared = self.publish_routed("t/a", copies=2)
+        for host in self.hosts:
+            if host not in spared:
+                host.stop()
+        heir = next(host for host in spared if stored(host) >= 5 * SIZE)
+        heir.stop()
+        self.assert_replayed(next(host for host in spared if host is not heir), "t/a", payloads)
+
     def test_since_gives_a_gap_when_all_copies_are_lost(self):
         self.start()
         await_route(self.api, "t/a")

@@ -155,7 +155,10 @@ std::map<crypto::NodeId, std::vector<RouteCarrier::Spare>> RouteCarrier::spares(
         const bool are_enough =
             key.publisher != core_.self_id &&
             members.size() >= RouteStatement::copies_for(route.says.lifetime_ms);
-        if (are_enough || !table_.is_kept_here(key, route, now)) continue;
+        // A host that has just started does not know whether it is a holder, but may be the last.
+        const bool may_be_needed =
+            parts_.streams.progress().was_joining(now) || table_.is_kept_here(key, route, now);
+        if (are_enough || !may_be_needed) continue;
         const std::vector<crypto::NodeId> holders = table_.holders_for(key.publisher);
         const auto next = std::ranges::find_if(holders, [&](const crypto::NodeId& id) {
             return id != core_.self_id &&
