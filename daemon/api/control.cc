@@ -164,6 +164,7 @@ void Connection::notice_end() {
 void Connection::stop_input() {
     is_input_stopped = true;
     takes_input = conversation.only_makes_calls() && shutdown(fd.get(), SHUT_RD) == 0;
+    if (takes_input) conversation.expect_own_end();
     conversation.end_named();
     touch();
 }
@@ -447,15 +448,19 @@ void Control::Parts::leave_soon() {
     });
 }
 
-// Returns false while a connection has input left, and once more, so that its last lines are read.
+// Returns false while a connection has input left, or calls that have come with the last of it.
 bool Control::Parts::finish_calls() {
     if (!calls_end_at) return true;
     bool are_finished = true;
+    const bool is_over = Loop::now() >= *calls_end_at;
     for (const auto& connection : connections) {
-        if (connection->is_input_stopped) continue;
-        are_finished = false;
-        if (Loop::now() >= *calls_end_at || !connection->conversation.has_open_calls())
-            connection->stop_input();
+        Conversation& conversation = connection->conversation;
+        if (!connection->is_input_stopped) {
+            are_finished = false;
+            if (is_over || !conversation.has_open_calls()) connection->stop_input();
+        } else if (connection->takes_input && !is_over) {  // its last lines may have been calls
+            are_finished &= conversation.has_served_all() && !conversation.has_open_calls();
+        }
     }
     return are_finished;
 }

@@ -120,6 +120,7 @@ void Conversation::receive_end() {
     is_ended_ = true;
     reader_.end();
     if (!has_stopped_) advance();
+    if (is_end_own_ && has_only_called_) return output_.wake();
     own_.stop_listening();
     channels_.for_each([](ApiChannel& channel) { channel.stop_listening(); });
 }
@@ -161,6 +162,7 @@ void Conversation::end_named() {
 }
 
 bool Conversation::has_open_calls() {
+    if (current_publisher() != nullptr && current_publisher()->is_answering()) return true;
     Questions& questions = hub_.questions();
     bool is_open = questions.for_one().count_of(own_.program()) > 0;
     std::set<const Program*> programs{&own_.program()};

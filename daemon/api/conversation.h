@@ -36,6 +36,8 @@ public:
     void discard_output();
     // The daemon stops: see Follower::end_named().
     void end_named();
+    // The end of the input will be the daemon's doing, and so cancels no question.
+    void expect_own_end() { is_end_own_ = true; }
     // It has asked a question for one reply or works on one, and that has not ended.
     bool has_open_calls();
     // It has only published, asked and inspected, and no question of it is open.
@@ -119,6 +121,7 @@ private:
     int turns_left_ = kRequestsPerTurn;
     bool was_delayed_ = false;
     bool is_ended_ = false;
+    bool is_end_own_ = false;
     bool is_closing_ = false;
     bool has_let_go_ = false;  // see discard_output()
     bool is_out_of_turn_ = false;

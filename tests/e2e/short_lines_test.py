@@ -1,11 +1,16 @@
 """The short lines of the local API, on the socket of real daemons."""
 import collections
+import concurrent.futures
+import contextlib
 import json
+import os
 import pathlib
 import re
 import shutil
 import socket
 import subprocess
+import threading
+import time
 import unittest
 
 from support.harness import Case, key_of
@@ -113,6 +118,41 @@ class ShortLines(Case):
         self.assertEqual(self.reply()[1], b"42")
         for api in (self.asker, self.responder):
             self.assertEqual([event for event in iter(api.read_event, None) if "ok" in event[0]], [])
+
+    def test_a_stopping_daemon_waits_for_the_payload_of_a_reply(self):
+        self.ask(1)
+        send(self.responder, op="reply", question=self.question(), size=2)
+        self.b.process.terminate()
+        eventually(lambda: not os.path.exists(self.b.socket), "the stop to begin")
+        time.sleep(0.1)  # it looks for open requests every 5 ms
+        self.responder.sock.sendall(b"42")
+        self.assertEqual(self.reply()[1], b"42")
+
+    def test_a_stopping_daemon_cancels_no_request_that_it_has_taken(self):
+        def answer():
+            with contextlib.suppress(OSError, ValueError):
+                while True:
+                    question = self.question()
+                    time.sleep(0.002)
+                    send(self.responder, b"42", op="reply", question=question)
+
+        def ask(api):
+            with contextlib.suppress(BrokenPipeError):
+                while True:
+                    send(api, b"?", op="ask", topic="price", one=True, while_connected=True)
+                    while "ok" not in (line := api.read()[0]):
+                        pass
+                    outcomes.append(line.get("status", line))
+
+        outcomes = []
+        threading.Thread(target=answer, daemon=True).start()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            askers = [pool.submit(ask, self.connect(self.a)) for _ in range(8)]
+            eventually(lambda: len(outcomes) > 100, "requests")
+            self.a.stop()
+            for asker in askers:
+                asker.result()
+        self.assertEqual([outcome for outcome in outcomes if outcome != "ok"], [])
 
     @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
     def test_a_lone_request_costs_each_daemon_one_read_and_one_write_beside_its_datagrams(self):

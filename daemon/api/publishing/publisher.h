@@ -102,6 +102,8 @@ public:
     // There is nothing to resume() yet.
     bool is_blocked() const { return room_deadline_ || is_sealing_; }
     bool is_busy() const { return is_blocked() || has_payload_due_; }
+    // The line of a reply has closed its question, and its payload has not been published yet.
+    bool is_answering() const { return publish_ && publish_->answer && publish_->unread > 0; }
     std::uint8_t program() const { return program_; }
 
 private:
