@@ -295,7 +295,11 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     missed.batches = holes.remove(missed.within);
     if (const RouteSearch route = route_search(key); route.first <= missed.within.first)
         missed.topics.assign(route.topics.begin(), route.topics.end());
-    const bool is_for_all = key.epoch == wire::run_of(key.epoch) && !core_.is_leaf();
+    // A route of several topics may have lost only those that nobody reads here.
+    const bool is_one_topic =
+        missed.topics.size() == 1 && missed.topics.front().find_first_of("*?") == std::string::npos;
+    const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.is_leaf() &&
+                            (wire::route_of(key.epoch) == 0 || is_one_topic);
     missed.messages = is_for_all ? missed.batches : 0;
     missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
     report(key, missed, now);
