@@ -8,12 +8,14 @@ import time
 from full_host import FullHost, network
 from release import Build
 from support.api import Listener, pump
-from support.routes import await_route, routed_count
+from support.routes import await_route, repeat_until_routed, routed_count
 from support.waiting import PATIENCE, eventually
 
 COUNT = 100
 LARGE = 300_000
 LIFETIME = 600
+# For so long a flooded batch names the routed one before it: twice PublisherOrder::kPatience.
+FOLLOWS_SECONDS = 10
 
 
 def publish(host: FullHost, prefix: bytes) -> tuple[list[bytes], int]:
@@ -65,8 +67,26 @@ def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
             assert source.call("status")["counters"]["batches_routed"] == before, "a route beside the release"
             require_once(at_late, sent)
         require_once(at_reader, sent)
+        numbers = {payload: (head["epoch"], head["seq"]) for head, payload in at_reader.messages}
+        assert [numbers[text] for text in sent] == sorted(numbers[text] for text in sent), "seq has gone back"
         for listener in (at_reader, at_late):
             listener.close()
+
+
+def joins_after_jobs(old: Build, new: Build) -> None:
+    """The routes of a queue leave their publisher's other messages readable for every release."""
+    with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, FullHost(old, folder, "late") as late, \
+            network(folder, seed=new, source=new, b=new, c=new, d=new, e=new) as (seed, source, *_):
+        source.call("queue.create", queue="work", topics=["jobs"])
+        with source.daemon.api() as api:
+            repeat_until_routed(api, lambda: api.call("publish", b"", topic="jobs"))
+        time.sleep(FOLLOWS_SECONDS)
+        sent, _ = publish(source, b"flooded")
+        source.stop()
+        at_late = Listener(late.name, late.start().socket, ["t"])
+        late.call("network.join", token=seed.run("network", "token").strip(), seeds=[seed.daemon.address()])
+        require_once(at_late, sent)
+        at_late.close()
 
 
 def is_there_first(old: Build, new: Build) -> None:
@@ -117,6 +137,7 @@ def routed_topics(old: Build, new: Build) -> str:
         return (f"each version got {COUNT} messages on the other's route once, and later readers of both fetched "
                 "them after the publisher had died")
     is_there_first(old, new)
+    joins_after_jobs(old, new)
     for is_publisher_stopped in (False, True):
         joins_later(old, new, is_publisher_stopped)
     return (f"nothing was routed beside a host of the release; one that joined later got {COUNT} routed messages "

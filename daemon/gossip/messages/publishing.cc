@@ -231,10 +231,10 @@ std::optional<Draft> PublishGate::take(Instant now) {
         if (auto copy = mixing_.take_copy(now)) return copy;
     }
     auto batch = take_unless_held(now);
-    if (batch && !batch->more_topics.empty()) {
-        mixing_.note_mixed(*batch);
-        is_copy_due_ = !mixing_.is_on(now);
-    }
+    if (!batch || batch->is_copy) return batch;
+    if (batch->is_mixed()) mixing_.note_mixed(*batch);
+    // The router may yet give it a number, which makes it a mixed one.
+    if (batch->is_mixed() || has_routed()) is_copy_due_ = !mixing_.is_on(now);
     return batch;
 }
 

@@ -245,11 +245,13 @@ void Router::name_followed(Draft& draft, Instant now) {
             append_followed({epoch, last.seq}, draft.follows);
 }
 
-// Hosts before 0.3.0 could not read it. Nothing is routed beside them.
-void Router::give_run_seq(Draft& draft, Instant now) {
+// Hosts before 0.3.0 need a copy of such a batch, which only a running publisher can sign. So the
+// routes of queues, which nobody has asked for, do not begin the numbering. Once begun it goes on
+// beside those hosts too, or the numbers would step back.
+void Router::give_run_seq(Draft& draft) {
     sequence_ = &sequences_.at(draft.letter.empty() ? 0 : 1);
-    sequence_->spans_streams |= draft.route != 0;
-    if (sequence_->spans_streams && mixing_.is_on(now)) draft.run_seq = ++sequence_->last;
+    sequence_->spans_streams |= draft.route != 0 && !core_.config.flood.routed.empty();
+    if (sequence_->spans_streams) draft.run_seq = ++sequence_->last;
 }
 
 std::size_t Router::added_bytes_max() const {
@@ -269,7 +271,7 @@ void Router::plan(Draft& draft, Now now) {
         choose_way(draft, now);
         name_followed(draft, now.monotonic);
     }
-    give_run_seq(draft, now.monotonic);
+    give_run_seq(draft);
     if (!draft.follows.empty() || draft.run_seq != 0) mixing_.note_mixed(draft);
 }
 

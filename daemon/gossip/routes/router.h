@@ -98,7 +98,7 @@ private:
     std::uint64_t find_route(const Draft& draft, Now now);
     void choose_way(Draft& draft, Now now);
     void name_followed(Draft& draft, Instant now);
-    void give_run_seq(Draft& draft, Instant now);
+    void give_run_seq(Draft& draft);
 
     Core& core_;
     Board& board_;
