@@ -68,7 +68,11 @@ TEST_CASE("programs get what they were promised, whatever befalls their hosts", 
     tell_stories(Story::Routes::none, "[programs]");
 }
 
-TEST_CASE("programs get the same when topics are routed", "[sim][routed]") {
+TEST_CASE("programs get the same when all their topics are routed", "[sim][routed]") {
+    tell_stories(Story::Routes::all, "[routed]");
+}
+
+TEST_CASE("programs get the same when random topics are routed", "[sim][routed]") {
     tell_stories(Story::Routes::random, "[routed]");
 }
 

@@ -14,8 +14,9 @@ namespace hearsay::sim {
 //   traffic  The network falls quiet when the work has ended.
 class Story {
 public:
-    // With routes, hosts route random topics, and some are leaves, behind NAT or in another site.
-    enum class Routes : std::uint8_t { none, random };
+    // `all` has the hosts and episodes of `none`, with every topic routed. With `random`, hosts
+    // route random topics, and some are leaves, behind NAT or in another site.
+    enum class Routes : std::uint8_t { none, all, random };
     explicit Story(std::uint64_t seed, Routes routes = Routes::none);
 
     void tell();
