@@ -466,7 +466,7 @@ bool Control::Parts::finish_calls() {
 }
 
 void Control::Parts::stop_node_when_ready() {
-    if (!finish_calls() || !hub.queues().has_handed_over())
+    if (!finish_calls() || hub.questions().may_still_be_asked() || !hub.queues().has_handed_over())
         return stop_timer.start_in(kHandoverInterval);
     if (calls_end_at)
         for (const auto& connection : connections) {

@@ -154,6 +154,25 @@ class ShortLines(Case):
                 asker.result()
         self.assertEqual([outcome for outcome in outcomes if outcome != "ok"], [])
 
+    def test_no_request_crosses_the_goodbye_of_a_host_that_stops(self):
+        def answer(api):
+            with contextlib.suppress(OSError, ValueError):
+                while True:
+                    send(api, b"42", op="reply", question=api.next_event("question")[0]["question"])
+
+        own = self.connect(self.a)
+        own.call("answer", topics=["price"], limit=8)
+        for api in own, self.responder:
+            threading.Thread(target=answer, args=(api,), daemon=True).start()
+        outcomes = collections.Counter()
+        while self.b.process.poll() is None:
+            for number in range(8):
+                self.ask(number)
+            if outcomes.total() == 80:
+                self.b.process.terminate()
+            outcomes.update(self.reply()[0].get("status") for _ in range(8))
+        self.assertEqual(outcomes.keys(), {"ok"})
+
     @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
     def test_a_lone_request_costs_each_daemon_one_read_and_one_write_beside_its_datagrams(self):
         def round_trips(count):

@@ -137,6 +137,7 @@ void Answering::dispatch(Held& held, Instant now) {
         return erase(held);
     }
     if (takers.empty()) return turn_down(held, OutgoingAnswer::kEnded);
+    if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
     if (is_leaving_ && question.is_for_one) return turn_down(held, "its daemon is stopping");
     std::erase_if(takers, [&](Number number) {
         return question.is_sealed &&
@@ -153,7 +154,6 @@ void Answering::dispatch(Held& held, Instant now) {
     if (takers.empty()) return turn_down(held, "the program that answers has been replaced");
     if (question.is_again) leave_out_holders_of_copies(takers, held);
     if (takers.empty()) return turn_down(held, "");
-    if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
     // Only a question for one reply lets go of its payload when it is handed over.
     if (!queues_.contains(takers) &&
         (question.is_for_one || charge(held, takers, MemoryNeed::prompt)) &&

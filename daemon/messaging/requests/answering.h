@@ -66,7 +66,7 @@ public:
     // Each question that a program has or that waits for one, with when it came.
     void for_each_open(
         const std::function<void(const Program&, const Question&, Instant)>& visit) const;
-    // When a question for one reply last came to a program.
+    // When a question for one reply last came that a program answers.
     Instant last_for_one() const { return last_for_one_; }
 
     // Answers that this host gives itself, until they are sent.

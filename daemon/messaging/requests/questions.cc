@@ -14,6 +14,11 @@ constexpr Duration kRoomPause = std::chrono::milliseconds(20);
 // An announcement takes time in the number of all patterns. With more responders than this, the
 // changes of one turn share it.
 constexpr std::size_t kFewResponders = 64;
+// After a stopping host has withdrawn its announcement, it waits until no question has come for so
+// long. That is a round trip on a slow link. Askers that go on all the same do not keep it for
+// ever.
+constexpr Duration kQuietFor = std::chrono::milliseconds(200);
+constexpr Duration kAskersWaitMax = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -167,8 +172,15 @@ std::vector<std::string> Questions::patterns_without_successor() {
 }
 
 void Questions::leave() {
+    if (responders_.withdraw()) withdrawn_at_ = now_().monotonic;
     answering_.leave(now_().monotonic);
     send_answers();
+}
+
+bool Questions::may_still_be_asked() const {
+    if (!withdrawn_at_) return false;
+    const Instant last = std::max(*withdrawn_at_, answering_.last_for_one());
+    return now_().monotonic < std::min(last + kQuietFor, *withdrawn_at_ + kAskersWaitMax);
 }
 
 bool Questions::has_work() const {

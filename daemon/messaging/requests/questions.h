@@ -51,6 +51,9 @@ public:
     std::vector<std::string> patterns_without_successor();
     // The daemon stops.
     void leave();
+    // After that: whether a question for one reply may still be on its way here. If it came behind
+    // the goodbye, its asker could not know that it has not started, and would not ask elsewhere.
+    bool may_still_be_asked() const;
 
     bool has_work() const;
     void serve();
@@ -78,6 +81,7 @@ private:
     // Those of this host itself, whose asker gets its reply first, and those for the daemon.
     std::vector<IncomingQuestion> postponed_;
     std::optional<Instant> answer_again_at_;
+    std::optional<Instant> withdrawn_at_;  // the announcement of its responders, at a stop
     bool have_patterns_changed_ = false;
     bool is_draining_ = false;
 };

@@ -64,7 +64,7 @@ void Responders::announce(const std::set<std::string>& patterns) {
     std::set<std::string> wanted = patterns;
     std::erase_if(wanted, api::is_service_topic);
     std::string text = announcement_of(wanted);
-    if (text == own_) return;
+    if (text == own_ || has_withdrawn_) return;
     const Instant now = now_().monotonic;
     const bool shrinks =
         text.size() < own_.size() && std::ranges::all_of(wanted, [&](const std::string& pattern) {
@@ -73,6 +73,14 @@ void Responders::announce(const std::set<std::string>& patterns) {
     own_ = std::move(text);
     due_ = std::min(due_.value_or(Instant::max()), shrinks ? std::max(now, may_shrink_at_) : now);
     if (shrinks) may_shrink_at_ = *due_ + kAnnouncePause;
+}
+
+bool Responders::withdraw() {
+    has_withdrawn_ = true;
+    const bool has_had_any = !std::exchange(own_, {}).empty();
+    due_ = now_().monotonic;
+    serve();
+    return has_had_any;
 }
 
 void Responders::serve() {

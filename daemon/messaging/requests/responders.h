@@ -39,6 +39,8 @@ public:
 
     // The patterns of all programs of this host.
     void announce(const std::set<std::string>& patterns);
+    // The daemon stops: from now on it announces none. Returns whether it has had any.
+    bool withdraw();
     void serve();
     std::optional<Instant> next_deadline() const { return due_; }
 
@@ -84,6 +86,7 @@ private:
     NodePort& node_;
     const ApiClock& now_;
     std::string own_;  // the text of this host's value; empty: it has none
+    bool has_withdrawn_ = false;
     std::optional<Instant> due_;
     Instant may_shrink_at_{};
     std::map<crypto::NodeId, std::string> announced_;
