@@ -52,7 +52,8 @@ def released_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun
 
 def routed_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun:
     tests = chosen(routed_tests_of(release(commit, with_programs=False), this_tree()), words or ["e2e"])
-    routed = ReleasedRun(this_tree().build.resolve(), commit, tests, differences_of(commit), jobs)
+    listed = differences_of(commit) + differences_of(f"{commit}-routed")
+    routed = ReleasedRun(this_tree().build.resolve(), commit, tests, listed, jobs)
     routed.again += " --routed"
     return routed
 
