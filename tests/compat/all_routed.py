@@ -38,6 +38,8 @@ def route_all(harness):
         reply = call(daemon, op, *payload, **keys)
         if op == "members":
             reply["members"] = [member for member in reply["members"] if member["name"] not in IDLE]
+        if op == "links":
+            reply["links"] = [link for link in reply["links"] if link["name"] not in IDLE]
         return reply
 
     def all_alive(daemon):

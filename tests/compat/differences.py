@@ -10,6 +10,7 @@ from release import run
 
 LIST = pathlib.Path(__file__).with_name("expected_differences.toml")
 KINDS = ("corrected result", "sentence", "internals")
+ROUTED_KINDS = (*KINDS, "routing")  # routes are not the default, so only their own tables may have this one
 KEYS = {"cases", "kind", "reason", "fails_with"}
 OPTIONAL_KEYS = {"by_chance", "promise", "harm"}
 CITATION_WORDS_MIN = 6  # fewer make no statement, and are found in any page
@@ -62,10 +63,11 @@ def is_justified(commit: str, entry: dict[str, Any]) -> bool:
 
 def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
     found = []
+    kinds = ROUTED_KINDS if commit.endswith("-routed") else KINDS
     for entry in tomllib.loads(file.read_text()).get(commit, []):
-        if entry.keys() - OPTIONAL_KEYS != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
+        if entry.keys() - OPTIONAL_KEYS != KEYS or not all(entry.values()) or entry["kind"] not in kinds:
             raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(KEYS))}, and one of the kinds "
-                             f"{', '.join(KINDS)}: {entry}")
+                             f"{', '.join(kinds)}: {entry}")
         if entry["kind"] == "corrected result" and not is_justified(commit, entry):
             raise ValueError(f"{file.name}: a corrected result needs a `promise`, as \"PAGE: a sentence of it\" from "
                              f"the manual of {commit}, or a sentence about the `harm` that it did: {entry}")

@@ -25,7 +25,7 @@ from systems import Hearsay
 HOSTS = 16
 SERVICES, RATE = 11, 300
 GATEWAYS, SAMPLES = 6, 180
-PATTERNS_AT_ONCE = 200
+PATTERNS_MAX = 256  # of a connection
 SECONDS = max(4 * SCALE, 1)
 NEWS = 2  # seconds until all know who reads what
 
@@ -44,10 +44,8 @@ class Shape(contextlib.ExitStack):
 
     def subscribe(self, host: int, topics: list[str]) -> socket.socket:
         sock = self.connect(host)
-        for first in range(0, len(topics), PATTERNS_AT_ONCE):
-            request = {"op": "subscribe", "topics": topics[first:first + PATTERNS_AT_ONCE]}
-            sock.sendall(json.dumps(request).encode() + b"\n")
-            take_replies(sock)
+        sock.sendall(json.dumps({"op": "subscribe", "topics": topics}).encode() + b"\n")
+        take_replies(sock)
         return sock
 
     def delivered_elsewhere(self) -> int:
@@ -90,7 +88,9 @@ def services(shape: Shape, rounds: int) -> Iterator[Figure]:
 def gateways(shape: Shape, users: int, is_by_prefix: bool) -> Iterator[Figure]:
     topics = [f"routed/user/{f'{user % GATEWAYS}/' * is_by_prefix}{user}" for user in range(users)]
     for gateway in range(GATEWAYS):
-        shape.subscribe(1 + gateway, topics[gateway::GATEWAYS])
+        own = topics[gateway::GATEWAYS]
+        for first in range(0, len(own), PATTERNS_MAX):
+            shape.subscribe(1 + gateway, own[first:first + PATTERNS_MAX])
     sock = shape.connect(0)
     for _ in range(2):  # the first time opens the routes
         time.sleep(NEWS)
