@@ -79,6 +79,10 @@ bool Comparison::handle_digest(Link& from, std::uint64_t theirs, std::optional<b
                                Instant now) {
     Talk& talk = talks_[from.slot()];
     const bool has_changed = std::exchange(talk.theirs, theirs) != theirs;
+    // Behind a queue a frame is sent several times. If those copies counted as repeats, each would
+    // cause more than one in return, until digests fill the link. A real repeat comes later.
+    if (!has_changed && !wants_answer && now < talk.copies_until) return false;
+    talk.copies_until = now + terms_.tell_again * 3 / 4;
     if (has_changed) {
         talk.rounds = talk.repeats = 0;
         const bool is_awaited = wants_answer == true && talk.answer_digest_at <= now;

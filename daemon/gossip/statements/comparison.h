@@ -72,6 +72,7 @@ private:
     struct Talk {
         std::optional<std::uint64_t> theirs;  // its digest
         std::optional<std::uint64_t> told;    // ours, when it was last told
+        Instant copies_until{};               // the same digest again is a retransmission
         unsigned rounds = 0;                  // since either has changed
         unsigned repeats = 0;                 // of its digest
         Instant tell_at{};

@@ -75,7 +75,8 @@ void Lan::act(unsigned number, const Outputs& outputs) {
         for (auto& [other, there] : hosts_) {
             if (place(other) != sent.to) continue;
             if (loses && loses(number, other, sent.datagram)) continue;
-            wire_.emplace(elapsed_ + kTravel, Travelling{number, other, sent.datagram});
+            wire_.emplace(elapsed_ + kTravel + queue_delay,
+                          Travelling{number, other, sent.datagram});
         }
     put.sent.clear();
     host.put.deliveries.insert(host.put.deliveries.end(), put.deliveries.begin(),

@@ -56,6 +56,7 @@ public:
     std::function<bool(unsigned from, unsigned to, ByteView datagram)> loses;
     // Every datagram sent, as it is sent.
     std::function<void(unsigned from, const Transmit& transmit)> sees;
+    Duration queue_delay{};       // of each datagram, beside its usual time
     bool holds_verdicts = false;  // none comes back while true
     bool checks_invariants = true;  // after every call
     std::map<unsigned, Duration> clocks_behind;  // by host, in all but the calls of a test

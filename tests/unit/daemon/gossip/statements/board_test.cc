@@ -127,6 +127,18 @@ TEST_CASE("with 30% loss each value arrives, and then nothing more is said", "[b
     }
 }
 
+TEST_CASE("digests that are sent again behind a queue do not multiply", "[board]") {
+    BoardLan lan(2);
+    lan.checks_invariants = false;
+    std::size_t bytes = 0;
+    lan.sees = [&](unsigned, const Transmit& sent) { bytes += sent.datagram.size(); };
+    lan.queue_delay = std::chrono::milliseconds(GENERATE(100, 200));
+    lan.set(1, "a", "1");
+    lan.run_for(5s);
+    CHECK(lan.seen(2) == "a=1 ");
+    CHECK(bytes < 50'000);
+}
+
 TEST_CASE("a value ends when its time is over", "[board]") {
     BoardLan lan(2);
     lan.set(1, "maintenance", "yes", lan.now().wall.ms + 2'000);
