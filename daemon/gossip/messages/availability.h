@@ -21,6 +21,11 @@ public:
     // What is missing of a route up to that number has expired, says a host that has had all.
     void note_expired(const StreamKey& key, std::uint64_t last);
 
+    // Whether all neighbours have said that they lack it.
+    bool is_absent(const StreamKey& key, std::uint64_t seq) const {
+        const auto answers = answers_.find(key);
+        return answers != answers_.end() && answers->second.absent.contains(seq);
+    }
     // The lowest of these numbers that may still arrive. One that this host is owed may arrive
     // until it is reported, since its only copy can be behind a link that is being replaced.
     std::optional<std::uint64_t> first_pending(const StreamKey& key,

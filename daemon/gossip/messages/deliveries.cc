@@ -102,9 +102,11 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     const wire::BatchHeader& header = batch.header;
     const Progress::Entry* const progress = progress_.find(stream.key);
     // The head of a route can overtake its batch, and then looks like one from before the join.
-    entry.predates_join = wire::route_of(header.epoch) != 0
-                              ? batch.spared_at < progress_.joined_at().value_or(now)
-                              : progress != nullptr && may_predate_join(batch, *progress);
+    // A batch that a member has sent needs no such guess, as it comes with its age.
+    entry.predates_join =
+        wire::route_of(header.epoch) != 0
+            ? !batch.is_routed && batch.spared_at < progress_.joined_at().value_or(now)
+            : progress != nullptr && may_predate_join(batch, *progress);
     arrived_.add(entry, now);
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
@@ -411,6 +413,7 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
 }
 
 // Order is given up before messages are, so not if one that the reader wants is about to expire.
+// But most fetches take a few round trips, and get one tick for that in any case.
 bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                                    const ReplayFilter& filter) const {
     if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
@@ -418,7 +421,7 @@ bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entr
     return batch != nullptr &&
            order_.may_follow_fetched({batch->header.publisher, batch->header.epoch},
                                      batch->header.seq) &&
-           !is_unread_expiring(cursor, filter);
+           (now_ < cursor.looked_back_at_ + kTick || !is_unread_expiring(cursor, filter));
 }
 
 // From the end, where the new messages are.

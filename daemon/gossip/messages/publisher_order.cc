@@ -147,6 +147,11 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool is_set
         if (other != key &&
             lacks(other, {passed_of(streams_.find(other)) + 1, one.seq}, is_settling))
             return true;
+        // After a partition a route may work before any neighbour has what was flooded before it.
+        if (is_settling && place.is_routed && wire::route_of(one.epoch) == 0 &&
+            availability_.is_absent(other, one.seq) &&
+            has_unsettled(streams_.find(other), {one.seq, one.seq}))
+            return true;
     }
     return stream->passed == 0 && !has_begun(run_of(key)) && lacks_earlier_run(run_of(key));
 }

@@ -40,6 +40,17 @@ bool may_never_come(const History& history, const MessageHistory& message,
             history.has_fault(message.published - kRecoveryTime, message.published + kNewsTime));
 }
 
+// Whether the last message that a resuming reader had by then was a repeat after a crash. Its id
+// has no place in the host's order, so resuming there gives `unknown_id`, for all that is missing.
+bool has_displaced_id(const HostHistory& host, const ReaderHistory& reader, Instant at) {
+    const auto next =
+        std::ranges::lower_bound(reader.receipts, at, {}, &ReaderHistory::Receipt::at);
+    if (reader.kind != ReaderHistory::Kind::resuming || next == reader.receipts.begin())
+        return false;
+    const ReaderHistory::Receipt& last = *std::prev(next);
+    return last.may_repeat && touches(host.crashed, Instant::min(), last.at);
+}
+
 // The first of the reader's later gaps whose reason fits what has befallen the message.
 Exemption fitting_gap(const History& history, const ReaderHistory& reader,
                       const MessageHistory& message) {
@@ -58,7 +69,8 @@ Exemption fitting_gap(const History& history, const ReaderHistory& reader,
             case ReplayGap::restarted:
             case ReplayGap::unknown_id:
                 if ((arrived <= at && touches(host.down, arrived, at)) ||
-                    touches(host.crashed, message.published, at))
+                    touches(host.crashed, message.published, at) ||
+                    (reason == ReplayGap::unknown_id && has_displaced_id(host, reader, at)))
                     return Exemption::gap_restarted;
                 break;
             case ReplayGap::none:
