@@ -7,11 +7,9 @@ import subprocess
 import sys
 
 import tidy
+from support.links import CODE, anchors, local_links, without_dumps
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-CODE = re.compile(r"`([^`\n]+)`")
-LINKS = [re.compile(r'\]\(([^)\s]+)(?: "[^"]*")?\)'), re.compile(r"^\[[^\]]+\]: +(\S+)", re.M),
-         re.compile(r'<\w+ [^>]*?\b(?:src|href)="([^"]+)"')]
 # What looks like a configuration key or section, but is an operation of the API, a member of its
 # status reply, a file or a tag of Catch2.
 NOT_KEYS = {"network.create", "network.plan", "network.join", "network.open", "network.token", "network.leave",
@@ -44,10 +42,6 @@ def documents():
 def pages():
     """The pages of the manual."""
     return [name for name in documents() if re.fullmatch(r"docs/(?!decisions/|examples/|proofs/)[a-z-]+/[^/]+", name)]
-
-
-def without_dumps(text):
-    return re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
 
 
 # ---- the checks: each yields sentences about what is wrong
@@ -89,19 +83,6 @@ def check_keys():
                     continue
                 if section not in sections or name and f"{section}.{name}" not in keys:
                     yield f"{document}: there is no configuration key {code}"
-
-
-def anchors(text):
-    """As GitHub makes them: a repeated heading gets -1, -2 and so on."""
-    titles = re.findall(r"^#+ (.+)$", without_dumps(text), flags=re.M)
-    slugs = [re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-") for title in titles]
-    return {f"{slug}-{slugs[:at].count(slug)}" if slug in slugs[:at] else slug for at, slug in enumerate(slugs)}
-
-
-def local_links(document):
-    """Inline links, link definitions and HTML attributes, except URLs."""
-    text = CODE.sub("", without_dumps(read(document)))
-    return [link for form in LINKS for link in form.findall(text) if not re.match(r"\w+:", link)]
 
 
 def check_links():

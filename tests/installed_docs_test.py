@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-from docs_test import ROOT, anchors, local_links
+from support.documents import ROOT
+from support.links import anchors, local_links
 
 RELEASES = sorted(path.name for path in (ROOT / "tests/compat/released").iterdir() if path.is_dir())
 # What reaches users as text: man pages, units, alert rules, recipes, the console, libraries, headers and schemas.

@@ -90,7 +90,8 @@ class Connection {
     this.writtenAt = performance.now();
     if (this.gathered) return;
     /** @type {Buffer[]} */
-    const gathered = (this.gathered = []);
+    const gathered = [];
+    this.gathered = gathered;
     process.nextTick(() => {
       this.gathered = undefined;
       this.write(gathered);
