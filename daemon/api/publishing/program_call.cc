@@ -26,7 +26,7 @@ std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patienc
     auto sealed = seal_letter({status.whole_network_id, status.id, asked_.topic, letter, {host.id}},
                               asked_.payload);
     if (!sealed) return sealed.error();
-    letter = std::move(sealed->letter);
+    letter = sealed->letter;
     return node_.publish(asked_.topic, sealed->payload, options, ticket);
 }
 

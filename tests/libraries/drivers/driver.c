@@ -357,10 +357,13 @@ static int obey_queues_and_values(hearsay_client* client, const char* verb, cons
 static hearsay_code pour(hearsay_client* client, const char* pattern, int count, int size) {
     char topic[LINE_SIZE];
     char* const payload = malloc((size_t)size + 16);
-    char* const sign = strchr(strcpy(topic, pattern), '#');
+    // NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.*): glibc has no snprintf_s
+    snprintf(topic, sizeof topic, "%s", pattern);
+    char* const sign = strchr(topic, '#');
     hearsay_code code = HEARSAY_OK;
     for (int number = 0; number < count && code == HEARSAY_OK; ++number) {
-        const int length = sprintf(payload, "%-*d", size, number);
+        // NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.*): glibc has no snprintf_s
+        const int length = snprintf(payload, (size_t)size + 16, "%-*d", size, number);
         if (sign != NULL) *sign = (char)('0' + number % 3);
         code = hearsay_post(client, topic, payload, (size_t)length, NULL);
     }
