@@ -300,6 +300,10 @@ void JobTable::set_leased(Job& job, bool is_leased, Now now) {
 void JobTable::set_state(Job& job, const JobState& state, Now now) {
     dequeue(job);
     uncount_held(job.state);
+    // After a partition its runner takes a job back, maybe before this host sees that runner again.
+    // Without the lease, the job would then be taken from it with no grace.
+    const bool is_taken_back =
+        job.parked_until && state.status == JobStatus::held && state.holder == job.state.taken_from;
     const bool was_held = std::exchange(job.state, state).status == JobStatus::held;
     job.changed_at = now.monotonic;
     ++revision_;
@@ -309,7 +313,7 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
         const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.wall.ms, UINT32_MAX);
         set_parked_until(job, now.monotonic + std::chrono::milliseconds(left_ms));
     }
-    if (!job.parked_until && !job.is_leased) job.lease.reset();
+    if (!job.parked_until && !job.is_leased && !is_taken_back) job.lease.reset();
     if (was_held && state.is_set_aside()) {
         failed.push_back({job.id, job.message.topic});
         ++counts_.failed;
