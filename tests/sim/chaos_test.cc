@@ -21,11 +21,14 @@ const std::set<std::string> kExcused{
     "streams_given_up",         // 4,096 holes below the window: holes_test.cc
     "queue_dropped",            // 16,384 chunks: link_test.cc
     "refused_not_in",           // nobody keeps these networks: keeper_test.cc
-    "refused_no_role",         "refused_admission", "refused_bad_decision",
-    "refused_values",           // nobody sets any here: board_test.cc
-    "refused_kept",             // nobody keeps any here: kept_test.cc
-    "refused_sealed",           // nobody seals any here: sealed_test.cc
-    "refused_want_rate",        // 50,000 chunks a second: hostile_test.cc
+    "refused_no_role",
+    "refused_admission",
+    "refused_bad_decision",
+    "refused_values",     // nobody sets any here: board_test.cc
+    "refused_kept",       // nobody keeps any here: kept_test.cc
+    "refused_sealed",     // nobody seals any here: sealed_test.cc
+    "refused_unsigned",   // nobody asks here: programs/requests_test.cc
+    "refused_want_rate",  // 50,000 chunks a second: hostile_test.cc
 };
 
 // Seeds are dealt out to two cases, so that two cores can share them.

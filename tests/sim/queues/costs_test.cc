@@ -93,7 +93,9 @@ TEST_CASE("a job whose pattern is removed counts only the disks that have it", "
     REQUIRE(hosts.jobs[0].id->uid == hosts.jobs[1].id->uid);
     CHECK(hosts.jobs[0].copies == 2);
     CHECK(hosts.jobs[1].copies == (changed == 0 ? 0 : 2));
-    for (std::size_t host = 0; host < 2; ++host) CHECK(hosts.stored(host).waiting == 1 + changed);
+    // The other holder may get the batch before the change, and then has a job that was not
+    // counted.
+    for (std::size_t host = 0; host < 2; ++host) CHECK(hosts.stored(host).waiting >= 1 + changed);
 }
 
 TEST_CASE("a host that may only publish drops no job that the holder has left out of a batch",
