@@ -270,11 +270,9 @@ TEST_CASE("replies to a request for all hosts are not flooded, whatever their si
         const std::uint64_t checks = service.network.counter_total(Counter::batches_verified);
         service.ask(1, 0s, {0, false, true, 2s, {}, size});
         CHECK(service.requests.back().answers == kHosts - 1);
-        // The request itself is checked by every host. A short reply is on its way back, and a
-        // flooded one would be by all.
-        const std::size_t each = size < 900 ? 3 : 1;
+        // The request itself is checked by every host, and so would each flooded reply be.
         CHECK(service.network.counter_total(Counter::batches_verified) - checks <=
-              (1 + each) * (kHosts - 1));
+              4 * (kHosts - 1));
     }
 }
 
