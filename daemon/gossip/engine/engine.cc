@@ -385,11 +385,7 @@ bool Engine::allows_former(const crypto::NodeId& host, std::string_view topic, W
     return parts_->keeping.allows_former(host, topic, now);
 }
 
-// Signatures are checked side by side. Stopping between two verdicts would leave a hole before a
-// delivered batch, and ordered readers would get the missing one after it.
-bool Engine::has_left() const {
-    return parts_->departure.has_left() && parts_->desk.pending() == 0;
-}
+bool Engine::has_left() const { return parts_->departure.has_left(); }
 std::map<std::string, std::size_t> Engine::unsent() const { return parts_->departure.unsent(); }
 bool Engine::is_clock_skewed() const {
     return gossip::is_clock_skewed(parts_->core, parts_->links);
