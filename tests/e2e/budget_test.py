@@ -10,6 +10,8 @@ import os
 import pathlib
 import random
 import re
+import select
+import socket
 import threading
 
 from support import machine
@@ -36,12 +38,14 @@ class Limited(Daemon):
 
 def send(api, payload=b"", **request):
     """Without reading the reply. It gives up once the daemon reads no more."""
-    api.sock.settimeout(0.3)
     request.update({"size": len(payload)} if payload else {})
-    with contextlib.suppress(TimeoutError):
-        api.sock.sendall(json.dumps(request).encode() + b"\n" + payload)
-        return True
-    return False
+    rest = memoryview(json.dumps(request).encode() + b"\n" + payload)
+    # A timeout on the socket would make a Loop that is blocked on it spin.
+    writable = select.poll()
+    writable.register(api.sock, select.POLLOUT)
+    while rest and writable.poll(300):
+        rest = rest[api.sock.send(rest, socket.MSG_DONTWAIT):]
+    return not rest
 
 
 class Loop(threading.Thread):

@@ -85,7 +85,7 @@ void ProgramTable::keep_house() {
     ledger_.forget_idle(now);
 }
 
-// Who has given up its patterns is listed by that of its last failure or loss.
+// Who has given up its patterns is listed by that of its last failure or loss. `user` stays empty.
 std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
                                                   ClientKind kind) const {
     SocketProgram& program = client.program();
@@ -115,7 +115,6 @@ std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
     const Caller& caller = client.output().caller();
     listed.kind = kind;
     listed.pid = static_cast<std::uint64_t>(caller.peer().pid);
-    listed.user = caller.user();
     listed.name = caller.program_name;
     return listed;
 }
@@ -128,6 +127,7 @@ void ProgramTable::note_end(SubscriberConnection& client) {
         if (record == nullptr || record->troubled_at() + kEndedCountsFor < now) continue;
         std::optional<api::Client> listed = identify(client, kind);
         if (!listed) continue;
+        listed->user = client.output().caller().user();
         listed->has_ended = true;
         Ended ended{std::move(*listed), *record};
         const auto identity = [](const Ended& one) {
@@ -165,6 +165,13 @@ api::HostClients ProgramTable::list(const Query& query) {
         [&](const Program& program, const IncomingQuestion&, Instant came) {
             requests[&program].add(came);
         });
+    // Each name costs a read of /etc/passwd, and one user may have thousands of channels.
+    std::map<uid_t, std::string> users;
+    const auto user_of = [&](const Caller& caller) {
+        const auto [user, is_new] = users.try_emplace(caller.peer().uid);
+        if (is_new) user->second = caller.user();
+        return user->second;
+    };
     for_each_([&](SubscriberConnection& client) {
         look_at(client, now);
         SocketProgram& program = client.program();
@@ -182,6 +189,7 @@ api::HostClients ProgramTable::list(const Query& query) {
             if (query.only_problems && problem.empty()) continue;
             std::optional<api::Client> listed = identify(client, kind);
             if (!listed) continue;
+            listed->user = user_of(client.output().caller());
             listed->problem = problem;
             listed->open = open.count;
             listed->lag = lag;
