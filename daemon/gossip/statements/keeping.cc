@@ -230,11 +230,13 @@ void Keeping::show_own_pass(Link& link) const {
     if (pass_ && decided == nullptr) link.queue_extra(wire::Extra::decision, pass_->encode());
 }
 
-// To who is out the ban, to who waits that the network is closed: no more of the list.
+// To who is out the ban, to who waits that the network is closed: no more of the list. A pass comes
+// ahead of its host's first digest, so only then and after its check is it known that a host waits.
 void Keeping::show_why_not(Link& link) const {
     if (decisions_.limits_nobody() || !link.reads_extras()) return;
     const Standing standing = decisions_.standing_of(link.id());
     if (standing == Standing::in) return;
+    if (standing == Standing::waiting && (!follows_[link.slot()] || checks_.size() > 0)) return;
     const SignedDecision* why = standing == Standing::out
                                     ? decisions_.admission_of(link.id())
                                     : decisions_.find(About::closing, "network");
@@ -312,15 +314,14 @@ void Keeping::send_differing(Link& link, std::size_t, std::uint64_t buckets) {
 }
 
 // A host that has the closing and not its own admission takes itself for shut out, and refuses to
-// publish. A list that overflows the link's queue comes in rounds and in any order, so the
-// admission goes ahead of each round, and of the closing. False: there is none yet, or no room.
+// publish. The list comes in any order, and in rounds if it is long. So the admission goes ahead of
+// each round, and of the closing. False: there is no room, or a long list has none yet.
 bool Keeping::lead_with_admission(Link& link) const {
     const SignedDecision* const closing = decisions_.find(About::closing, "network");
     const std::uint64_t listed = closing != nullptr ? closing->says.limit : 0;
-    if (std::max<std::uint64_t>(listed, decisions_.count(About::host)) <= kShortListMax)
-        return true;
     const SignedDecision* const admission = decisions_.admission_of(link.id());
-    if (admission == nullptr) return false;
+    if (admission == nullptr)
+        return std::max<std::uint64_t>(listed, decisions_.count(About::host)) <= kShortListMax;
     if (admission->says.about == About::admission) {  // it counts only with its invitation
         const std::string invitation = subject_of(invitation_of(admission->says));
         link.queue_extra(wire::Extra::decision,
@@ -340,6 +341,7 @@ void Keeping::handle_decision(Link& from, ByteView bytes, Now now) {
     if (says.about == About::admission) {
         signer = invitation_of(says);
         const SignedDecision* invitation = decisions_.find(About::invitation, subject_of(signer));
+        if (pass_ && pass_->body == decision->body) is_pass_returned_ = invitation == nullptr;
         if (invitation == nullptr) return;  // the rest of the list is on its way
         // The time counts at the door: whoever was let in stays.
         const bool is_over = invitation->says.limit != 0 && invitation->says.limit <= now.wall.ms &&
@@ -371,6 +373,7 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     }
     if (signer_ != nullptr && says.about == About::closing) look_at_ = now.monotonic;
     note_change(now.monotonic);
+    is_pass_returned_ &= decisions_.admission_of(core_.self_id) == nullptr;
     if (says.about == About::host || says.about == About::admission)
         verdicts_.push_back({key_of(says), !says.is_out});
     if (is_news(says, had, now)) tell_event(says);
@@ -662,11 +665,11 @@ Bytes make_pass(const crypto::Signer& invitation, const crypto::NetworkId& netwo
 
 // A host that was not let in is shown that the network is closed, and no more.
 Standing Keeping::own_standing() const {
-    const Standing standing = decisions_.standing_of(core_.self_id);
-    const bool is_shut_out = standing == Standing::in &&
-                             decisions_.find(About::closing, "network") != nullptr &&
-                             decisions_.admission_of(core_.self_id) == nullptr;
-    return is_shut_out ? Standing::waiting : standing;
+    if (decisions_.admission_of(core_.self_id) != nullptr ||
+        decisions_.find(About::closing, "network") == nullptr)
+        return decisions_.standing_of(core_.self_id);
+    const bool is_joining = pass_ && (is_pass_returned_ || checks_.size() > 0);
+    return is_joining ? Standing::in : Standing::waiting;
 }
 
 // Who was put out or forgotten; and once it has gone, who came with a passing invitation.

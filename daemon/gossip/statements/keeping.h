@@ -162,6 +162,7 @@ private:
     const crypto::Signer* signer_ = nullptr;
     std::optional<crypto::NodeId> keeper_;
     std::optional<SignedDecision> pass_;
+    bool is_pass_returned_ = false;  // a neighbour has accepted it; here its invitation is missing
     Decisions decisions_;
     TopicRules rules_{decisions_};
     SeenHosts seen_;

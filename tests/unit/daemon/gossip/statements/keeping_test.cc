@@ -334,6 +334,24 @@ TEST_CASE("an invitation lets in, and a stolen copy of an admission does not", "
     CHECK(lan.counted(1, Counter::refused_admission) > 0);
 }
 
+TEST_CASE("an invited host never takes itself for shut out, however slow its link", "[keeping]") {
+    const unsigned number = GENERATE(range(5U, 9U));  // its key decides the order of the list
+    const Duration delay = GENERATE(0ms, 150ms);
+    CAPTURE(number, delay / 1ms);
+    KeptLan lan;
+    lan.make_kept(3);
+    lan.decide(Invite{kInvitation.id(), {}, 0, false});
+    lan.run_for(1s);
+    lan.queue_delay = delay;
+    lan.add_invited(number);
+    for (int step = 0; step < 400; ++step) {
+        lan.run_for(10ms);
+        REQUIRE(lan.engine(number).keeping().own == Standing::in);
+    }
+    CHECK(lan.is_let_in(number));
+    CHECK(lan.engine(number).keeping().is_closed);
+}
+
 TEST_CASE("an invitation whose time is over lets nobody in", "[keeping]") {
     KeptLan lan;
     lan.make_kept(3);
