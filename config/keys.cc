@@ -127,6 +127,10 @@ constexpr Key kKeys[] = {
      [](Config& c) -> Field { return &c.flood.routed; },
      "Topics that this host sends only to the hosts that read them or hold a spare copy, as "
      "patterns such as \"telemetry/*\". The topics of durable queues are always routed."},
+    {"flood", "one_sequence", Kind::flag, kNoBound, kReloadable,
+     [](Config& c) -> Field { return &c.flood.one_sequence; },
+     "Whether the routed and flooded messages of this host show one epoch and one seq. Otherwise "
+     "each route shows its own. Turning it off takes a restart."},
     {"flood", "site_tag", Kind::text, {0, 32}, kFixed,
      [](Config& c) -> Field { return &c.flood.site_tag; },
      "The key in node.tags whose value names the site of a host, such as \"site\". Among hosts "

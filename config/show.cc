@@ -13,7 +13,8 @@ bool is_new(const Key& key) {
     return key.section == "files" || path == "network.keeper" || path == "flood.rate" ||
            path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag" ||
            path == "api.runners" || path == "api.keepers" || path == "api.topic" ||
-           path == "api.account" || path == "flood.routed" || path == "api.memory";
+           path == "api.account" || path == "flood.routed" || path == "api.memory" ||
+           path == "flood.one_sequence";
 }
 
 // These two also change in files that have only the old keys flood.redundancy and flood.leaf.

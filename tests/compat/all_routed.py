@@ -22,7 +22,7 @@ WAITS_FOR_COUNTER = ("the first message", "six messages")
 
 def with_routes(config):
     before, _, after = config.partition("[flood]\n")
-    return f'{before}\n[flood]\nrouted = ["*"]\n{after}'
+    return f'{before}\n[flood]\nrouted = ["*"]\none_sequence = true\n{after}'
 
 
 def eventually_unless_spared(condition, what, *more, **options):

@@ -14,7 +14,8 @@ from support.waiting import PATIENCE, eventually
 COUNT = 100
 LARGE = 300_000
 LIFETIME = 600
-# For so long a flooded batch names the routed one before it: twice PublisherOrder::kPatience.
+# For so long a batch names the last one of another stream: twice PublisherOrder::kPatience. A host before 0.3.0
+# cannot read such a batch, and only a running publisher can sign a copy for it (away.py).
 FOLLOWS_SECONDS = 10
 
 
@@ -40,13 +41,16 @@ def require_once(listener: Listener, sent: list[bytes]) -> None:
 
 
 def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
+    """One sequence needs a running publisher to sign copies, so only that case has it."""
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, FullHost(old, folder, "late") as late, \
             network(folder, seed=new, source=new, reader=new, c=new, d=new) as (seed, source, reader, *_):
         at_reader = Listener(reader.name, reader.socket, ["t"])
-        source.daemon.write_config('[flood]\nrouted = ["*"]\n')
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n' + ("" if is_publisher_stopped else "one_sequence = true\n"))
         source.call("reload")
         with source.daemon.api() as api:
             await_route(api, "t", lifetime=LIFETIME)
+        if is_publisher_stopped and not old.has_headers:
+            time.sleep(FOLLOWS_SECONDS)
         sent, routed = publish(source, b"before")
         assert routed == COUNT, f"only {routed} messages were routed among new hosts"
         if is_publisher_stopped:
@@ -54,12 +58,7 @@ def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
         late.start()
         at_late = Listener(late.name, late.socket, ["t"])
         late.call("network.join", token=seed.run("network", "token").strip(), seeds=[seed.daemon.address()])
-        if is_publisher_stopped and not old.has_headers:
-            # It cannot read a numbered batch, and only a running publisher can sign a copy for it (away.py).
-            eventually(lambda: "late cannot read some messages from source" in seed.command("check").stdout,
-                       "`check` to name the newcomer", 30)
-        else:
-            require_once(at_late, sent)
+        require_once(at_late, sent)
         if not is_publisher_stopped:
             source.wait_for(late, "alive")
             before = source.call("status")["counters"]["batches_routed"]
@@ -141,4 +140,4 @@ def routed_topics(old: Build, new: Build) -> str:
     for is_publisher_stopped in (False, True):
         joins_later(old, new, is_publisher_stopped)
     return (f"nothing was routed beside a host of the release; one that joined later got {COUNT} routed messages "
-            "once; after their publisher had stopped, " + ("too" if old.has_headers else "`check` named it"))
+            "once, also after their publisher had stopped")

@@ -246,11 +246,10 @@ void Router::name_followed(Draft& draft, Instant now) {
 }
 
 // Hosts before 0.3.0 need a copy of such a batch, which only a running publisher can sign. So the
-// routes of queues, which nobody has asked for, do not begin the numbering. Once begun it goes on
-// beside those hosts too, or the numbers would step back.
+// numbering is an option. Once begun it goes on, also beside those hosts, or `seq` would step back.
 void Router::give_run_seq(Draft& draft) {
     sequence_ = &sequences_.at(draft.letter.empty() ? 0 : 1);
-    sequence_->spans_streams |= draft.route != 0 && !core_.config.flood.routed.empty();
+    sequence_->spans_streams |= draft.route != 0 && core_.config.flood.one_sequence;
     if (sequence_->spans_streams) draft.run_seq = ++sequence_->last;
 }
 

@@ -14,7 +14,8 @@ constexpr Duration kSettledAfter = 6s;
 }  // namespace
 
 Hosts::Hosts(Options options, Start start)
-    : random_(plan_random("programs", options.seed)),
+    : has_one_sequence_(options.config.flood.one_sequence),
+      random_(plan_random("programs", options.seed)),
       disks_(options.nodes),
       daemons_(options.nodes),
       network_(with_tenant(std::move(options), start)) {
@@ -107,7 +108,8 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             continue;
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
-        message.numbers = {one.shown_epoch(), one.shown_seq(), one.id.index};
+        if (has_one_sequence_ || wire::route_of(one.epoch) == 0)
+            message.numbers = {one.shown_epoch(), one.shown_seq(), one.id.index};
         if (is_verbose())
             trace("host " + std::to_string(node) + " delivers " +
                   history_.describe(number_in(one.payload), node) + " as number " +

@@ -11,6 +11,7 @@ using ReaderKind = ReaderHistory::Kind;
 Options with_routes(std::size_t count = 7) {
     Options options = ethernet(count, base_seed());
     options.config.flood.routed = {"*"};
+    options.config.flood.one_sequence = true;
     return options;
 }
 
@@ -345,8 +346,10 @@ TEST_CASE("a slow reader slows only the connections that publish its topics",
 }
 
 // Returns how many of the flooded logs for a slow host were accepted.
-std::size_t flood_beside_route(std::size_t size, std::uint64_t rate, bool has_orders) {
+std::size_t flood_beside_route(std::size_t size, std::uint64_t rate, bool has_orders,
+                               std::uint64_t seed) {
     Options options = with_routes();
+    options.seed = seed;
     options.config.flood.routed = {"orders"};
     Hosts hosts(std::move(options));
     Network& network = hosts.network();
@@ -376,12 +379,18 @@ TEST_CASE("a host that slows the flood does not slow a route between others",
     const auto [size, mbits] =
         GENERATE(std::pair(8000U, 2U), std::pair(8000U, 12U), std::pair(200'000U, 12U));
     CAPTURE(size, mbits);
-    const std::size_t alone = flood_beside_route(size, mbits * kMbit, false);
-    const std::size_t beside = flood_beside_route(size, mbits * kMbit, true);
+    // Single runs differ by half from seed to seed, with or without the route.
+    constexpr std::size_t kRuns = 3;
+    std::size_t alone = 0;
+    std::size_t beside = 0;
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + kRuns; ++seed) {
+        alone += flood_beside_route(size, mbits * kMbit, false, seed);
+        beside += flood_beside_route(size, mbits * kMbit, true, seed);
+    }
     // The flood is held no more than without the route, and still does not outrun the slow host.
-    REQUIRE(alone * size < 120 * 200'000 / 2);
+    REQUIRE(alone * size < kRuns * 120 * 200'000 / 2);
     CHECK(beside > alone * 2 / 3);
-    CHECK(beside < std::max<std::size_t>(alone * 3 / 2, 6 * kMbit * mbits / 8 / size));
+    CHECK(beside < std::max<std::size_t>(alone * 3 / 2, kRuns * 6 * kMbit * mbits / 8 / size));
 }
 
 TEST_CASE("ordered readers do not wait for routed messages that have expired",

@@ -77,6 +77,7 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
     Plan plan{ethernet(4 + random.below(3), seed), {}};
     plan.options.keepers = {kKeeper};
     plan.options.config.limits.store = kStoreSize;
+    plan.options.config.flood.one_sequence = seed % 4 != 3;
     if (routes == Routes::all) plan.options.config.flood.routed = {"*"};
     if (routes == Routes::random) plan_routes(plan.options);
     // Consecutive seeds begin with different kinds, so that a few of them have all.
