@@ -80,7 +80,7 @@ bool Responders::withdraw() {
     const bool has_had_any = !std::exchange(own_, {}).empty();
     due_ = now_().monotonic;
     serve();
-    return has_had_any;
+    return has_had_any || now_().monotonic < may_shrink_at_;  // the last one has only just ended
 }
 
 void Responders::serve() {
