@@ -201,7 +201,9 @@ bool Conversation::is_blocked() const {
            (parked_ && (saving_count_ > 0 || hub_.values().is_delayed(output_)));
 }
 
+// Input that ends within a request is an error, but the requests before it still get their replies.
 bool Conversation::is_finished() const {
+    if (is_closing_ && is_ended_ && !own_.is_barred() && output_.has_pending()) return false;
     return is_closing() || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
                             spool().empty() && hub_.questions().count_of(own_.program()) == 0);
 }
