@@ -122,7 +122,7 @@ void PreviousRun::restore_streams(const SavedState& state, Instant now) {
         const auto settle = [&](const wire::NumberRange& range) { streams_.settle(stream, range); };
         if (settled.floor > 0) for_others({1, settled.floor}, wanted, settle);
         for (const wire::NumberRange& range : settled.ranges) for_others(range, wanted, settle);
-        stream.passed = settled.highest();
+        if (!deliverer_.history().order().holds(settled.key)) stream.passed = settled.highest();
     }
 }
 

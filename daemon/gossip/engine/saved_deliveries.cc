@@ -2,6 +2,7 @@
 
 #include "base/byte_io.h"
 #include "crypto/hash.h"
+#include "daemon/gossip/messages/delivery_frames.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -106,6 +107,12 @@ Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries) {
     }
     writer.u32(static_cast<std::uint32_t>(past.route_topics.size()));
     writer.bytes(past.route_topics);
+    writer.u32(static_cast<std::uint32_t>(past.held.size()));
+    for (const PastDeliveries::Held& held : past.held) {
+        write_stream_key(writer, held.stream);
+        write_batch_place(writer, held.place);
+        writer.u64(held.passed);
+    }
     writer.bytes(past.late_batches);
     return with_checksum(std::move(out));
 }
@@ -123,6 +130,11 @@ void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries
     }
     const ByteView routes = reader->bytes(reader->u32());
     past.route_topics.assign(routes.begin(), routes.end());
+    for (std::uint32_t left = reader->u32(); left > 0 && reader->ok(); --left) {
+        const StreamKey stream = read_stream_key(*reader);
+        past.held.push_back({stream, read_batch_place(*reader, stream.epoch), reader->u64()});
+    }
+    if (!reader->ok() || past.held.size() > past.ordered.size()) past.held.clear();
     if (reader->ok()) past.late_batches.assign(reader->rest().begin(), reader->rest().end());
 }
 

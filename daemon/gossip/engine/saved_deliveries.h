@@ -18,11 +18,12 @@ Bytes encode_deliveries(const PastDeliveries& past, ByteView state);
 std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state);
 
 // The topics of those batches have a file of their own, as older releases refuse more in the first:
-//     magic | hash of that file[32] | for each batch: count u8 | patterns | routes | late
-//     | hash[32]
+//     magic | hash of that file[32] | for each batch: count u8 | patterns | routes | held
+//     | late | hash[32]
 //     pattern: size u8 | text | end u32
 //     routes: size u32 | see encode_route_topics()
-//     late: see LateBatches::save(). Releases before 0.5.0 ignore these two
+//     held: count u32 | for each: publisher[32] | epoch u64 | write_batch_place() | passed u64
+//     late: see LateBatches::save(). Releases before 0.5.0 ignore these three
 Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries);
 // They stay unknown if it is damaged or of another stop.
 void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries& past);

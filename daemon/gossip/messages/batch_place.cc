@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/byte_io.h"
-
 namespace hearsay::gossip {
 namespace {
 
@@ -32,6 +30,24 @@ std::vector<Followed> decode_follows(ByteView part, std::uint64_t run) {
                        seq});
     }
     return all;
+}
+
+void write_batch_place(ByteWriter& writer, const BatchPlace& place) {
+    writer.u64(place.seq);
+    writer.u16(place.flags);
+    writer.u64(place.created_ms);
+    writer.u8(place.is_fetched ? 1 : 0);
+    Bytes follows;
+    for (const Followed& one : place.follows) append_followed(one, follows);
+    writer.u16(static_cast<std::uint16_t>(follows.size()));
+    writer.bytes(follows);
+}
+
+BatchPlace read_batch_place(ByteReader& reader, std::uint64_t epoch) {
+    BatchPlace place{reader.u64(), reader.u16(), reader.u64()};
+    place.is_fetched = reader.u8() != 0;
+    place.follows = decode_follows(reader.bytes(reader.u16()), wire::run_of(epoch));
+    return place;
 }
 
 std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top) {

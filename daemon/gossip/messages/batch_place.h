@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/byte_io.h"
 #include "daemon/gossip/store/progress.h"
 
 // How a batch says where it stands among the other streams of its publisher.
@@ -37,6 +38,11 @@ struct BatchPlace {
     bool is_routed = false;   // it has not come by the flood
     bool is_fetched = false;  // this host was spared it, and has asked for it later
 };
+
+// For the state directory: seq u64 | flags u16 | created_ms u64 | is_fetched u8 | size u16 |
+// follows
+void write_batch_place(ByteWriter& writer, const BatchPlace& place);
+BatchPlace read_batch_place(ByteReader& reader, std::uint64_t epoch);
 
 // A batch, and the epoch of its stream.
 using Placed = std::pair<std::uint64_t, const BatchPlace*>;

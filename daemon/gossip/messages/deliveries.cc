@@ -413,24 +413,27 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
 }
 
 // Order is given up before messages are, so not if one that the reader wants is about to expire.
-// But most fetches take a few round trips, and get one tick for that in any case.
+// Most fetches take a few round trips, so at first it is enough if that outlives the next tick.
 bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                                    const ReplayFilter& filter) const {
     if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
     const StoredBatch* const batch = batch_of(entry);
+    const Duration margin =
+        now_ < cursor.looked_back_at_ + kTick ? kTick * 5 / 4 : PublisherOrder::kReadTime;
     return batch != nullptr &&
            order_.may_follow_fetched({batch->header.publisher, batch->header.epoch},
                                      batch->header.seq) &&
-           (now_ < cursor.looked_back_at_ + kTick || !is_unread_expiring(cursor, filter));
+           !is_unread_expiring(cursor, filter, margin);
 }
 
 // From the end, where the new messages are.
-bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter) const {
+bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter,
+                                    Duration within) const {
     const auto& all = log_of(cursor.in_order_).entries();
     const auto unread =
         std::ranges::lower_bound(all, cursor.position_.number_, {}, &DeliveryLog::Entry::number);
     return std::any_of(all.rbegin(), std::make_reverse_iterator(unread), [&](const auto& later) {
-        return later.deadline <= now_ + PublisherOrder::kReadTime && batch_of(later) != nullptr &&
+        return later.deadline <= now_ + within && batch_of(later) != nullptr &&
                may_be_wanted(later, first_unread(cursor, later), filter);
     });
 }
@@ -568,25 +571,21 @@ PastDeliveries Deliveries::save(Now now) const {
         past.arrived.push_back(std::move(batch));
     }
     std::vector<std::uint64_t> numbers;
-    const auto add_in_order = [&](const crypto::Uid& uid, std::uint64_t number) {
+    const auto add_in_order = [&](const crypto::Uid& uid) {
         const auto place = places.extract(uid);
-        if (!place) return;
-        past.ordered.push_back(place.mapped());
-        numbers.push_back(number);
-        const LateBatches::Late* const late = order_.late().find(number);
-        past.arrived[place.mapped()].was_read_ahead =
-            late != nullptr && late->read_at.first < number;
+        if (place) past.ordered.push_back(place.mapped());
+        return !place.empty();
     };
-    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten())
-        add_in_order(entry.uid, entry.number);
-    // What is held back is saved as if it had been passed on.
-    LateBatches late = order_.late();
-    std::uint64_t next = ordered_.end();
-    for (const PublisherOrder::HeldBatch& held : order_.held()) {
-        late.note(held.stream, held.place, next);
-        add_in_order(held.uid, next++);
+    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten()) {
+        if (!add_in_order(entry.uid)) continue;
+        numbers.push_back(entry.number);
+        const LateBatches::Late* const late = order_.late().find(entry.number);
+        past.arrived[past.ordered.back()].was_read_ahead =
+            late != nullptr && late->read_at.first < entry.number;
     }
-    past.late_batches = late.save(numbers);
+    for (const PublisherOrder::HeldBatch& held : order_.held())
+        if (add_in_order(held.uid)) past.held.push_back(held);
+    past.late_batches = order_.late().save(numbers);
     return past;
 }
 
@@ -642,7 +641,8 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
     await(past, entries);
     last = last_added_to(ordered_);
     const std::uint64_t first = ordered_.end();
-    for (const std::uint32_t place : past.ordered) {
+    const std::size_t passed = past.ordered.size() - past.held.size();
+    for (const std::uint32_t place : std::span(past.ordered).first(passed)) {
         DeliveryLog::Entry entry = entries[place];
         last = std::max(last, entry.at);
         entry.at = last;
@@ -653,7 +653,17 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
             order_.late().note_saved(batch.stream, batch.seq, batch.delivered_ms, number);
     }
     if (!past.late_batches.empty()) order_.late().restore(past.late_batches, first);
+    for (std::size_t i = 0; i < past.held.size(); ++i)
+        order_.hold_again(past.held[i], entries[past.ordered[passed + i]], now.monotonic);
     refetch_.expect_offers(now.monotonic);
+}
+
+void Deliveries::append_restored(const DeliveryLog::Entry& held, Instant now) {
+    const DeliveryLog::Entry* const current = arrived_.at(held.number);
+    DeliveryLog::Entry entry = current == nullptr ? held : *current;
+    entry.first_read_at = 0;
+    if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = ordered_.end();
+    ordered_.add(std::move(entry), now);
 }
 
 // Topics take turns, each from its newest batch. So if the store fills up, what stays away is what
@@ -719,6 +729,7 @@ bool Deliveries::find_again(StoredBatch& batch, Instant now) {
 // Otherwise a batch that is new here could be read before older ones that are about to come back,
 // such as a job before the news that it is done.
 void Deliveries::note_neighbour(Instant now) {
+    order_.note_first_neighbour(now);
     if (std::exchange(has_had_neighbour_, true) || !awaits_any()) return;
     refetch_.expect_offers(now);
     ++late_batches_;

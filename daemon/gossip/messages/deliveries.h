@@ -37,7 +37,9 @@ public:
                    [&kept](const crypto::Uid& uid) { return kept.shelf().find(uid) != nullptr; }),
           ordered_(arrived_),
           order_(core, streams, ordered_),
-          refetch_(core, store, order_.availability()) {}
+          refetch_(core, store, order_.availability()) {
+        order_.append_restored = std::bind_front(&Deliveries::append_restored, this);
+    }
 
     // Something may have been delivered before, by an earlier process.
     void note_restart(Instant now) { restarted_at_ = now; }
@@ -123,10 +125,12 @@ private:
                            const ReplayFilter& filter) const;
     bool waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                            const ReplayFilter& filter) const;
-    bool is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter) const;
+    bool is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter,
+                            Duration within = PublisherOrder::kReadTime) const;
     bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);
+    void append_restored(const DeliveryLog::Entry& held, Instant now);
     void end_look_back_if_due(Instant now);
     bool is_there(const DeliveryLog::Entry& entry) const;
     Position position_at(std::uint64_t number, std::uint32_t index = 0) const;

@@ -9,6 +9,7 @@ namespace hearsay::gossip {
 
 void DeliveryLog::add(Entry entry, Instant now) {
     entry.number = end_++;
+    awaited_count_ += entry.is_awaited ? 1 : 0;
     entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
     entries_.push_back(std::move(entry));
     while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();

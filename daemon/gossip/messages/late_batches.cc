@@ -7,27 +7,6 @@
 #include "base/byte_io.h"
 
 namespace hearsay::gossip {
-namespace {
-
-void write_batch_place(ByteWriter& writer, const BatchPlace& place) {
-    writer.u64(place.seq);
-    writer.u16(place.flags);
-    writer.u64(place.created_ms);
-    writer.u8(place.is_fetched ? 1 : 0);
-    Bytes follows;
-    for (const Followed& one : place.follows) append_followed(one, follows);
-    writer.u16(static_cast<std::uint16_t>(follows.size()));
-    writer.bytes(follows);
-}
-
-BatchPlace read_batch_place(ByteReader& reader, const StreamKey& key) {
-    BatchPlace place{reader.u64(), reader.u16(), reader.u64()};
-    place.is_fetched = reader.u8() != 0;
-    place.follows = decode_follows(reader.bytes(reader.u16()), wire::run_of(key.epoch));
-    return place;
-}
-
-}  // namespace
 
 void LateBatches::note(const StreamKey& key, const BatchPlace& place, std::uint64_t number) {
     if (++added_ > log_.size() + marks_.size()) prune();
@@ -221,7 +200,7 @@ void LateBatches::restore(ByteView saved, std::uint64_t first) {
              {&late.number, &late.overtaken_at, &late.read_at.first, &late.read_at.last})
             *one = read_number();
         late.stream = read_stream_key(reader);
-        late.place = read_batch_place(reader, late.stream);
+        late.place = read_batch_place(reader, late.stream.epoch);
         if (reader.ok()) add(std::move(late));
     }
 }

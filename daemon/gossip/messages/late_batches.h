@@ -53,7 +53,7 @@ public:
     //   count u32 | for each stream: key | count u32 | for each: seq u64 | created_ms u64 | number
     //   for each late batch: number | overtaken_at | read_at[2] | key | place
     //   key: publisher[32] | epoch u64
-    //   place: seq u64 | flags u16 | created_ms u64 | is_fetched u8 | size u16 | follows
+    //   place: see write_batch_place()
     Bytes save(std::span<const std::uint64_t> numbers) const;
     void restore(ByteView saved, std::uint64_t first);
 

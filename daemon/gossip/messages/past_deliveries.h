@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/gossip/messages/batch_place.h"
 #include "daemon/gossip/store/streams.h"
 
 namespace hearsay::gossip {
@@ -31,12 +32,19 @@ struct PastDeliveries {
         bool was_read_ahead = false;
         bool operator==(const Batch&) const = default;
     };
+    struct Held {
+        StreamKey stream;
+        BatchPlace place;
+        std::uint64_t passed = 0;  // Stream::passed
+    };
     std::uint64_t epoch = 0;         // of that run
     std::uint64_t restarted_ms = 0;  // what was delivered before is not here; 0: nothing was
     std::vector<Batch> arrived;
     std::vector<std::uint32_t> ordered;  // places in `arrived`
     Bytes late_batches{};                // LateBatches::save(), which older releases lack
     Bytes route_topics{};                // encode_route_topics(); likewise
+    // The last of `ordered`, which still waited for earlier ones. Older releases pass them on.
+    std::vector<Held> held{};
 };
 
 }  // namespace hearsay::gossip

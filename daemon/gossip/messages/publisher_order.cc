@@ -24,8 +24,8 @@ bool has_unsettled(const Stream* stream, wire::NumberRange numbers) {
 
 // ---- what a batch waits for ---------------------------------------------------------------------
 
-// It is looked for near the first number that is missing. History follows nothing that nobody has
-// told of, and news nothing far beyond that.
+// It is looked for near the first number that is missing. News follows nothing far beyond what has
+// been told of. History follows nothing beyond it, unless the number a cycle before is ruled out.
 std::uint64_t PublisherOrder::find_followed(const StreamKey& key, const Place& place) const {
     if (place.flags >> wire::kFollowsShift == 0) return 0;
     const Progress::Entry* const other = streams_.progress().find(other_of(key));
@@ -34,9 +34,11 @@ std::uint64_t PublisherOrder::find_followed(const StreamKey& key, const Place& p
         other_of(key), {passed_of(streams_.find(other_of(key))) + 1, other->head});
     const std::uint64_t number = number_followed(place.flags, hole.value_or(other->head + 1));
     const std::uint64_t ahead = number - std::min(number, other->head);
-    return ahead <= (place.is_history ? 0 : kOvertakenMax)
-               ? number
-               : number - std::min(number, kFollowsCycle);
+    const std::uint64_t wrapped = number - std::min(number, kFollowsCycle);
+    const Stream* const stream = streams_.find(key);
+    const bool may_be_wrapped =
+        place.is_history && wrapped > 0 && (stream == nullptr || wrapped >= stream->followed);
+    return ahead <= (may_be_wrapped ? 0 : kOvertakenMax) ? number : wrapped;
 }
 
 // An epoch is the time at which its run began.
@@ -68,8 +70,9 @@ bool PublisherOrder::was_spared(const StreamKey& key, const Place& place) const 
     if (wire::route_of(key.epoch) == 0) return place.seq <= spared_to(key);
     if (key.publisher == core_.self_id) return false;
     const Progress::Entry* const progress = streams_.progress().find(key);
-    return paused_.contains(key.publisher) || late_.is_overtaken(key, place) ||
-           (place.is_history && (progress == nullptr || !progress->is_owed(place.seq)));
+    return late_.is_overtaken(key, place) ||
+           (place.is_history && (paused_.contains(key.publisher) || progress == nullptr ||
+                                 !progress->is_owed(place.seq)));
 }
 
 bool PublisherOrder::Run::begins_with_fetched() const {
@@ -124,6 +127,22 @@ bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
     return false;
 }
 
+// A routed batch names no stream that had been quiet for long. So of such a flooded stream it may
+// follow whatever is missing before the first batch that is held, whose time then decides.
+bool PublisherOrder::lacks_unnamed(const StreamKey& key, const Place& place) const {
+    for (const StreamKey& flooded : {run_of(key), other_of(run_of(key))}) {
+        const Progress::Entry* const progress = streams_.progress().find(flooded);
+        if (progress == nullptr ||
+            std::ranges::count(place.follows, flooded.epoch, &Followed::epoch) > 0)
+            continue;
+        const std::uint64_t last =
+            holds(flooded) ? held_.at(run_of(key)).queues.at(flooded.epoch).begin()->first - 1
+                           : progress->head;
+        if (lacks(flooded, {passed_of(streams_.find(flooded)) + 1, last}, false)) return true;
+    }
+    return false;
+}
+
 // Of a batch before which nothing is held.
 bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool is_settling) const {
     const Stream* const stream = streams_.find(key);
@@ -153,6 +172,8 @@ bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool is_set
             has_unsettled(streams_.find(other), {one.seq, one.seq}))
             return true;
     }
+    if (place.is_history && wire::route_of(key.epoch) != 0 && lacks_unnamed(key, place))
+        return true;
     return stream->passed == 0 && !has_begun(run_of(key)) && lacks_earlier_run(run_of(key));
 }
 
@@ -176,7 +197,35 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
         !paused_.contains(key.publisher) && !waits(key, held.place, true))
         return pass_on(key, std::move(held), now);
+    hold(key, std::move(held), youth, now);
+    release_ready(key.publisher, now);
+}
 
+void PublisherOrder::hold_again(const PastDeliveries::Held& held, DeliveryLog::Entry batch,
+                                Instant now) {
+    streams_.get(held.stream, now).passed = held.passed;
+    awaits_neighbour_ = true;
+    hold(held.stream,
+         {.batch = std::move(batch),
+          .place = held.place,
+          .arrived = now,
+          .until = now,
+          .is_restored = true},
+         Duration::zero(), now);
+}
+
+void PublisherOrder::note_first_neighbour(Instant now) {
+    if (!std::exchange(awaits_neighbour_, false)) return;
+    for (auto& [key, run] : held_) run.advanced_at = now;
+}
+
+bool PublisherOrder::holds(const StreamKey& key) const {
+    const auto run = held_.find(run_of(key));
+    return run != held_.end() && run->second.queues.contains(key.epoch);
+}
+
+void PublisherOrder::hold(const StreamKey& key, Held held, Duration youth, Instant now) {
+    const std::uint64_t seq = held.place.seq;
     const auto [run, is_new] = held_.try_emplace(run_of(key));
     if (is_new) {
         run->second.settles_at = now + std::max(youth, kSpareCopyPatience);
@@ -196,7 +245,6 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
     wait_until(key, added->second, now + kPatience, now);
     if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
         give_up_before(key, queue.begin()->first, now);
-    release_ready(key.publisher, now);
 }
 
 void PublisherOrder::wait_until(const StreamKey& key, Held& held, Instant until, Instant now) {
@@ -270,8 +318,10 @@ std::vector<PublisherOrder::HeldBatch> PublisherOrder::held() const {
         while (!heads.empty()) {
             const auto first = first_among(
                 heads, [](const auto& head) -> const Held& { return head.second->second; });
+            const StreamKey stream{key.publisher, first->first};
             if (const Held& next = first->second->second; !next.is_passed)
-                batches.push_back({next.batch.uid, {key.publisher, first->first}, next.place});
+                batches.push_back(
+                    {{stream, next.place, passed_of(streams_.find(stream))}, next.batch.uid});
             if (++first->second == run.queues.at(first->first).end()) heads.erase(first);
         }
     }
@@ -284,6 +334,7 @@ void PublisherOrder::append(const StreamKey& key, Held& held, Instant now) {
     if (StoredBatch* const stored = ordered_.batch_of(held.batch))
         StoreShares::hold_back(*stored, false);
     late_.note(key, held.place, ordered_.end());
+    if (held.is_restored) return append_restored(held.batch, now);
     ordered_.add(std::move(held.batch), now);
 }
 
@@ -336,9 +387,7 @@ void PublisherOrder::pass_expiring(const StreamKey& key, std::uint64_t seq, Inst
 void PublisherOrder::give_up_before(const StreamKey& key, std::uint64_t seq, Instant now) {
     core_.count(Counter::order_given_up);
     const auto is_held = [&] {
-        const auto run = held_.find(run_of(key));
-        return run != held_.end() && run->second.queues.contains(key.epoch) &&
-               run->second.queues.at(key.epoch).contains(seq);
+        return holds(key) && held_.at(run_of(key)).queues.at(key.epoch).contains(seq);
     };
     while (is_held()) release_next(first_run_of(key.publisher), now);
 }
@@ -350,6 +399,9 @@ void PublisherOrder::handle_timeout(Instant now) {
         const auto [until, key, seq] = *by_time_.begin();
         if (expiring_.contains({key, seq}))
             pass_expiring(key, seq, now);
+        else if (awaits_neighbour_ && key.publisher != core_.self_id)
+            wait_until(key, held_.at(run_of(key)).queues.at(key.epoch).at(seq), now + kPatience,
+                       now);
         else if (const Instant longer = patient_until(key); longer > now)
             wait_until(key, held_.at(run_of(key)).queues.at(key.epoch).at(seq), longer, now);
         else

@@ -7,6 +7,7 @@
 
 #include "daemon/gossip/messages/availability.h"
 #include "daemon/gossip/messages/late_batches.h"
+#include "daemon/gossip/messages/past_deliveries.h"
 
 namespace hearsay::gossip {
 
@@ -62,13 +63,17 @@ public:
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
-    struct HeldBatch {
+    struct HeldBatch : PastDeliveries::Held {
         crypto::Uid uid;
-        StreamKey stream;
-        Place place;
     };
     // In the order in which they would be passed on.
     std::vector<HeldBatch> held() const;
+    // After a clean stop, the wait goes on. Its patience begins with the first neighbour.
+    void hold_again(const PastDeliveries::Held& held, DeliveryLog::Entry batch, Instant now);
+    void note_first_neighbour(Instant now);
+    bool holds(const StreamKey& key) const;
+    // Adds such a batch to the log. It may have come back into the store meanwhile.
+    std::function<void(const DeliveryLog::Entry& batch, Instant now)> append_restored;
     std::size_t size() const { return by_time_.size(); }
     void check_invariants() const;
 
@@ -80,6 +85,7 @@ private:
         Instant until;           // the end of its patience, or just before it expires
         bool is_passed = false;  // ahead of the others; it stays to keep its place among them
         std::size_t bytes = 0;   // that it keeps in the store
+        bool is_restored = false;
     };
     using Queue = std::map<std::uint64_t, Held>;
     struct Run {
@@ -102,6 +108,7 @@ private:
     bool was_spared(const StreamKey& key, const Place& place) const;
     bool lacks(const StreamKey& key, wire::NumberRange numbers, bool is_settling) const;
     bool lacks_earlier_run(const StreamKey& run) const;
+    bool lacks_unnamed(const StreamKey& key, const Place& place) const;
     bool waits(const StreamKey& key, const Place& place, bool is_settling) const;
     Runs::iterator first_run_of(const crypto::NodeId& publisher);
     // `heads` is a map by epoch, and `held_of` gives the next batch of one of its entries.
@@ -109,6 +116,7 @@ private:
     static auto first_among(Heads& heads, const auto& held_of);
     static StreamKey next_stream_of(Runs::const_iterator run);
     Instant patient_until(const StreamKey& key) const;
+    void hold(const StreamKey& key, Held held, Duration youth, Instant now);
     void wait_until(const StreamKey& key, Held& held, Instant until, Instant now);
     void append(const StreamKey& key, Held& held, Instant now);
     void pass_on(const StreamKey& key, Held held, Instant now);
@@ -131,6 +139,7 @@ private:
     std::set<std::pair<Instant, StreamKey>> settling_;  // the runs whose time has yet to come
     std::multiset<crypto::NodeId> paused_;
     bool has_skipped_ = false;
+    bool awaits_neighbour_ = false;  // nothing that restored batches lack can have come yet
 };
 
 }  // namespace hearsay::gossip

@@ -93,7 +93,7 @@ constexpr ExemptionRow kExemptions[]{
     {Check::order, Exemption::about_to_expire, "about to expire", 6, 5, "API.md",
      "One that would expire during the wait is delivered just before that"},
     {Check::order, Exemption::order_over_restart, "order over restart", 3, 2, "harm",
-     "A host that restarts stops waiting for what it lacked."},
+     "A host that crashes stops waiting for what it lacked."},
     {Check::order, Exemption::order_over_crash, "order over crash", 15, 8, "API.md",
      "All that is still there follows"},
     {Check::order, Exemption::order_of_crashed, "order of crashed", 15, 3, "harm",

@@ -179,7 +179,7 @@ Exemption excuse_order(const History& history, const ReaderHistory& reader, cons
         has_gap(reader, ReplayGap::never_came, message.published + kOrderWait, behind.at);
     if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
     if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
-    if (touches(host.down, awaited_from, arrived)) return Exemption::order_over_restart;
+    if (touches(host.crashed, awaited_from, arrived)) return Exemption::order_over_restart;
     if (is_replayed_after_crash(history, reader, ahead, behind)) return Exemption::order_over_crash;
     // The first arrival says nothing if a crash of the reader's host has undone it.
     const Instant until = touches(host.crashed, arrived, behind.at) ? later.published : arrived;

@@ -100,6 +100,45 @@ TEST_CASE("after a clean restart readers go on where they were, and others get n
     CHECK(lan.payloads(2) == Texts{"new"});
 }
 
+// Method: host 2 lacks "b" when it stops, and the large "b" also comes last after the start.
+TEST_CASE("a clean stop does not end the wait for an earlier message", "[engine][restart]") {
+    const Duration alone = GENERATE(0s, 20s);
+    const unsigned stops = GENERATE(1U, 2U);
+    CAPTURE(alone / 1s, stops);
+    Lan lan;
+    REQUIRE(lan.make_complete(2));
+    lan.publish(1, "a", {10min});
+    lan.run_for(2s);
+    const std::string b(900, 'b');
+    const auto loses_b = [&](unsigned, unsigned to, ByteView datagram) {
+        return to == 2 && datagram.size() > b.size();
+    };
+    lan.loses = loses_b;
+    for (const std::string& text : Texts{b, "c", "d"}) {
+        lan.publish(1, text, {10min});
+        lan.run_for(5ms);
+    }
+    REQUIRE(lan.payloads(2) == Texts{"a", "c", "d"});
+    const MessageId last = id_of(lan, 2, "a");
+    for (unsigned stop = 1; stop <= stops; ++stop) {
+        const Saved saved = save(lan, 2);
+        lan.remove(2);
+        start(lan, 2, kEpoch + stop, saved, true);
+    }
+    lan.loses = [](unsigned, unsigned, ByteView) { return true; };
+    lan.run_for(alone);
+    lan.loses = loses_b;
+    REQUIRE(lan.run_until([&] { return lan.is_complete(); }, 60s));
+    lan.run_for(1s);
+    Cursor place = lan.engine(2).begin_replay({last, std::nullopt, true}, lan.now());
+    CHECK(read(lan.engine(2), place).empty());
+    lan.loses = nullptr;
+    lan.publish(1, "e", {10min});
+    lan.run_for(4s);
+    CHECK(read(lan.engine(2), place) == Texts{b, "c", "d", "e"});
+    CHECK(lan.payloads(2).size() == 2);
+}
+
 TEST_CASE("who waits for what no neighbour has is told so in time", "[engine][restart]") {
     Lan lan;
     REQUIRE(lan.make_complete(2));
