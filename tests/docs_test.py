@@ -107,6 +107,18 @@ def check_index():
             yield f"{document}: a page belongs into the folder of its readers"
 
 
+def check_releases():
+    """The manual describes today's product. Printed output may show a version, and sentences may not."""
+    compatibility = "docs/reference/COMPATIBILITY.md"
+    rows = re.findall(r"^\| (\d+\.\d+\.\d+) \| (?:([0-9a-f]{7})[0-9a-f]* \|)?", read(compatibility), flags=re.M)
+    if len(rows) < 7:
+        yield f"{compatibility}: its table of versions cannot be read any more; mend this test"
+    names = "|".join(re.escape(name) for row in rows for name in row if name)
+    for document in sorted(set(documents()) - {compatibility, "CHANGELOG.md"}):
+        for name in sorted(set(re.findall(rf"(?<![\w.])({names})(?!\.\d)", without_dumps(read(document))))):
+            yield f"{document}: only {compatibility} and the changelog name a release, such as {name}"
+
+
 def check_page_names():
     """Pages that are named without a link: in prose, man pages, units, messages and comments."""
     known = {pathlib.Path(document).name for document in documents()}
@@ -289,7 +301,8 @@ def check_quotes():
 def main():
     checks = [check_counters, check_keys, check_links, check_paths, check_comments,
               check_names, check_rooms, check_verbs, check_chores, check_manual,
-              check_index, check_page_names, check_decisions, check_man_references, check_options, check_quotes]
+              check_index, check_page_names, check_decisions, check_man_references, check_options, check_quotes,
+              check_releases]
     errors = [error for check in checks for error in check()]
     print("\n".join(errors) or f"{len(documents())} documents say what is so")
     return bool(errors)
