@@ -3,6 +3,7 @@
 #include <map>
 
 #include "crypto/short_hash.h"
+#include "daemon/gossip/engine/stored_batches.h"
 
 namespace hearsay::host {
 namespace {
@@ -49,6 +50,7 @@ constexpr const char* kCopies = R"(
 )";
 // The largest copy has 70 bytes, and is written to the log and to the file.
 constexpr std::uint64_t kRoomPerCopy = 200;
+constexpr std::size_t kCheckedTopicsMax = 1024;
 
 using Definitions = std::map<std::string, std::string>;
 
@@ -179,6 +181,79 @@ void JobTables::check(std::uint64_t batch, std::uint64_t index, const JobState& 
         "WHERE copy.revision IS NOT NULL AND (own.batch, own.idx, own.version, own.attempts, "
         "own.due) = (?, ?, ?, ?, ?)",
         batch, index, state.version, state.attempts, state.due_ms);
+}
+
+// ---- reading rows that may be damaged -----------------------------------------------------------
+
+BatchRow JobTables::batch_in(const SqliteRows& row, int column) {
+    const BatchRow batch = batch_row_in(row, column);
+    if (!row.is_null(column)) check(batch);
+    return batch;
+}
+
+JobState JobTables::state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row,
+                             int column) {
+    const JobState state = state_in(row, column);
+    check(batch, index, state);
+    return state;
+}
+
+JobChanges::Done JobTables::range_in(const SqliteRows& row) {
+    check(done_in(row), row.number(4));
+    return done_in(row);
+}
+
+// Jobs are confirmed by the uid of their batch. If that leads nowhere, they would run for ever.
+void JobTables::check_uid(std::uint64_t batch) {
+    BatchRow own;
+    if (SqliteRows row = database_.query("SELECT * FROM batches WHERE number = ?", batch);
+        row.next())
+        own = batch_row_in(row, 0);
+    if (database_.number("SELECT number FROM batches WHERE uid = ?", own.uid.view()) != batch)
+        throw SqliteError::damage("a batch cannot be found by its uid");
+}
+
+// The job was found in the index of keys. The plus makes SQLite read the table.
+void JobTables::check_key(const BatchRow& batch, std::uint32_t index, const crypto::Uid& key) {
+    if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? AND idx = ? AND +key = ?",
+                          batch.number, index, key.view()))
+        throw SqliteError::damage("an id leads to another job");
+}
+
+// A job that has expired in the table alone would be neither handed out nor failed.
+void JobTables::check_expiry(std::uint64_t batch, std::uint64_t index, std::uint64_t expires_ms) {
+    if (!database_.number("SELECT 1 FROM jobs INDEXED BY jobs_by_expiry WHERE expires = ? AND "
+                          "batch = ? AND idx = ? AND due < 9223372036854775807",
+                          expires_ms, batch, index))
+        throw SqliteError::damage("a deadline is not as it was written");
+}
+
+// A job with a damaged topic would wait for a worker for ever.
+void JobTables::check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic) {
+    if (checked_topics_.size() >= kCheckedTopicsMax || !checked_topics_.emplace(topic).second)
+        return;
+    const auto opened = gossip::open_portable(body_of(batch), {}, nullptr);
+    if (opened != nullptr && (index >= opened->messages.size() ||
+                              opened->messages[static_cast<std::size_t>(index)].topic != topic))
+        throw SqliteError::damage("a topic is not as it was written");
+}
+
+std::optional<BatchRow> JobTables::find(const crypto::Uid& uid) {
+    SqliteRows row = database_.query("SELECT * FROM batches WHERE uid = ?", uid.view());
+    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+}
+
+std::optional<BatchRow> JobTables::find(const BatchHead& head) {
+    SqliteRows row = database_.query("SELECT * FROM batches WHERE stream = ? AND seq = ?",
+                                     head.stream, head.seq);
+    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+}
+
+Bytes JobTables::body_of(std::uint64_t batch) {
+    SqliteRows row = database_.query("SELECT checksum, bytes FROM bodies WHERE batch = ?", batch);
+    if (!row.next() || checksum_of(row.bytes(1)) != row.number(0))
+        throw SqliteError::damage("a job is not as it was written");
+    return {row.bytes(1).begin(), row.bytes(1).end()};
 }
 
 }  // namespace hearsay::host

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "daemon/job_store/sqlite.h"
 #include "daemon/messaging/queues/job_store.h"
 
@@ -67,6 +69,19 @@ public:
     void check(const JobChanges::UsedKey& used, std::uint64_t revision);
     void check(std::uint64_t batch, std::uint64_t index, const JobState& state);
 
+    // These check what they read.
+    BatchRow batch_in(const SqliteRows& row, int column = 0);
+    JobState state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row, int column);
+    JobChanges::Done range_in(const SqliteRows& row);
+    void check_uid(std::uint64_t batch);
+    void check_expiry(std::uint64_t batch, std::uint64_t index, std::uint64_t expires_ms);
+    void check_key(const BatchRow& batch, std::uint32_t index, const crypto::Uid& key);
+    void check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic);
+
+    std::optional<BatchRow> find(const crypto::Uid& uid);
+    std::optional<BatchRow> find(const BatchHead& head);
+    Bytes body_of(std::uint64_t batch);
+
 private:
     template <typename... Values>
     void require_row(const char* sql, const Values&... values) {
@@ -76,6 +91,7 @@ private:
 
     Sqlite& database_;
     bool has_copies_ = false;
+    std::set<std::string, std::less<>> checked_topics_;
 };
 
 }  // namespace hearsay::host

@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "daemon/gossip/engine/stored_batches.h"
 #include "daemon/gossip/told/kept.h"
 #include "daemon/messaging/port/unset_clock.h"
 
@@ -28,7 +27,6 @@ constexpr const char* kFurtherTotals = R"(
     ALTER TABLE totals ADD checksum;
     COMMIT;
 )";
-constexpr std::size_t kCheckedTopicsMax = 1024;
 
 constexpr auto kKeyKeptForMs =
     static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
@@ -185,7 +183,7 @@ bool SqliteJobStore::carry_over(const QueueFile& file) {
                     "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
                     batch.number, file.created);
                 row.next())
-                batch = batch_in(row);
+                batch = tables_.batch_in(row);
             else
                 break;
             if (batch.number <= file.kept_after) {
@@ -204,80 +202,6 @@ bool SqliteJobStore::carry_over(const QueueFile& file) {
     return true;
 }
 
-// ---- reading rows that may be damaged -----------------------------------------------------------
-
-SqliteJobStore::Batch SqliteJobStore::batch_in(const SqliteRows& row, int column) {
-    const Batch batch = batch_row_in(row, column);
-    if (!row.is_null(column)) tables_.check(batch);
-    return batch;
-}
-
-JobState SqliteJobStore::state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row,
-                                  int column) {
-    const JobState state = state_in(row, column);
-    tables_.check(batch, index, state);
-    return state;
-}
-
-JobChanges::Done SqliteJobStore::range_in(const SqliteRows& row) {
-    tables_.check(done_in(row), row.number(4));
-    return done_in(row);
-}
-
-// Jobs are confirmed by the uid of their batch. If that leads nowhere, they would run for ever.
-void SqliteJobStore::check_uid(std::uint64_t batch) {
-    Batch own;
-    if (SqliteRows row = database_.query("SELECT * FROM batches WHERE number = ?", batch);
-        row.next())
-        own = batch_row_in(row, 0);
-    if (database_.number("SELECT number FROM batches WHERE uid = ?", own.uid.view()) != batch)
-        throw SqliteError::damage("a batch cannot be found by its uid");
-}
-
-// The job was found in the index of keys. The plus makes SQLite read the table.
-void SqliteJobStore::check_key(const Batch& batch, std::uint32_t index, const crypto::Uid& key) {
-    if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? AND idx = ? AND +key = ?",
-                          batch.number, index, key.view()))
-        throw SqliteError::damage("an id leads to another job");
-}
-
-// A job that has expired in the table alone would be neither handed out nor failed.
-void SqliteJobStore::check_expiry(std::uint64_t batch, std::uint64_t index,
-                                  std::uint64_t expires_ms) {
-    if (!database_.number("SELECT 1 FROM jobs INDEXED BY jobs_by_expiry WHERE expires = ? AND "
-                          "batch = ? AND idx = ? AND due < 9223372036854775807",
-                          expires_ms, batch, index))
-        throw SqliteError::damage("a deadline is not as it was written");
-}
-
-// A job with a damaged topic would wait for a worker for ever.
-void SqliteJobStore::check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic) {
-    if (checked_topics_.size() >= kCheckedTopicsMax || !checked_topics_.emplace(topic).second)
-        return;
-    const auto opened = gossip::open_portable(body_of(batch), {}, nullptr);
-    if (opened != nullptr && (index >= opened->messages.size() ||
-                              opened->messages[static_cast<std::size_t>(index)].topic != topic))
-        throw SqliteError::damage("a topic is not as it was written");
-}
-
-std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const crypto::Uid& uid) {
-    SqliteRows row = database_.query("SELECT * FROM batches WHERE uid = ?", uid.view());
-    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
-}
-
-std::optional<SqliteJobStore::Batch> SqliteJobStore::find(const BatchHead& head) {
-    SqliteRows row = database_.query("SELECT * FROM batches WHERE stream = ? AND seq = ?",
-                                     head.stream, head.seq);
-    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
-}
-
-Bytes SqliteJobStore::body_of(std::uint64_t batch) {
-    SqliteRows row = database_.query("SELECT checksum, bytes FROM bodies WHERE batch = ?", batch);
-    if (!row.next() || checksum_of(row.bytes(1)) != row.number(0))
-        throw SqliteError::damage("a job is not as it was written");
-    return {row.bytes(1).begin(), row.bytes(1).end()};
-}
-
 // ---- how jobs enter and leave the tables --------------------------------------------------------
 
 std::uint64_t& SqliteJobStore::count_of(bool has_place, std::uint64_t due_ms) {
@@ -289,7 +213,7 @@ std::uint64_t& SqliteJobStore::count_of(bool has_place, std::uint64_t due_ms) {
 JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     const BatchHead& head = batch.head;
     if (has(head)) return Added::is_known;
-    const std::optional<Batch> earlier = find(head);
+    const std::optional<Batch> earlier = tables_.find(head);
     if (earlier && earlier->uid != batch.uid) return Added::is_known;
     const std::uint64_t base = head.seq << kJobIndexBits;
     const bool is_partly_done = database_.number(
@@ -347,13 +271,13 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
             job.key->view());
         if (!twin.next()) return false;
         const bool is_offered = !twin.is_null(1) && twin.number(1) <= read_to_;
-        twins = batch_in(twin, 3);
+        twins = tables_.batch_in(twin, 3);
         index = static_cast<std::uint32_t>(twin.number(0));
         if (is_offered || std::tuple(twin.number(2), twins.head.stream, twins.head.seq) <=
                               std::tuple(batch.created_ms, batch.head.stream, batch.head.seq))
             return true;
     }
-    check_key(twins, index, *job.key);
+    tables_.check_key(twins, index, *job.key);
     erase(twins, index, index, Erasure::dropped);
     return false;
 }
@@ -435,7 +359,7 @@ void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32
 }
 
 void SqliteJobStore::finish(const JobRange& jobs, Erasure why) {
-    const auto batch = find(jobs.first.uid);
+    const auto batch = tables_.find(jobs.first.uid);
     if (!batch || jobs.first.index >= batch->head.count) return;
     finish(*batch, jobs.first.index, std::min(jobs.first.index + jobs.count, batch->head.count) - 1,
            why);
@@ -447,7 +371,7 @@ bool SqliteJobStore::drop(std::uint64_t until) {
         if (SqliteRows row = database_.query(
                 "SELECT * FROM batches NOT INDEXED WHERE number <= ? LIMIT 1", until);
             row.next())
-            batch = batch_in(row);
+            batch = tables_.batch_in(row);
         else
             return true;
         const std::uint64_t count = erase(batch, 0, batch.head.count, Erasure::dropped);
@@ -461,7 +385,7 @@ void SqliteJobStore::apply(const JobRange& jobs) {
     if (jobs.state.is_finished())
         return finish(jobs, jobs.state.status == JobStatus::confirmed ? Erasure::confirmed
                                                                       : Erasure::finished);
-    const auto batch = find(jobs.first.uid);
+    const auto batch = tables_.find(jobs.first.uid);
     if (!batch || jobs.first.index >= batch->head.count) return;
     const std::uint32_t last = std::min(jobs.first.index + jobs.count, batch->head.count) - 1;
     for (std::uint32_t index = jobs.first.index; index <= last; ++index)
@@ -481,7 +405,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
             batch.number, index);
         if (!job.next()) return;
         place = job.number(0);
-        before = state_of(batch.number, index, job, 1);
+        before = tables_.state_of(batch.number, index, job, 1);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
@@ -517,7 +441,7 @@ bool SqliteJobStore::is_done(std::uint64_t stream, std::uint64_t first, std::uin
     SqliteRows range = database_.query(
         "SELECT * FROM done WHERE stream = ? AND first <= ? ORDER BY first DESC LIMIT 1", stream,
         first);
-    return range.next() && range.number(2) >= last && range_in(range).first <= first;
+    return range.next() && range.number(2) >= last && tables_.range_in(range).first <= first;
 }
 
 // Ranges that touch become one, with a new revision.
@@ -526,7 +450,7 @@ void SqliteJobStore::note_done(JobChanges::Done done) {
                                           "AND first <= ? ORDER BY first DESC",
                                           done.stream, done.last + 1);
          row.next() && row.number(2) + 1 >= done.first;) {
-        const JobChanges::Done range = range_in(row);
+        const JobChanges::Done range = tables_.range_in(row);
         if (range.stream != done.stream || range.first > done.last + 1)
             throw SqliteError::damage("its done jobs are out of order");
         if (range.first <= done.first && range.last >= done.last && range.at_ms >= done.at_ms)
@@ -549,7 +473,7 @@ void SqliteJobStore::note_done(const BatchHead& head, std::uint32_t first, std::
 
 bool SqliteJobStore::has(const BatchHead& head) {
     const std::uint64_t base = head.seq << kJobIndexBits;
-    const auto batch = find(head);
+    const auto batch = tables_.find(head);
     if (batch && batch->head.after <= head.after) return is_complete(*batch);
     // A holder that has taken a batch from the flood learns only now what came before it.
     const std::uint64_t first = (head.after + 1) << kJobIndexBits;
@@ -593,9 +517,9 @@ void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
             key.view());
         if (!twin.next()) return;
         index = static_cast<std::uint32_t>(twin.number(0));
-        batch = batch_in(twin, 1);
+        batch = tables_.batch_in(twin, 1);
     }
-    check_key(batch, index, key);
+    tables_.check_key(batch, index, key);
     if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
 }
 
@@ -627,7 +551,7 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
     for (SqliteRows row = database_.query("SELECT * FROM done WHERE revision > ? AND revision <= ?",
                                           after, found.end);
          row.next();)
-        found.done.push_back(range_in(row));
+        found.done.push_back(tables_.range_in(row));
     for (SqliteRows row = database_.query("SELECT * FROM keys WHERE revision > ? AND revision <= ?",
                                           after, found.end);
          row.next();) {
@@ -643,7 +567,7 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
         found.last_batch = std::max(found.last_batch, row.number(8));
         found.states.push_back(
             {{row.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(row.number(1))},
-             state_of(row.number(8), row.number(1), row, 2),
+             tables_.state_of(row.number(8), row.number(1), row, 2),
              failure_in(row, 6)});
     }
     return found;
@@ -658,7 +582,7 @@ void SqliteJobStore::merge_done(const JobChanges::Done& done) {
              database_.query("SELECT * FROM batches WHERE stream = ? AND seq BETWEEN ? AND ?",
                              done.stream, done.first >> kJobIndexBits, done.last >> kJobIndexBits);
          row.next();)
-        batches.push_back(batch_in(row));
+        batches.push_back(tables_.batch_in(row));
     std::uint64_t count = 0;
     for (const Batch& batch : batches) {
         const std::uint64_t base = batch.head.seq << kJobIndexBits;
@@ -678,7 +602,7 @@ void SqliteJobStore::merge(const JobChanges& changes) {
         if (at_ms > totals_.keys_floor_ms && !was_in_table({key, at_ms}, changes))
             use_key(key, at_ms);
     for (const auto& [id, state, failure] : changes.states)
-        if (const auto batch = find(id.uid)) set_state(*batch, id.index, state, &failure);
+        if (const auto batch = tables_.find(id.uid)) set_state(*batch, id.index, state, &failure);
 }
 
 void SqliteJobStore::forget_oldest() {
@@ -695,15 +619,16 @@ void SqliteJobStore::forget_oldest() {
 // ---- reading jobs -------------------------------------------------------------------------------
 
 std::optional<JobBatch> SqliteJobStore::load(const BatchHead& head) {
-    const auto batch = find(head);
+    const auto batch = tables_.find(head);
     if (!batch) return std::nullopt;
-    JobBatch loaded{batch->head, body_of(batch->number), {}};
+    JobBatch loaded{batch->head, tables_.body_of(batch->number), {}};
     for (SqliteRows job = database_.query("SELECT idx, version, attempts, flags, due, host, error "
                                           "FROM jobs WHERE batch = ?",
                                           batch->number);
          job.next();)
         loaded.jobs.push_back({static_cast<std::uint32_t>(job.number(0)),
-                               state_of(batch->number, job.number(0), job, 1), failure_in(job, 5)});
+                               tables_.state_of(batch->number, job.number(0), job, 1),
+                               failure_in(job, 5)});
     return loaded;
 }
 
@@ -715,7 +640,7 @@ std::vector<std::pair<std::uint64_t, BatchHead>> SqliteJobStore::heads(std::uint
              "SELECT * FROM batches NOT INDEXED WHERE number > ? AND number <= ? LIMIT ?", after,
              until, limit);
          row.next();)
-        found.emplace_back(row.number(0), batch_in(row).head);
+        found.emplace_back(row.number(0), tables_.batch_in(row).head);
     return found;
 }
 
@@ -743,20 +668,20 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
         if (job.number(0) <= page.end || job.number(0) > totals_.last_place)
             throw SqliteError::damage("its jobs are out of order");
         if (!wants(job.text(3))) {
-            check_topic(job.number(1), job.number(2), job.text(3));
+            tables_.check_topic(job.number(1), job.number(2), job.text(3));
         } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
-            check_expiry(job.number(1), job.number(2), job.number(4));
+            tables_.check_expiry(job.number(1), job.number(2), job.number(4));
         } else {
             if (!entries.contains(job.number(1))) {
                 if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
-                check_uid(job.number(1));
+                tables_.check_uid(job.number(1));
                 entries[job.number(1)] = page.batches.size();
-                page.batches.push_back({{}, body_of(job.number(1)), {}});
+                page.batches.push_back({{}, tables_.body_of(job.number(1)), {}});
                 bytes += page.batches.back().bytes.size();
             }
             page.batches[entries[job.number(1)]].jobs.push_back(
                 {static_cast<std::uint32_t>(job.number(2)),
-                 state_of(job.number(1), job.number(2), job, 5)});
+                 tables_.state_of(job.number(1), job.number(2), job, 5)});
             ++jobs;
         }
         page.end = job.number(0);
@@ -784,12 +709,12 @@ std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
                  job.number(4),
                  std::string(job.text(5)),
                  static_cast<JobPhase>(job.number(6)),
-                 state_of(job.number(2), job.number(1), job, 7),
+                 tables_.state_of(job.number(2), job.number(1), job, 7),
                  failure_in(job, 11)});
     };
     if (query.ids.empty()) add(query.after + 1, totals_.last_batch, query.limit);
     for (const JobId& id : query.ids) {
-        const auto batch = find(id.uid);
+        const auto batch = tables_.find(id.uid);
         if (!batch || id.index >= batch->head.count) continue;
         const std::size_t count = listed.size();
         add(batch->number << kJobIndexBits | id.index, batch->number, 1);
@@ -797,13 +722,13 @@ std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
     }
     for (std::uint64_t last = 0; const ListedJob& job : listed)
         if (const auto batch = job.position >> kJobIndexBits; std::exchange(last, batch) != batch)
-            check_uid(batch);
+            tables_.check_uid(batch);
     return listed;
 }
 
 Bytes SqliteJobStore::bytes_of(const JobId& id) {
-    const auto batch = find(id.uid);
-    return batch ? body_of(batch->number) : Bytes();
+    const auto batch = tables_.find(id.uid);
+    return batch ? tables_.body_of(batch->number) : Bytes();
 }
 
 api::Entries<std::uint64_t> SqliteJobStore::causes() {
@@ -885,8 +810,8 @@ void SqliteJobStore::do_chores() {
     const auto all_of = [this](SqliteRows rows) {
         std::vector<Found> found;
         while (rows.next())
-            found.push_back({batch_in(rows, 5), static_cast<std::uint32_t>(rows.number(0)),
-                             state_of(rows.number(5), rows.number(0), rows, 1)});
+            found.push_back({tables_.batch_in(rows, 5), static_cast<std::uint32_t>(rows.number(0)),
+                             tables_.state_of(rows.number(5), rows.number(0), rows, 1)});
         return found;
     };
 

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <set>
-
 #include "daemon/job_store/job_ends.h"
 #include "daemon/job_store/job_tables.h"
 
@@ -109,18 +107,6 @@ private:
     std::uint64_t free_pages();
     bool has_room();
 
-    // These check what they read.
-    Batch batch_in(const SqliteRows& row, int column = 0);
-    JobState state_of(std::uint64_t batch, std::uint64_t index, const SqliteRows& row, int column);
-    JobChanges::Done range_in(const SqliteRows& row);
-    void check_uid(std::uint64_t batch);
-    void check_expiry(std::uint64_t batch, std::uint64_t index, std::uint64_t expires_ms);
-    void check_key(const Batch& batch, std::uint32_t index, const crypto::Uid& key);
-    void check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic);
-
-    std::optional<Batch> find(const crypto::Uid& uid);
-    std::optional<Batch> find(const BatchHead& head);
-    Bytes body_of(std::uint64_t batch);
     std::uint64_t& count_of(bool has_place, std::uint64_t due_ms);
     bool is_duplicate(const JobBatch& batch, const StoredJob& job);
     void insert(std::uint64_t batch, const StoredJob& job);
@@ -150,7 +136,6 @@ private:
     JobTables tables_{database_};
     JobEnds ends_{database_};
     Options options_;
-    std::set<std::string, std::less<>> checked_topics_;
     std::optional<std::vector<std::uint64_t>> key_hashes_;  // sorted; about 1 MiB at most
     Totals totals_;
     bool is_unwritten_ = true;  // since it was opened
