@@ -238,15 +238,17 @@ void JobTables::check_topic(std::uint64_t batch, std::uint64_t index, std::strin
         throw SqliteError::damage("a topic is not as it was written");
 }
 
+std::optional<BatchRow> JobTables::first_batch_in(SqliteRows rows) {
+    return rows.next() ? std::optional(batch_in(rows)) : std::nullopt;
+}
+
 std::optional<BatchRow> JobTables::find(const crypto::Uid& uid) {
-    SqliteRows row = database_.query("SELECT * FROM batches WHERE uid = ?", uid.view());
-    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+    return first_batch_in(database_.query("SELECT * FROM batches WHERE uid = ?", uid.view()));
 }
 
 std::optional<BatchRow> JobTables::find(const BatchHead& head) {
-    SqliteRows row = database_.query("SELECT * FROM batches WHERE stream = ? AND seq = ?",
-                                     head.stream, head.seq);
-    return row.next() ? std::optional(batch_in(row)) : std::nullopt;
+    return first_batch_in(database_.query("SELECT * FROM batches WHERE stream = ? AND seq = ?",
+                                          head.stream, head.seq));
 }
 
 Bytes JobTables::body_of(std::uint64_t batch) {

@@ -78,6 +78,7 @@ public:
     void check_key(const BatchRow& batch, std::uint32_t index, const crypto::Uid& key);
     void check_topic(std::uint64_t batch, std::uint64_t index, std::string_view topic);
 
+    std::optional<BatchRow> first_batch_in(SqliteRows rows);
     std::optional<BatchRow> find(const crypto::Uid& uid);
     std::optional<BatchRow> find(const BatchHead& head);
     Bytes body_of(std::uint64_t batch);

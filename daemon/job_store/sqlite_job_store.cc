@@ -179,13 +179,11 @@ bool SqliteJobStore::carry_over(const QueueFile& file) {
     const JobFailure doubt{{}, "its queue was deleted and created again while it was out of reach"};
     transact(file.created, [&](JobStore&) {
         for (Batch batch;;) {
-            if (SqliteRows row = database_.query(
-                    "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
-                    batch.number, file.created);
-                row.next())
-                batch = tables_.batch_in(row);
-            else
-                break;
+            const auto next = tables_.first_batch_in(database_.query(
+                "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
+                batch.number, file.created));
+            if (!next) break;
+            batch = *next;
             if (batch.number <= file.kept_after) {
                 erase(batch, 0, batch.head.count, Erasure::dropped);
             } else if (batch.created_ms + file.clock_skew_ms < file.created) {
@@ -367,14 +365,10 @@ void SqliteJobStore::finish(const JobRange& jobs, Erasure why) {
 
 bool SqliteJobStore::drop(std::uint64_t until) {
     for (std::uint64_t rows = 0; rows < kRowsPerStep;) {
-        Batch batch;
-        if (SqliteRows row = database_.query(
-                "SELECT * FROM batches NOT INDEXED WHERE number <= ? LIMIT 1", until);
-            row.next())
-            batch = tables_.batch_in(row);
-        else
-            return true;
-        const std::uint64_t count = erase(batch, 0, batch.head.count, Erasure::dropped);
+        const auto batch = tables_.first_batch_in(
+            database_.query("SELECT * FROM batches NOT INDEXED WHERE number <= ? LIMIT 1", until));
+        if (!batch) return true;
+        const std::uint64_t count = erase(*batch, 0, batch->head.count, Erasure::dropped);
         if (count == 0) throw SqliteError::damage("a batch has lost its jobs");
         rows += count;
     }
