@@ -326,8 +326,7 @@ bool LocalQueue::misses_topics() const {
 
 LocalQueue::Running LocalQueue::count_running() const {
     if (!seat_) return {};
-    const auto [all, parked] = seat_->member.group().count_running(services_.now().wall);
-    return {all, parked};
+    return seat_->member.group().count_running(services_.now().wall);
 }
 
 std::string LocalQueue::disk_problem() const {
@@ -341,10 +340,10 @@ api::HolderState LocalQueue::own_state(Running running) const {
                            .problem = error_line(disk_problem(), 320),
                            .is_stalled = is_disk_stalled_,
                            .is_broken = database_.has_failed(),
-                           .running = running.all,
+                           .running = running.running,
                            .refused_size = refused_size_,
                            .open_bytes = database_.status().open_bytes};
-    const std::uint64_t parked = std::min(running.parked, state.counts.delayed);
+    const std::uint64_t parked = std::min(running.delayed, state.counts.delayed);
     state.counts.delayed -= parked;
     state.counts.waiting += parked;
     if (state.problem.empty() && has_old_hosts_ && misses_topics())
@@ -385,7 +384,7 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
 
     if (const auto state = source_state()) {
         listed.counts = state->counts;
-        listed.running = seat_ ? count_running().all : state->running;
+        listed.running = seat_ ? count_running().running : state->running;
     }
     if (listed.counts && listed.counts->oldest_ms != 0)
         listed.oldest_age =

@@ -105,10 +105,7 @@ public:
     void close(const std::string& why);
 
 private:
-    struct Running {
-        std::uint64_t all = 0;
-        std::uint64_t parked = 0;  // which the database counts as delayed
-    };
+    using Running = Group::Running;
 
     SendToHost sender();
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
