@@ -76,13 +76,12 @@ bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
 }
 
 Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {
-    constexpr std::int64_t kMeasuringErrorMs = 250;  // a guess, for a busy link
     const std::int64_t median = hosts.clock_offset_ms.value_or(0);
     std::int64_t offset = median;
     for (const gossip::LinkSnapshot& link : hosts.links)
         if (link.id == publisher) offset = link.clock_offset_ms.value_or(median);
     const std::int64_t lag = std::max(-offset, median - offset);
-    return std::chrono::milliseconds(lag > kMeasuringErrorMs ? lag + kMeasuringErrorMs : 0);
+    return std::chrono::milliseconds(lag > kClockErrorMs ? lag + kClockErrorMs : 0);
 }
 
 }  // namespace hearsay::host

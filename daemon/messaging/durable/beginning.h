@@ -18,6 +18,9 @@ std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const Nod
 bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
                  const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now);
 
+// The error of a clock offset that was measured on a busy link; a guess.
+inline constexpr std::int64_t kClockErrorMs = 250;
+
 // For where only clocks can tell.
 // How far that publisher's clock is behind this host's or the neighbours', whichever is more.
 Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts);

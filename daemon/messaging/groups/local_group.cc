@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/messaging/durable/beginning.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -83,7 +85,6 @@ std::optional<Refusal> LocalGroup::announce(Now now) {
 // A host may boot with its clock behind. Until the neighbours' clocks confirm it, the group's age
 // is kept by the monotonic clock.
 void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
-    constexpr std::int64_t kClockErrorMs = 250;  // of a measurement on a busy link; a guess
     constexpr auto kMs = std::chrono::milliseconds(1);
     const WallTime of_roster = rosters.of(member_.name()).began;
     bool has_moved = of_roster < began_;
