@@ -10,6 +10,8 @@ namespace hearsay::api {
 //   has_stopped u8 | doubt_until_ms u64
 //   | (network[32] | name_size u8 | name | size u32 | Queue as JSON)...
 struct SavedQueues {
+    static constexpr const char* kFileName = "queues";
+    static constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
     static constexpr std::size_t kNetworkSize = 32;
 
     struct Queue {

@@ -12,8 +12,9 @@
 namespace hearsay::client {
 namespace {
 
+using api::SavedQueues;
+
 constexpr const char* kDatabaseLog = "-wal";
-constexpr std::size_t kQueuesFileMax = std::size_t{16} << 20;  // as the daemon has it
 
 // Of .../NAME.db, also with a further suffix.
 std::string queue_of_database(const std::filesystem::path& path) {
@@ -26,7 +27,7 @@ public:
     JobImport(const Globals& globals, const TransferOptions& options)
         : options_(options), session_(globals, "import.begin") {
         remove_copy();
-        add_networks(session_.state.start_of("queues", kQueuesFileMax));
+        add_networks(session_.state.start_of(SavedQueues::kFileName, SavedQueues::kFileSizeMax));
     }
     ~JobImport() { remove_copy(); }
     JobImport(const JobImport&) = delete;
@@ -35,7 +36,7 @@ public:
     void take_database(const std::string& path) {
         const std::filesystem::path whole = std::filesystem::absolute(path);
         if (const auto state = Directory::open(whole.parent_path() / "../../"))
-            add_networks(state->start_of("queues", kQueuesFileMax));
+            add_networks(state->start_of(SavedQueues::kFileName, SavedQueues::kFileSizeMax));
         for (const char* const suffix : {"", kDatabaseLog}) {
             if (!std::filesystem::exists(path + suffix)) continue;
             const os::FileDescriptor file = open_source(path + suffix);
@@ -50,10 +51,10 @@ public:
         for (ArchiveReader archive(file); const auto name = archive.next();) {
             names.insert(*name);
             progress_.tell("Checking the backup");
-            if (name != "queues") continue;
+            if (name != SavedQueues::kFileName) continue;
             std::string content;
             archive.read([&](ByteView block) {
-                if (content.size() < kQueuesFileMax) content += text_of(block);
+                if (content.size() < SavedQueues::kFileSizeMax) content += text_of(block);
             });
             add_networks(content);
         }

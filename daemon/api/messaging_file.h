@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "api/saved_queues.h"
 #include "daemon/messaging/port/persistent.h"
 #include "daemon/state/state_writer.h"
 
@@ -21,7 +22,7 @@ public:
     static constexpr Kind kGroups{"groups", std::size_t{1} << 30,
                                   "queue groups may repeat jobs that they have done"};
     static constexpr Kind kQueues{
-        "queues", std::size_t{16} << 20,
+        api::SavedQueues::kFileName, api::SavedQueues::kFileSizeMax,
         "this host learns the queues from the others; alone, create them again to get their jobs"};
     static constexpr Kind kLeases{"leases", std::size_t{256} << 20,
                                   "jobs that were running on this host may run again"};
