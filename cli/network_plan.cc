@@ -7,6 +7,7 @@
 
 #include "api/rules.h"
 #include "api/status.h"
+#include "cli/shared/sending.h"
 #include "config/text/hint.h"
 
 namespace hearsay::client {
@@ -177,15 +178,15 @@ std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan)
 }
 
 std::string advice_on_jobs(Visit& visit) {
-    std::string names;
+    std::vector<std::string> names;
     for (const api::Queue& queue : queues_of_daemon(visit).queues) {
         const std::string self = visit.ask("key").value("node", "");
         const bool is_holder = std::ranges::count(queue.holders, self, &api::QueueHolder::id) > 0;
         if (queue.only_here > 0 || (is_holder && queue.counts && queue.counts->jobs() > 0))
-            names += (names.empty() ? "" : ", ") + printable(queue.name);
+            names.push_back(queue.name);
     }
     if (names.empty()) return "";
-    return "The jobs of the queue " + names +
+    return "The jobs of the queue " + all_of(names) +
            " stay behind on this disk. To bring them into another network, " + how_to_bring_jobs();
 }
 
