@@ -105,6 +105,20 @@ class ShortLines(Case):
         failure = self.responder.read()[0]
         self.assertEqual((failure["id"], failure["error"]["code"]), ("late", "no_such_question"))
 
+    def test_any_id_cancels_its_own_request_and_no_other(self):
+        ids = [2**63 + 1, 0, 2**64 - 1, 2**53, 2**63, 2**63 - 1]
+        self.ask("no number")
+        self.question()
+        questions = [self.ask(number) or self.question() for number in ids]
+        for number, question in zip(ids, questions):
+            send(self.asker, op="cancel", id="cancel", ask=number)
+            reply = self.reply()[0]
+            self.assertEqual((reply["id"], reply.get("error", {}).get("code")), (number, "cancelled"))
+            self.assertEqual(self.reply()[0], {"id": "cancel", "ok": True})
+            self.assertEqual(self.responder.next_event("cancelled")[0]["question"], question)
+            self.asker.call("cancel", ask=number)
+            self.assert_no_more(self.asker)
+
     def test_the_end_of_the_input_cancels_only_what_asked_for_that(self):
         self.ask(1, while_connected=True)
         self.question()

@@ -35,8 +35,7 @@ void OneReplyQuestions::ask(Request&& request, std::unique_ptr<OneReplyCall> cal
     const Instant now = now_().monotonic;
     const Instant until = now + request.timeout;
     const Number number = ++last_number_;
-    Key key{request.asker, request.tag.value_or(kUntagged)};
-    if (key.second >= kUntagged || questions_.contains(key)) key.second = kUntagged + number;
+    const Key key{request.asker, request.tag, number};
     Question& question = questions_[key];
     question.key = key;
     question.number = number;
@@ -305,8 +304,10 @@ void OneReplyQuestions::cancel(const gossip::MessageId& id, const Program& asker
 }
 
 void OneReplyQuestions::cancel_by_tag(std::uint64_t tag, const Program& asker) {
-    const auto found = questions_.find({&asker, tag});
-    if (found != questions_.end() && found->second.request.tag == tag) cancel(found->second);
+    const auto found = questions_.lower_bound({&asker, tag, 0});
+    if (found == questions_.end()) return;
+    Question& question = found->second;
+    if (question.request.asker == &asker && question.request.tag == tag) cancel(question);
 }
 
 void OneReplyQuestions::cancel(Question& question) {
@@ -316,8 +317,8 @@ void OneReplyQuestions::cancel(Question& question) {
 }
 
 void OneReplyQuestions::cancel_all(const Program& asker, bool is_gone) {
-    for (auto next = questions_.lower_bound({&asker, 0});
-         next != questions_.end() && next->first.first == &asker;) {
+    for (auto next = questions_.lower_bound({&asker, std::nullopt, 0});
+         next != questions_.end() && next->second.request.asker == &asker;) {
         Question& question = (next++)->second;
         const Request& request = question.request;
         if (!is_gone && !request.ends_with_connection) continue;

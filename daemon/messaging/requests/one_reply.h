@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <memory>
+#include <tuple>
 
 #include "daemon/messaging/requests/asked.h"
 #include "daemon/messaging/requests/balancer.h"
@@ -75,9 +76,8 @@ public:
 
 private:
     using Number = std::uint64_t;
-    // The asker, and the tag or, from kUntagged on, the number.
-    using Key = std::pair<const Program*, std::uint64_t>;
-    static constexpr std::uint64_t kUntagged = std::uint64_t{1} << 63;
+    // The asker, the tag and the number. A tag can have any value, be missing, or be used twice.
+    using Key = std::tuple<const Program*, std::optional<std::uint64_t>, Number>;
 
     struct Attempt {
         gossip::PublishTicket ticket = 0;
