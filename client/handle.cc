@@ -47,6 +47,12 @@ bool is_away(hearsay_code code) {
     return code == HEARSAY_NOT_RUNNING || code == HEARSAY_NO_PERMISSION || code == HEARSAY_CLOSED;
 }
 
+// Not the refusal of half a request, which only follows from the end.
+bool is_reason_for_end(std::string_view answer) {
+    const std::string code = hearsay::text_at(json_member(answer, "error"), "code");
+    return !code.empty() && code != "bad_size" && code != "bad_json";
+}
+
 bool is_publishing(std::string_view members) {
     return members.starts_with(R"("op":"publish")") ||
            members.starts_with(R"("op":"publish.sealed")") ||
@@ -126,35 +132,56 @@ Patience hearsay_client::patience_for(std::string_view members) const {
     return patience;
 }
 
-hearsay_code hearsay_client::write_request(std::string_view members, std::string_view payload,
-                                           Patience& patience) {
+hearsay_client::Written hearsay_client::write_request(std::string_view members,
+                                                      std::string_view payload,
+                                                      Patience& patience) {
     Failure failure = make_ready(deadline_in(timeout_ms));
-    if (failure.code != HEARSAY_OK) return fail(std::move(failure));
+    if (failure.code != HEARSAY_OK) return {fail(std::move(failure))};
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
     if (!headers.empty() && takes_headers(members)) {
         line.insert(line.size() - 2, headers);
         // The daemon would read the payload of a longer line as requests.
         if (line.size() > kRequestSizeMax)
-            return fail(HEARSAY_BAD_ARGUMENT, "the headers and the selection exceed 64 KiB");
+            return {fail(HEARSAY_BAD_ARGUMENT, "the headers and the selection exceed 64 KiB")};
     }
     line += payload;
     if (is_publishing(members)) slowed.clear();
     std::string_view rest = line;
     failure =
         patience.run([&](const Deadline& until) { return connection.write_rest(rest, until); });
-    if (failure.code == HEARSAY_OK) return HEARSAY_OK;
-    // The daemon may have said why before it closed. Events that came before are kept, too.
-    const bool has_said_why = failure.code == HEARSAY_CLOSED &&
-                              receive_reply(id, Patience(deadline_in(0))) == HEARSAY_REFUSED;
+    if (failure.code == HEARSAY_OK) return {};
+    const bool has_ended = failure.code == HEARSAY_CLOSED;
+    std::string why = has_ended ? take_last_answers(id) : "";
     // Half a request is on its way: what is sent now would be read as the rest of it.
     connection.close();
-    return has_said_why ? HEARSAY_REFUSED : fail(std::move(failure));
+    if (!why.empty()) return {fail_refused(reply = std::move(why))};
+    const bool is_whole = rest == "\n" && payload.empty();  // the last line needs no newline
+    return {fail(std::move(failure)), has_ended && !is_whole};
+}
+
+// A daemon that stops takes no more bytes, but still answers what it has got.
+std::string hearsay_client::take_last_answers(std::uint64_t id) {
+    std::string why;
+    while (true) {
+        Frame frame;
+        Patience patience = posted.unanswered.empty() ? Patience(deadline_in(0))
+                                                      : patience_for(R"("op":"publish")");
+        const auto read = [&](const Deadline& until) { return connection.read(frame, until); };
+        if (patience.run(read).code != HEARSAY_OK) return why;
+        const std::string_view got = json_member(frame.line, "id");
+        if (!json_member(frame.line, "event").empty())
+            keep(std::move(frame));
+        else if (!got.empty() && got != std::to_string(id))
+            note_answer(frame.line);
+        else if (is_reason_for_end(frame.line))
+            why = std::move(frame.line);
+    }
 }
 
 hearsay_code hearsay_client::ask(std::string_view members, std::string_view payload) {
     Patience patience = patience_for(members);
-    hearsay_code code = write_request(members, payload, patience);
+    hearsay_code code = write_request(members, payload, patience).code;
     if (code != HEARSAY_OK) return code;
     code = receive_reply(last_id, std::move(patience));
     note_reply(members, code);
@@ -163,8 +190,14 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
 
 hearsay_code hearsay_client::post(std::string_view members, std::string_view payload) {
     Patience patience = patience_for(members);
-    const hearsay_code code = write_request(members, payload, patience);
-    if (code != HEARSAY_OK) return code;
+    Written written = write_request(members, payload, patience);
+    // With a limit, or a daemon that closes each connection would be dialled for ever.
+    const Deadline deadline = written.is_cut_off ? deadline_in(timeout_ms) : Deadline();
+    while (written.is_cut_off && reconnects && (!deadline || Clock::now() < *deadline)) {
+        patience = patience_for(members);
+        written = write_request(members, payload, patience);
+    }
+    if (written.code != HEARSAY_OK) return written.code;
     posted.unanswered.insert(last_id);
     if (last_id % kPostsBetweenReads == 0) take_in();  // the next call meets any failure again
     return HEARSAY_OK;

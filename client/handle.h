@@ -173,9 +173,16 @@ struct hearsay_client {
 
 private:
     hearsay::client::Patience patience_for(std::string_view members) const;
+    struct Written {
+        hearsay_code code = HEARSAY_OK;
+        bool is_cut_off = false;  // the connection ended before the daemon had enough to do it
+    };
     // The request then has the id `last_id`.
-    hearsay_code write_request(std::string_view members, std::string_view payload,
-                               hearsay::client::Patience& patience);
+    Written write_request(std::string_view members, std::string_view payload,
+                          hearsay::client::Patience& patience);
+    // After the write of request `id` has failed. Returns the refusal of that or of the whole
+    // connection; "" if there is none.
+    std::string take_last_answers(std::uint64_t id);
     void note_reply(std::string_view members, hearsay_code code);
     void note_warnings(std::string_view answer);
     static std::string request_line(std::uint64_t id, std::string_view members);

@@ -141,7 +141,8 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
 /* As hearsay_publish(), but it returns when the message is written to the daemon's socket, and
  * waits only while that is full. Messages keep their order, also with those of hearsay_publish().
  * The daemon publishes what is written even if the program then ends, but only hearsay_flush()
- * tells whether it has refused any. For the highest rates use hearsay_publish_many(). */
+ * tells whether it has refused any. With hearsay_set_reconnect(), a message that a stopping daemon
+ * does not take goes to the next one. For the highest rates use hearsay_publish_many(). */
 hearsay_code hearsay_post(hearsay_client* handle, const char* topic, const void* payload,
                           size_t size, const hearsay_publish_options* options);
 /* Waits until the daemon has answered for all posted messages. `*failed`, which may be NULL, gets

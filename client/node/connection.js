@@ -25,13 +25,13 @@ const GATHER_MS = 1;
 class Connection {
   /**
    * Tries for up to `waitMs`, or until the signal aborts.
-   * @param {string} path @param {number} waitMs @param {AbortSignal} [signal]
+   * @param {string} path @param {number} waitMs @param {AbortSignal} [signal] @param {new () => net.Socket} Socket
    */
-  static async open(path, waitMs, signal) {
+  static async open(path, waitMs, signal, Socket = net.Socket) {
     const deadline = performance.now() + waitMs;
     for (;;) {
       signal?.throwIfAborted();
-      const socket = net.connect(path);
+      const socket = new Socket().connect(path);
       try {
         await once(socket, "connect");
         return new Connection(socket);
@@ -103,16 +103,9 @@ class Connection {
     if (parts.length > 0) this.socket.write(Buffer.concat(parts));
   }
 
-  /**
-   * Refuses what the daemon could not read: it would take the payload for further requests.
-   * @param {Line} request
-   */
+  /** @param {Line} request */
   encode(request) {
-    const line = Buffer.from(JSON.stringify(request, isPlain(request) ? undefined : checked) + "\n");
-    if (line.length > LINE_MAX) {
-      throw new HearsayError("line_too_long", "a request has at most 64 KiB without its payload");
-    }
-    return line;
+    return encode(request);
   }
 
   /**
@@ -223,10 +216,10 @@ class Multiplexer {
     this.waiting.set(request.id, waiter);
   }
 
-  /** @param {Line} request @param {Buffer} [payload] @returns {Promise<Line>} */
-  call(request, payload) {
+  /** @param {Line} request @returns {Promise<Line>} */
+  call(request) {
     return new Promise((resolve, reject) => this.begin(request, { take: ({ line }) => resolve(line), reject },
-      (numbered) => this.connection.send(numbered, payload)));
+      (numbered) => this.connection.send(numbered)));
   }
 
   /**
@@ -273,6 +266,18 @@ class Multiplexer {
     for (const input of this.channels.values()) input.push(null);
     this.channels.clear();
   }
+}
+
+/**
+ * Refuses what the daemon could not read: it would take the payload for further requests.
+ * @param {Line} request
+ */
+function encode(request) {
+  const line = Buffer.from(JSON.stringify(request, isPlain(request) ? undefined : checked) + "\n");
+  if (line.length > LINE_MAX) {
+    throw new HearsayError("line_too_long", "a request has at most 64 KiB without its payload");
+  }
+  return line;
 }
 
 /**
@@ -343,4 +348,4 @@ function abortable(promise, signal) {
   });
 }
 
-module.exports = { Connection, Multiplexer, RETRY_PAUSE_MS, abortable, onAbort };
+module.exports = { Connection, Multiplexer, RETRY_PAUSE_MS, abortable, encode, onAbort };

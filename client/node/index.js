@@ -10,6 +10,7 @@ const { HearsayError, PermanentFailure } = require("./errors");
 const { drainOfCaller } = require("./handlers");
 const { PAYLOAD_MAX, bytesOf, checkOptions, headersOf } = require("./options");
 const { Outbox } = require("./outbox");
+const { Publisher } = require("./publisher");
 const { queuesOf } = require("./queues");
 const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
@@ -47,12 +48,13 @@ class Client {
   /** @type {import("./stream").Context} */
   #context;
   /** @type {Record<string, {open?: Multiplexer, opening?: Promise<Multiplexer>}>} */
-  #lanes = { control: {}, publishing: {}, asking: {}, listening: {} }; // backpressure stalls a whole connection
+  #lanes = { control: {}, asking: {}, listening: {} }; // backpressure stalls a whole connection
   /** @type {Set<import("./index").Subscription>} */
   #subscriptions = new Set();
   /** @type {Set<Promise<unknown>>} Calls that have no reply yet. */
   #underWay = new Set();
   #asker;
+  #publisher;
   #outbox;
 
   /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
@@ -65,7 +67,8 @@ class Client {
     const connector = new Connector(this.#context, () => this.#multiplexer("listening"));
     this.#lanes.control.open = new Multiplexer(first);
     this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
-    this.#outbox = new Outbox((request, payload, onReply) => this.#send("publishing", request, payload)
+    this.#publisher = new Publisher(this.#context);
+    this.#outbox = new Outbox((request, payload, onReply) => this.#publisher.call(request, payload)
       .then((reply) => (onReply(reply), this.#checkPublished(reply))), warn);
     this.queues = queuesOf(this, this.#context, (...given) => this.#publish(...given));
     setMaxListeners(0, this.#closing.signal);
@@ -82,7 +85,7 @@ class Client {
     const bytes = bytesOf(payload);
     const request = { ...publishRequest(keys, options), size: bytes.length };
     this.#outbox.send();
-    return this.#track(this.#send("publishing", request, bytes, options.signal)
+    return this.#track(this.#publisher.call(request, bytes, options.signal)
       .then((reply) => this.#checkPublished(reply)));
   }
 
@@ -194,7 +197,7 @@ class Client {
   async call(op, keys = {}, options = {}) {
     checkOptions(options, "signal");
     const { signal } = options;
-    return this.#track(this.#send("control", { ...keys, op }, undefined, signal)
+    return this.#track(this.#send({ ...keys, op }, signal)
       .then((reply) => check(this.#context, reply)));
   }
 
@@ -238,14 +241,14 @@ class Client {
     }
   }
 
-  /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
-  async #send(kind, request, payload, signal) {
-    const lane = this.#lanes[kind];
+  /** @param {Line} request @param {AbortSignal} [signal] */
+  async #send(request, signal) {
+    const lane = this.#lanes.control;
     // Always with a signal, so that all calls wait alike and keep their order.
     const open = lane.open?.isOpen && !lane.opening ? lane.open
-      : await abortable(this.#multiplexer(kind), signal ?? this.#closing.signal);
+      : await abortable(this.#multiplexer("control"), signal ?? this.#closing.signal);
     signal?.throwIfAborted();
-    return abortable(open.call(request, payload), signal);
+    return abortable(open.call(request), signal);
   }
 
   /** @param {string} kind */

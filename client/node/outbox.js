@@ -3,10 +3,14 @@
 const { HearsayError } = require("./errors");
 
 /** @typedef {import("./connection").Line} Line */
-/** @typedef {{request: Line, options?: string, sizes: number[], bytes: Buffer, length: number}} Batch */
+/** @typedef {{request: Line, options?: string, sizes: number[], bytes: Buffer, length: number, room: number}} Batch */
 
 const BATCH_MAX = 1024; // messages of one request, in the daemon
-const BATCH_BYTES = 128 << 10; // of one request, unless a single message has more; a guess
+// Of one request with its line, unless a single message has more. Linux takes a write of this size whole or not at all
+// (unix_stream_sendmsg), so a daemon that stops never gets half a batch.
+const BATCH_BYTES = 32 << 10;
+const KEYS_BYTES = 64; // of a line without its topic, options and sizes
+const SIZE_BYTES = "32768,".length;
 // post() waits while the daemon has not answered for so many messages or bytes.
 const POSTED_MAX = 16 * BATCH_MAX;
 const POSTED_BYTES_MAX = 8 << 20;
@@ -50,8 +54,7 @@ class Outbox {
   add(topic, keys, payload) {
     const options = keys && JSON.stringify(keys);
     let batch = this.#batch;
-    if (!batch || batch.request.topic !== topic || batch.options !== options ||
-        batch.length + payload.length > BATCH_BYTES) {
+    if (!batch || batch.request.topic !== topic || batch.options !== options || payload.length > batch.room) {
       batch = this.#begin({ op: "publish", topic, ...keys }, options, payload.length);
     }
     if (batch.length + payload.length > batch.bytes.length) {
@@ -59,6 +62,7 @@ class Outbox {
     }
     batch.bytes.set(payload, batch.length);
     batch.length += payload.length;
+    batch.room -= payload.length + SIZE_BYTES;
     this.#count++;
     this.#bytes += payload.length;
     if (batch.sizes.push(payload.length) === BATCH_MAX || batch.request.job_id !== undefined) this.send();
@@ -106,7 +110,8 @@ class Outbox {
     process.nextTick(this.send);
     /** @type {number[]} */
     const sizes = [];
-    return this.#batch = { request, options, sizes, bytes: Buffer.allocUnsafe(size), length: 0 };
+    const room = BATCH_BYTES - KEYS_BYTES - Buffer.byteLength(JSON.stringify(request.topic ?? "") + (options ?? ""));
+    return this.#batch = { request, options, sizes, bytes: Buffer.allocUnsafe(size), length: 0, room };
   }
 
   #hasRoom() {

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import unittest
+from unittest import mock
 
 from support.documents import ROOT
 from support.harness import HEARSAYD
@@ -120,6 +121,21 @@ class Posts(unittest.TestCase):
         self.client.post("t", "")
         self.client.flush()
         eventually(lambda: (threading.active_count(), self.client.status()["api"]["clients"]) == before, "their end")
+
+    def test_a_restart_between_the_connection_and_its_first_write_loses_nothing(self):
+        connect = hearsay._outbox._connect_within
+
+        def connect_and_restart(*given):
+            connection = connect(*given)
+            if patched.call_count == 1:
+                self.host.stop()
+                self.host.start()
+            return connection
+
+        with mock.patch("hearsay._outbox._connect_within", side_effect=connect_and_restart) as patched:
+            self.client.post("t", "first")
+            self.client.flush()
+        self.assertEqual(self.published(), ["first"])
 
     def test_a_child_sends_its_own_messages_and_not_those_of_its_parent(self):
         self.run_program("import multiprocessing\n"

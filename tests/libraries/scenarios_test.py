@@ -224,6 +224,31 @@ class ClosingDaemon(OldDaemon):
                     return
 
 
+class CuttingDaemon(OldDaemon):
+    """Like a daemon that stops under load: after 2 MB it lets the socket fill up, and takes no more than that holds."""
+    bytes_left = 2_000_000
+
+    def finish_request(self, program, _):
+        with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
+            daemon.connect(self.target)
+            sources = [program, daemon]
+            while True:
+                source = select.select(sources, [], [])[0][0]
+                data = source.recv(1 << 16)
+                if source is daemon and not data:
+                    return
+                (daemon if source is program else program).sendall(data)
+                if not data:
+                    sources.remove(program)
+                    time.sleep(0.3 * SLACK)  # for the replies to the whole requests
+                    daemon.shutdown(socket.SHUT_WR)
+                elif source is program and self.bytes_left > 0:
+                    self.bytes_left -= len(data)
+                    if self.bytes_left <= 0:
+                        time.sleep(0.3 * SLACK)
+                        program.shutdown(socket.SHUT_RD)
+
+
 def setUpModule():
     build_driver(LANGUAGE)
 
@@ -630,7 +655,7 @@ class Posts(Hosts):
             pid = sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED)  # its first member
         os.kill(pid, signal.SIGSTOP)
         try:
-            yield
+            yield pid
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
@@ -692,15 +717,40 @@ class Posts(Hosts):
         self.assertEqual([program.answer(), program("flush")], ["ok", "ok"])
         self.assertEqual(self.published(3000), [("t/a", number) for number in range(3000)])
 
-    @unittest.skipIf(LANGUAGE in ("c", "node"), "a write that fails is reported")
     def test_messages_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
         closing = self.old_daemon(ClosingDaemon)
         program = self.obeying(closing, "pour t/last 1 8")
         self.assertTrue(closing.is_closing.wait(PATIENCE))
-        self.assertEqual(program("pour t/# 30 8"), "ok")
+        program.tell("pour t/# 30 8")
+        program.has_answer(0.3 * SLACK)  # C waits for the reply, and the others do not
         closing.may_reply.set()
-        self.assertEqual(program("flush"), "ok")
+        self.assertEqual([program.answer(), program("flush")], ["ok", "ok"])
         self.assertEqual(self.published(31), [("t/last", 0), *((f"t/{number % 3}", number) for number in range(30))])
+
+    def test_stop_that_finds_the_socket_full_cuts_no_message_off(self):
+        cutting = self.old_daemon(CuttingDaemon)
+        program = self.obeying(cutting, "pour t/a 6000 1000", "flush")
+        self.assertLessEqual(cutting.bytes_left, 0)
+        self.assertEqual(self.published(6000), [("t/a", number) for number in range(6000)])
+        self.assertNotIn("may not have been published", program.log)
+
+    def test_restart_in_the_middle_of_a_loop_loses_and_repeats_nothing(self):
+        for topic, count, size in ("t/a", 40_000, 8), ("t/#", 20_000, 8), ("t/a", 10_000, 1000), ("t/a", 60, 300_000):
+            with self.subTest(topic=topic, size=size):
+                self.start_hosts(2)
+                messages = self.enterContext(hearsay.subscribe("t/*", path=self.last.path, since=60, ordered=True))
+                program = self.obeying(self.host, "publish u 0")
+                with self.frozen_daemon() as pid:  # so that it stops with a full socket
+                    program.tell(f"pour {topic} {count} {size}")
+                    self.assertFalse(program.has_answer(0.3 * SLACK))
+                    os.kill(pid, signal.SIGTERM)
+                eventually(lambda: not os.path.exists(f"/proc/{pid}/fd/0"), "the end of the daemon")
+                self.host.stop()
+                self.host.start()
+                self.assertEqual([program.answer(), program("flush"), program("publish t/end 0")], ["ok"] * 3)
+                numbers = list(map(int, iter(lambda: messages.receive(PATIENCE).payload, b"")))
+                self.assertEqual(len(numbers), count)
+                self.assertTrue(numbers == list(range(count)))
 
     @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
     def test_messages_share_requests(self):

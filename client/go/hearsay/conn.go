@@ -78,6 +78,10 @@ func (f *frame) target(key []byte) any {
 
 func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
 
+// Linux takes a write of this size whole or not at all (unix_stream_sendmsg), so a daemon that
+// stops never gets half of such a request.
+const wholeWriteMax = 32 << 10
+
 // conn is one connection. One goroutine may read, and any number may send.
 type conn struct {
 	socket  io.ReadWriteCloser
@@ -90,6 +94,7 @@ type conn struct {
 
 	mutex             sync.Mutex
 	unsent            []byte
+	cuts              []int // where one write of unsent ends and the next begins
 	hasUnsent, isRoom signal
 	first             chan struct{} // held by the sender that is next, while there is no room
 
@@ -123,10 +128,11 @@ func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *co
 }
 
 // write has its own goroutine, so that a caller who gives up leaves no half request behind, and
-// all that has been sent meanwhile takes one system call.
+// all that has been sent meanwhile shares system calls.
 func (c *conn) write() {
 	defer close(c.writerDone)
 	var data []byte
+	var cuts []int
 	for {
 		select {
 		case <-c.hasUnsent:
@@ -135,11 +141,15 @@ func (c *conn) write() {
 		}
 		c.mutex.Lock()
 		data, c.unsent = c.unsent, data[:0]
+		cuts, c.cuts = append(c.cuts, len(data)), cuts[:0]
 		c.mutex.Unlock()
 		c.isRoom.raise()
-		// The reader meets the same failure, after any reason that the daemon has sent.
-		count, _ := c.socket.Write(data)
-		c.written += int64(count)
+		begin := 0
+		for _, end := range cuts {
+			// The reader meets the same failure, after any reason that the daemon has sent.
+			count, _ := c.socket.Write(data[begin:end])
+			c.written, begin = c.written+int64(count), end
+		}
 		if cap(data) > 2*unsentMax { // a large payload does not stay for good
 			data = nil
 		}
@@ -180,6 +190,13 @@ func (c *conn) add(data []byte) bool {
 	c.mutex.Lock()
 	before := len(c.unsent)
 	if before < unsentMax {
+		lastCut := 0
+		if len(c.cuts) > 0 {
+			lastCut = c.cuts[len(c.cuts)-1]
+		}
+		if before > lastCut && before-lastCut+len(data) > wholeWriteMax {
+			c.cuts = append(c.cuts, before)
+		}
 		c.unsent = append(c.unsent, data...)
 		c.added.Add(int64(len(data)))
 	}

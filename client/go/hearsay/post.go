@@ -9,6 +9,8 @@ import (
 
 const (
 	batchMax = 1024 // messages of one request, in the daemon
+	// Of a request, unless a single message has more. The rest of a whole write is for its sizes.
+	batchBytes = wholeWriteMax - 6*batchMax
 	// Post waits while so many messages or bytes are waiting. As many again can be under way.
 	postedMax      = 8 * batchMax
 	postedBytesMax = 4 << 20
@@ -48,7 +50,7 @@ func (c *Client) Post(ctx context.Context, topic string, payload []byte, options
 	if o.isClosed {
 		return ErrClosed
 	}
-	b, err := o.batchFor(topic, options)
+	b, err := o.batchFor(topic, options, len(payload))
 	if err != nil {
 		return err
 	}
@@ -98,12 +100,13 @@ type batch struct {
 }
 
 // batchFor needs the mutex.
-func (o *outbox) batchFor(topic string, options *PublishOptions) (*batch, error) {
+func (o *outbox) batchFor(topic string, options *PublishOptions, size int) (*batch, error) {
 	var last *batch
 	if len(o.waiting) > 0 {
 		last = o.waiting[len(o.waiting)-1]
 	}
-	hasRoom := last != nil && len(last.sizes) < batchMax
+	hasRoom := last != nil && len(last.sizes) < batchMax &&
+		len(last.topic)+len(last.options)+len(last.payloads)+size <= batchBytes
 	if hasRoom && options == nil && last.options == "" && last.topic == topic {
 		return last, nil
 	}
@@ -122,8 +125,8 @@ func (o *outbox) batchFor(topic string, options *PublishOptions) (*batch, error)
 	if hasRoom && options != nil && last.options == b.options && chosen.JobID == "" { // an id is for one message
 		return last, nil
 	}
-	if last != nil && !hasRoom { // a loop will fill this one too
-		b.sizes, b.payloads = make([]int, 0, batchMax), make([]byte, 0, len(last.payloads))
+	if last != nil && !hasRoom && len(last.sizes) > 1 { // a loop will fill this one too
+		b.sizes, b.payloads = make([]int, 0, len(last.sizes)), make([]byte, 0, len(last.payloads))
 	}
 	o.waiting = append(o.waiting, b)
 	return b, nil
@@ -202,6 +205,10 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 				return batches[i:]
 			}
 		}
+		if err == nil && b.isCutOff(reply) {
+			<-m.done
+			return batches[i:]
+		}
 		failed := len(b.sizes)
 		if err == nil {
 			failed, err = c.countFailed(failed, reply)
@@ -211,6 +218,12 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 		c.noteAnswer(len(b.sizes), failed, err)
 	}
 	return nil
+}
+
+// isCutOff reports whether the daemon has stopped in the middle of the payload of a single message.
+// Of several, those before the cut would be published twice.
+func (b *batch) isCutOff(reply *frame) bool {
+	return len(b.sizes) == 1 && reply.Error != nil && reply.Error.Code == "bad_size"
 }
 
 func (b *batch) begin(ctx context.Context, m *mux) (*exchange, error) {

@@ -8,12 +8,13 @@ import itertools
 import operator
 import os
 import threading
+import time
 import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._async_connection import _settle
-from ._connection import _LINGER, _connect_within, _Connection, _holds_back
+from ._connection import _LINGER, _RETRY_PAUSE, _connect_within, _Connection, _holds_back
 from ._errors import Closed, NoAnswer, PostFailed, Refused, _log
 from ._protocol import (_LINE_MAX, _checked, _explained, _line_of, _parts_of, _tell_too_old, _tell_warnings, _topic)
 
@@ -21,6 +22,10 @@ from ._protocol import (_LINE_MAX, _checked, _explained, _line_of, _parts_of, _t
 _WAITING_MAX = 8192
 _WAITING_BYTES_MAX = 4 << 20
 _KEYS_OF_ONE = len(b'{"id":1,"size":1048576,')
+# Linux takes a write of this size whole or not at all (unix_stream_sendmsg), so a daemon that stops never gets half of
+# such a request.
+_WHOLE_WRITE_MAX = 32 << 10
+_SIZES_MAX = 6 << 10  # of that, for the id and the list of sizes
 
 # In the place of a message's head, these wake a caller: when all before them have been taken, or answered.
 _TAKEN, _ANSWERED = b"taken", b"answered"
@@ -159,44 +164,59 @@ class _Outbox:
                 wakers[head] += entries
             else:
                 requests += _requests_of(head, entries)
+        redial_until = time.monotonic() + self._restart_wait
         try:
             while requests:
-                requests = self._exchange(requests, wakers[_TAKEN])
+                requests = self._exchange(requests, wakers[_TAKEN], redial_until)
         finally:
             _wake(wakers[_TAKEN] + wakers[_ANSWERED])
 
-    def _exchange(self, requests: list[_Request], takers: list[Callable[[], object]]) -> list[_Request]:
-        """Returns those that are for the next daemon, since this one has stopped to read before their first byte."""
+    def _exchange(self, requests: list[_Request], takers: list[Callable[[], object]],
+                  redial_until: float) -> list[_Request]:
+        """Returns those that are for the next daemon, since this one has stopped before it had a message of them."""
         unsent: list[_Request] = []
-        is_new = False
+        is_new = has_taken_nothing = False
         unanswered = sum(count for count, _ in requests)
         try:
             if self._connection is None or self._connection.has_ended():
                 self._connection = _connect_within(self._path, self._restart_wait)
                 is_new = True
-            connection, data = self._connection, b"".join(data for _, data in requests)
-            end = connection.written + len(data)
-            connection.send(data, self._timeout, self._is_held)
+            connection = self._connection
+            begin = connection.written
+            end = begin + sum(len(data) for _, data in requests)
+            for data in _writes_of(requests):
+                connection.send(data, self._timeout, self._is_held)
             _wake(takers)  # not earlier, or the caller would keep the GIL from this thread
-            # A new connection settles at least one, or a daemon that refuses each would be dialled for ever.
+            has_taken_nothing = connection.written == begin
+            # On a new connection one stays, to read why the daemon may have refused it.
             while len(requests) > is_new and (end := end - len(requests[-1][1])) >= connection.written:
                 unanswered -= requests[-1][0]
                 unsent.append(requests.pop())
             while unanswered:
-                unanswered -= self._take_reply(connection)
+                reply = self._receive_reply(connection)
+                if _is_cut_off(reply):
+                    unsent.append(requests.pop())
+                else:
+                    self._note_reply(reply)
+                unanswered -= reply["id"]  # the number of its messages
         except Exception as error:
             self._disconnect()
+            if has_taken_nothing and isinstance(error, Closed) and time.monotonic() < redial_until:
+                time.sleep(_RETRY_PAUSE)
+                return requests + unsent[::-1]
             self._note_failure(unanswered, error)
         if unsent:
             self._disconnect()
         return unsent[::-1]
 
-    def _take_reply(self, connection: _Connection) -> int:
-        """Returns for how many messages it was, which is the id of its request."""
+    def _receive_reply(self, connection: _Connection) -> Any:
         while (reply := connection.receive(self._timeout)) is None and self._is_held():
             pass
         if not (reply := reply or connection.receive(0)):  # it may have come while the daemon was asked
             raise NoAnswer(f"the daemon has not answered `publish` in {self._timeout:g} s")
+        return reply
+
+    def _note_reply(self, reply: Any) -> None:
         try:
             if _checked(reply).get("warnings") or reply.get("too_old"):
                 self._remarks += functools.partial(_tell_warnings, reply), functools.partial(_tell_too_old, reply)
@@ -204,7 +224,6 @@ class _Outbox:
             if "id" not in reply:  # the connection itself is refused
                 raise
             self._note_failure(reply.get("refused") or reply["id"], _explained(error, "publish.sealed"))
-        return int(reply["id"])
 
     def _is_held(self) -> bool:
         return self._waits_while_held and _holds_back(self._path)
@@ -245,11 +264,27 @@ def _start_thread(target: Callable[[], None]) -> bool:
 
 
 def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[_Request]:
-    """A job id is for one, and a long head has no room for many sizes."""
-    is_alone = b'"job_id":' in head or len(head) > _LINE_MAX // 2
-    for part in ([payload] for payload in payloads) if is_alone else _parts_of(payloads):
+    """A job id is for one message. A request with several fits into a whole write."""
+    room = _WHOLE_WRITE_MAX - _SIZES_MAX - len(head)
+    for part in ([payload] for payload in payloads) if b'"job_id":' in head else _parts_of(payloads, room):
         sizes = f'"sizes":{list(map(len, part))}' if len(part) > 1 else f'"size":{len(part[0])}'
         yield len(part), b"".join([f'{{"id":{len(part)},{sizes},'.encode(), head, *part])
+
+
+def _writes_of(requests: list[_Request]) -> Iterator[bytes]:
+    """As many as fit into a whole write, or one that is larger."""
+    together = bytearray()
+    for _, data in requests:
+        if together and len(together) + len(data) > _WHOLE_WRITE_MAX:
+            yield bytes(together)
+            together = bytearray()
+        together += data
+    yield bytes(together)
+
+
+def _is_cut_off(reply: Any) -> bool:
+    """In the payload of a single message. Of several, those before the cut would be published twice."""
+    return bool(reply.get("id") == 1 and reply.get("error", {}).get("code") == "bad_size")
 
 
 def _wake(wakers: list[Callable[[], object]]) -> None:

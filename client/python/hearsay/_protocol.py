@@ -49,11 +49,11 @@ def _bytes_of(payload: bytes | str) -> bytes:
         raise TypeError(f"a payload is str or bytes, not {type(payload).__name__}") from None
 
 
-def _parts_of(payloads: list[bytes]) -> Iterator[list[bytes]]:
+def _parts_of(payloads: list[bytes], bytes_max: int = _PUBLISH_BYTES) -> Iterator[list[bytes]]:
     """What goes into one request each."""
     begin = 0
     while part := payloads[begin:begin + PUBLISH_MAX]:
-        count = max(1, bisect.bisect(list(itertools.accumulate(map(len, part))), _PUBLISH_BYTES))
+        count = max(1, bisect.bisect(list(itertools.accumulate(map(len, part))), bytes_max))
         yield part[:count]
         begin += count
 
