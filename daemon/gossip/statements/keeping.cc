@@ -152,6 +152,10 @@ bool Keeping::allows_former(const crypto::NodeId& host, std::string_view topic, 
 std::optional<Refusal> Keeping::refuse_own(std::string_view topic) {
     if (decisions_.limits_nobody()) return std::nullopt;
     if (own_standing() != Standing::in) return refusals::kNotIn;
+    // Its roles come with its admission. Until then the neighbours judge.
+    if (pass_ && decisions_.admission_of(core_.self_id) == nullptr &&
+        (is_pass_returned_ || checks_.size() > 0))
+        return std::nullopt;
     if (!refusal(core_.self_id, topic)) return std::nullopt;
     refused_topic_ = std::string(topic);
     return refusals::kNoRole;
@@ -209,6 +213,7 @@ void Keeping::adopt(const crypto::NodeId& keeper, Now now) {
 
 void Keeping::set_pass(Bytes pass, Now now) {
     pass_ = SignedDecision::parse(pass);
+    is_pass_returned_ = false;
     links_.for_each([&](Link& link) { show_own_pass(link); });
     comparison_.tell_at_once(now.monotonic);
 }
@@ -373,7 +378,14 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     }
     if (signer_ != nullptr && says.about == About::closing) look_at_ = now.monotonic;
     note_change(now.monotonic);
-    is_pass_returned_ &= decisions_.admission_of(core_.self_id) == nullptr;
+    if (is_pass_returned_ && says.about == About::invitation &&
+        says.subject == subject_of(invitation_of(pass_->says))) {
+        is_pass_returned_ = false;
+        std::string body(text_of(pass_->body));
+        if (!says.is_out && !checks_.join(body, known_by))
+            checks_.ask({std::move(body), *pass_, known_by}, invitation_of(pass_->says),
+                        signed_bytes_of(pass_->body, core_.network.id), now.monotonic);
+    }
     if (says.about == About::host || says.about == About::admission)
         verdicts_.push_back({key_of(says), !says.is_out});
     if (is_news(says, had, now)) tell_event(says);
