@@ -27,6 +27,23 @@ bool has_others(const PastDeliveries& past, const SavedState& state, const crypt
            });
 }
 
+// A held batch may wait for a hole of another stream, behind which numbers were only skipped.
+void reopen_waits(const PastDeliveries& past, const SavedState& state, Streams& streams) {
+    std::set<crypto::NodeId> waiting;
+    for (const PastDeliveries::Held& held : past.held) waiting.insert(held.stream.publisher);
+    if (waiting.empty()) return;
+    std::map<StreamKey, std::uint64_t> passed;
+    for (const std::uint32_t place :
+         std::span(past.ordered).first(past.ordered.size() - past.held.size())) {
+        const PastDeliveries::Batch& batch = past.arrived[place];
+        passed[batch.stream] = std::max(passed[batch.stream], batch.seq);
+    }
+    for (const SavedState::SettledStream& settled : state.streams)
+        if (Stream* const stream = streams.find(settled.key);
+            stream != nullptr && waiting.contains(settled.key.publisher))
+            stream->passed = std::min(stream->passed, std::max(settled.floor, passed[settled.key]));
+}
+
 }  // namespace
 
 void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliveries,
@@ -56,6 +73,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     begin_questions(*state, questions, now);
     if (past) saved_epoch_ = past->epoch;
     restore_streams(*state, now.monotonic);
+    if (past) reopen_waits(*past, *state, streams_);
 }
 
 // After a clean stop. A crash of this run loses the saved streams, so the record of questions
