@@ -511,6 +511,9 @@ void Control::take_no_more() {
     if (!parts_) return;
     parts_->hub.messaging().leave();
     parts_->file_timer.stop();
+    // Whoever is in the backlog may have written requests, and takes them for delivered.
+    if (parts_->listening && shutdown(parts_->socket->fd(), SHUT_RD) == 0)
+        while (parts_->accept_one()) continue;
     parts_->listening.reset();
     parts_->socket.reset();
     if (!parts_->calls_end_at) parts_->calls_end_at = Loop::now() + kCallsWaitMax;

@@ -3,6 +3,7 @@ import json
 import pathlib
 import re
 import signal
+import socket
 import unittest
 
 from support.api import Refused
@@ -33,6 +34,21 @@ class Copies(JobsCase):
         self.assertEqual([one["label"] for one in queue_on(d)["holders"]][3:], ["d"])
         publish(d, [100])
         self.assert_done([self.worker(d)], range(101))
+
+    def test_a_job_is_answered_although_the_next_request_is_cut_off(self):
+        host, _ = self.queue_network("a", "b")
+        with host.api() as api:
+            api.sock.sendall(b'{"op":"publish","id":1,"topic":"jobs/a","size":1}\n1'
+                             b'{"op":"publish","id":2,"topic":"jobs/a","size":9}\n2')
+            api.sock.shutdown(socket.SHUT_WR)
+            replies = [api.read()[0] for _ in range(2)]
+            self.assertEqual([(reply["id"], reply["ok"]) for reply in replies], [(1, True), (2, False)])
+            self.assertIsNone(api.read_event())
+        with host.api() as api:  # the end comes too if the whole jobs are part of that request
+            api.sock.sendall(b'{"op":"publish","topic":"jobs/a","sizes":[1,1,9]}\n345')
+            api.sock.shutdown(socket.SHUT_WR)
+            self.assertFalse(api.read()[0]["ok"])
+            self.assertIsNone(api.read_event())
 
     def test_the_shipped_unit_and_recipes_leave_time_for_the_handover(self):
         def number(path, pattern):

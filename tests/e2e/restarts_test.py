@@ -89,6 +89,17 @@ class Restarts(Case):
                     api.call("publish", b"x", topic="t")
             stop.join()
 
+    def test_who_has_connected_before_the_stop_is_answered(self):
+        host, = self.network_of("alpha")
+        host.process.send_signal(signal.SIGSTOP)
+        programs = [self.enterContext(host.api()) for _ in range(60)]
+        for api in programs:
+            api.sock.sendall(b'{"op":"publish","topic":"t","size":1}\nx')
+        host.process.send_signal(signal.SIGTERM)
+        host.process.send_signal(signal.SIGCONT)
+        self.assertEqual([api.read()[0]["ok"] for api in programs], [True] * 60)
+        self.assertEqual(host.process.wait(20), 0)
+
     def test_over_crashes_nothing_is_missed_and_repeats_are_marked(self):
         got, count, _ = self.restart_often(signal.SIGKILL)
         self.check_complete(got, count)

@@ -89,7 +89,7 @@ void Output::begin_pending() {
 
 void Output::end_pending() {
     if (carrier_ != nullptr) carrier_->end_pending();
-    if (pending_-- == kPendingMax) wake();  // to be read on
+    if (pending_-- == kPendingMax || pending_ == 0) wake();  // to be read on, or to be closed
 }
 
 bool Output::hand(std::string_view line, ByteView payload, std::size_t more_room) {
