@@ -169,7 +169,7 @@ class Conversation(Case):
                                  (f"{made.uid.hex()}/0", peer.epoch, number or made.header.seq))
 
     def test_it_reads_one_sequence_from_a_daemon_that_has_routed(self):
-        source, *_ = self.network_of("source", "b", "c", config='[flood]\nrouted = ["t"]\n')
+        source, *_ = self.network_of("source", "b", "c", config='[flood]\nrouted = ["t"]\none_sequence = true\n')
         with source.api() as api:
             await_route(api, "t")
             api.call("subscribe", topics=["*"])
