@@ -45,7 +45,8 @@ def joins_later(old: Build, new: Build, is_publisher_stopped: bool) -> None:
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, FullHost(old, folder, "late") as late, \
             network(folder, seed=new, source=new, reader=new, c=new, d=new) as (seed, source, reader, *_):
         at_reader = Listener(reader.name, reader.socket, ["t"])
-        source.daemon.write_config('[flood]\nrouted = ["*"]\n' + ("" if is_publisher_stopped else "one_sequence = true\n"))
+        numbering = "" if is_publisher_stopped else "one_sequence = true\n"
+        source.daemon.write_config('[flood]\nrouted = ["*"]\n' + numbering)
         source.call("reload")
         with source.daemon.api() as api:
             await_route(api, "t", lifetime=LIFETIME)

@@ -358,6 +358,10 @@ bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     }
     if (!may_be_wanted(entry, from, filter) || has_finished(entry, filter)) return true;
     const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
+    // It was held back over the restart, and so is older than a reader that has begun since.
+    if (is_of_last_run && entry.at > started_ && cursor.looked_back_at_ == Instant::min() &&
+        cursor.began_ != Instant::min())
+        return true;
     const ReplayGap reason = is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped;
     if (is_news && !extend_gap(cursor.gap_, {reason, entry.message_count - from})) return false;
     if (may_come) {

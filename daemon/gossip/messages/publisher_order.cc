@@ -186,11 +186,15 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
         if (wire::route_of(one.epoch) != 0)
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const std::uint64_t seq = place.seq;
-    place.is_fetched = was_spared(key, place);
-    if (place.is_fetched) fetched_at_ = now;
+    if (was_spared(key, place)) {
+        fetched_at_ = now;
+        // One that is in order so far keeps its place among those that are held with it.
+        place.is_fetched = wire::route_of(key.epoch) == 0 || late_.is_overtaken(key, place);
+    }
     Held held{std::move(batch), std::move(place), now, now};
     // Readers that look back wait for the pause to end, and sort what is late by themselves.
-    const bool is_read_ahead = held.place.is_fetched && paused_.contains(key.publisher) &&
+    const bool is_read_ahead = held.place.is_fetched && held.place.is_history &&
+                               paused_.contains(key.publisher) &&
                                late_.is_overtaken(key, held.place);
     if (seq <= stream.passed || is_read_ahead) return append(key, held, now);
     const Duration youth = youth_of(stream, held.place);
