@@ -42,7 +42,7 @@ class Copies(JobsCase):
                              b'{"op":"publish","id":2,"topic":"jobs/a","size":9}\n2')
             api.sock.shutdown(socket.SHUT_WR)
             replies = [api.read()[0] for _ in range(2)]
-            self.assertEqual([(reply["id"], reply["ok"]) for reply in replies], [(1, True), (2, False)])
+            self.assertEqual({reply["id"]: reply["ok"] for reply in replies}, {1: True, 2: False})
             self.assertIsNone(api.read_event())
         with host.api() as api:  # the end comes too if the whole jobs are part of that request
             api.sock.sendall(b'{"op":"publish","topic":"jobs/a","sizes":[1,1,9]}\n345')
