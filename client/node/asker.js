@@ -9,7 +9,7 @@ const { Turns } = require("./turns");
 /** @typedef {import("./connection").Frame} Frame */
 
 const OPEN_MAX = 16384; // questions of one connection, in the daemon
-const OPEN_BYTES_MAX = 32 << 20; // half of what the daemon holds for all programs
+const OPEN_BYTES_MAX = 32 << 20; // so that one client leaves room in the daemon's api.memory
 const NO_QUESTION = `${"0".repeat(32)}/0`; // a well-formed id that no question has
 
 /**
