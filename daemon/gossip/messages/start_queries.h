@@ -67,7 +67,7 @@ private:
     std::map<StreamKey, std::uint64_t> starts_;
     std::map<StreamKey, Waiting> waiting_;
     std::size_t held_count_ = 0;
-    TokenBucket relay_budget_{kRelayRate, ExtraQueue::kWaitingMax / 2.0};
+    TokenBucket relay_budget_{kRelayRate, ExtraQueue::kBurstMax};
 };
 
 }  // namespace hearsay::gossip

@@ -13,6 +13,8 @@ constexpr Duration kRekeyResponder = 150s;
 constexpr Duration kRekeyJitter = 10s;
 // So that each slice of a sample of the drain rate has a bundle: 320 chunks a second, 3 Mbit/s.
 constexpr Duration kBundleTimeMax = DrainMeter::kSlice;
+// Up to this, both directions are taken to be equally long. The offset's users allow that error.
+constexpr Duration kOneWayEvenMax = 250ms;
 
 }  // namespace
 
@@ -144,7 +146,7 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     touch();
     channel.note_ack(ack, now);
     lost_.clear();
-    extras_.handle_ack(channel.facts().our_session, ack);
+    extras_.handle_ack(channel.facts().our_session, ack, round_trip_, now);
     path_.handle_ack(channel.facts().our_session, ack);
     channel.recovery().keep_queues_short(core_.has_quiet_publishers);
     channel.recovery().set_narrow(drain_.is_narrow(now));
@@ -189,9 +191,14 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
     }
     // A clock that cannot be must not overflow what is reckoned with it.
     constexpr std::uint64_t kWallMsMax = std::uint64_t{1} << 62;
-    const auto theirs = static_cast<std::int64_t>(std::min(heartbeat.wall_ms, kWallMsMax)) +
-                        std::chrono::duration_cast<std::chrono::milliseconds>(one_way).count();
-    clock_offset_ms_ = theirs - static_cast<std::int64_t>(now.wall.ms);
+    const std::int64_t least_ms =
+        static_cast<std::int64_t>(std::min(heartbeat.wall_ms, kWallMsMax)) -
+        static_cast<std::int64_t>(now.wall.ms);
+    // A long round trip is a queue, which may be all in one direction. It only bounds the offset.
+    clock_offset_ms_ =
+        one_way <= kOneWayEvenMax
+            ? least_ms + one_way / 1ms
+            : std::clamp(clock_offset_ms_.value_or(0), least_ms, least_ms + 2 * one_way / 1ms);
 }
 
 ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
@@ -531,7 +538,7 @@ void Link::elicit_ack(wire::PlaintextWriter& writer) {
     const bool has_room = writer.size() + wire::kFrameHeaderSize <= wire::kPlaintextSizeDefault;
     if (sending_bytes_ == 0 && has_room) writer.pad(wire::kFrameHeaderSize);
     wants_ack_ = sending_bytes_ == 0 && !has_room;
-    reply_due_ |= wants_ack_ && !extras_.has_waiting();  // a packet more, which has room
+    reply_due_ |= wants_ack_ && !extras_.may_send();  // a packet more, which has room
 }
 
 bool Link::add_hint(wire::PlaintextWriter& writer, std::uint8_t hint) const {

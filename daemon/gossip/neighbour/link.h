@@ -256,7 +256,7 @@ private:
     bool is_flush_due(Instant now) const;
     bool may_send_chunks(Instant now) const;
     // Before that the neighbour may not have the keys.
-    bool may_send_extras() const { return extras_.has_waiting() && preferred().is_confirmed(); }
+    bool may_send_extras() const { return extras_.may_send() && preferred().is_confirmed(); }
     void set_next_heartbeat(Instant now);
     void add_heartbeat(wire::PlaintextWriter& writer, Now now, bool wants_reply);
     void fill_control(wire::PlaintextWriter& writer, Now now);

@@ -21,7 +21,7 @@ public:
     // With its 25 bytes in front a piece fits a frame, and 64 of them hold the largest message.
     static constexpr std::size_t kPieceSize = 1120;
     static constexpr std::size_t kPiecesMax = 64;
-    static constexpr std::size_t kWindow = 64;  // a quarter of ExtraQueue::kWaitingMax
+    static constexpr std::size_t kWindow = ExtraQueue::kBurstMax / 2;
     static constexpr std::size_t kFetchesMax = 32;
     static constexpr std::size_t kWaitingMax = 4096;
     // And two round trips: by then the link has tried again by itself.

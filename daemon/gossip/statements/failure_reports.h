@@ -20,7 +20,7 @@ namespace hearsay::gossip {
 class FailureReports final : private Compared {
 public:
     static constexpr std::size_t kPerFrameMax = 22;
-    static constexpr std::size_t kFramesMax = ExtraQueue::kWaitingMax / 2;
+    static constexpr std::size_t kFramesMax = ExtraQueue::kBurstMax;
     // Lists differ for a moment after every change, until its flood has arrived everywhere.
     static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::living_buckets,
                                               .parts = std::nullopt,

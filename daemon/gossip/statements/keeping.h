@@ -37,7 +37,7 @@ public:
                                               .tells_of_nothing = true};
     static constexpr std::size_t kCheckedMax = 1024;  // decisions whose signature is being checked
     static constexpr std::size_t kClaimsMax = 4;
-    static constexpr std::size_t kShortListMax = ExtraQueue::kWaitingMax / 2;  // sent in one round
+    static constexpr std::size_t kShortListMax = ExtraQueue::kBurstMax;  // sent in one round
     // Many decisions that come together are saved together.
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kLookAgain = std::chrono::seconds(10);  // who has come: the keeper

@@ -34,7 +34,7 @@ public:
     // Records of the past, a second and link. No window holds extras back, and the burst leaves
     // half of their queue to others.
     static constexpr double kPastRate = 256;
-    static constexpr double kPastBurst = ExtraQueue::kWaitingMax / 2.0;
+    static constexpr double kPastBurst = ExtraQueue::kBurstMax;
 
     RecordRepair(Core& core, Links& links, ChunkStore& store, Records& records,
                  Membership& membership, AnswerBudget& answers);

@@ -66,6 +66,36 @@ TEST_CASE("a megabyte each second reaches a slow host", "[sim][slow_links][megab
     CHECK(run.workload.figures(images).rate >= 625'000 / 4.0);  // a quarter of the link
 }
 
+// Its own queue is the kernel's, of 1,000 packets, and the switch has a short one.
+TEST_CASE("a host that joins over a slow line keeps its links while it gets the values",
+          "[sim][slow_links][join]") {
+    constexpr std::size_t kHosts = 8;
+    const std::size_t values = GENERATE(10U, 100U);  // of each
+    const std::uint64_t rate = GENERATE(512 * kKbit, kMbit, 4 * kMbit);
+    CAPTURE(values, rate);
+    Scenario run(ethernet(kHosts, base_seed()));
+    Network& network = run.network;
+    for (std::size_t i = 0; i < kHosts * values; ++i) {
+        REQUIRE_FALSE(network.set_value(i % kHosts, {"stock/" + std::to_string(i), "many"}));
+        network.run_for(5ms);
+    }
+    network.run_for(5s);
+    network.bottlenecks().set_access(kHosts, {rate, 40ms, 10s}, {rate, 40ms, 20ms});
+    const std::size_t laptop = network.add_node({0});
+    Duration slowest{};
+    for (int step = 0; step < 400; ++step) {
+        network.run_for(100ms);
+        for (const gossip::LinkSnapshot& link : network.snapshot(laptop).links)
+            slowest = std::max(slowest, link.rtt.value_or(0s));
+    }
+    CHECK(Scenario::show("slowest round trip, s", in_seconds(slowest)) < 1.5);
+    CHECK(network.counter_total(gossip::Counter::links_lost) == 0);
+    CHECK(network.engine(laptop).values(network.now_of(network.node(laptop))).size() ==
+          kHosts * values);
+    Scenario::show("kB sent", network.bottlenecks().uplink(laptop).bytes_passed() / 1000);
+    Scenario::show("kB received", network.bottlenecks().downlink(laptop).bytes_passed() / 1000);
+}
+
 TEST_CASE("three publishers share a slow host", "[sim][slow_links][publishers]") {
     Scenario run(with_slow_host(6, {2 * kMbit}));
     Flow logs = logs_at(300'000, load_time(20));

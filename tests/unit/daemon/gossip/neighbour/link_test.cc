@@ -306,6 +306,18 @@ TEST_CASE("an echo that cannot be is no round trip", "[link]") {
     CHECK(pair.link->round_trip() == std::nullopt);
 }
 
+TEST_CASE("a queue in one direction is not taken for a wrong clock", "[link]") {
+    // The heartbeat of this node has waited for 5 s, and the answer comes at once.
+    const auto [ahead_ms, believed_ms] =
+        GENERATE(table<std::int64_t, std::int64_t>({{0, 0}, {9000, 9000}, {-9000, -4000}}));
+    Pair pair;
+    wire::Heartbeat heard;
+    heard.echo_us = only<wire::Heartbeat>(pair.turn(0s)).at(0).sent_us;
+    heard.wall_ms = ground::kWallMs + static_cast<std::uint64_t>(5000 + ahead_ms);
+    pair.receive(5s, {heard});
+    CHECK(pair.link->clock_offset_ms() == believed_ms);
+}
+
 TEST_CASE("absurd clocks of a neighbour are far away and do not wrap round", "[link]") {
     for (const std::uint64_t wall_ms :
          {UINT64_MAX, std::uint64_t{1} << 63, (std::uint64_t{1} << 63) - 1}) {
