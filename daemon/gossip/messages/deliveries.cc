@@ -358,9 +358,9 @@ bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     }
     if (!may_be_wanted(entry, from, filter) || has_finished(entry, filter)) return true;
     const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
-    // It was held back over the restart, and so is older than a reader that has begun since.
-    if (is_of_last_run && entry.at > started_ && cursor.looked_back_at_ == Instant::min() &&
-        cursor.began_ != Instant::min())
+    // It was held back over the restart, so it stands among newer batches than its age says.
+    if (is_of_last_run && entry.at > started_ &&
+        arrival_of(entry.uid).value_or(started_) <= cursor.since_)
         return true;
     const ReplayGap reason = is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped;
     if (is_news && !extend_gap(cursor.gap_, {reason, entry.message_count - from})) return false;
@@ -512,7 +512,10 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
 // ---- time ---------------------------------------------------------------------------------------
 
 void Deliveries::look_back(Instant now) {
-    if (order_.fetching_advanced_at()) look_back_ = {look_back_ ? look_back_->from : now_, now};
+    if (!order_.fetching_advanced_at()) return;
+    // While the host joins, a reader can come before the statements of the routes that it reads.
+    const Instant from = progress_.was_joining(now) ? started_ : now_;
+    look_back_ = {look_back_ ? look_back_->from : from, now};
 }
 
 void Deliveries::end_look_back_if_due(Instant now) {
@@ -601,11 +604,16 @@ void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
     for (const PastDeliveries::Batch& batch : past.arrived)
         if (const Shelf::Mark* const mark = kept_.shelf().mark_of(batch.uid))
             in_order.erase({mark->epoch, mark->number});
+    // A time in the future is from a clock that has been set back since. The next one bounds it.
+    std::vector<Instant> times;
+    for (auto next = in_order.rbegin(); next != in_order.rend(); ++next) {
+        const Instant at = instant_of(next->second->delivered_ms, now);
+        times.push_back(at <= now.monotonic ? at : times.empty() ? now.monotonic : times.back());
+    }
     for (const auto& [number, mark] : in_order) {
-        const Instant at = instant_of(mark->delivered_ms, now);
-        DeliveryLog::Entry entry =
-            entry_of_kept(kept_.shelf().find(mark->uid)->says,
-                          std::clamp(at, last_added_to(arrived_), now.monotonic), now);
+        const Instant at = std::max(times.back(), last_added_to(arrived_));
+        times.pop_back();
+        DeliveryLog::Entry entry = entry_of_kept(kept_.shelf().find(mark->uid)->says, at, now);
         entry.is_displaced = true;
         if (!kept_.shelf().find(mark->uid)->is_message()) entry.topics = {};
         arrived_.restore(entry);

@@ -186,7 +186,10 @@ void RouteFetcher::widen(const StreamKey& key, Search& search, bool takes_back_e
     search.stock.reset();
     make_due(key, search);
     // That reader has come before the statements of the routes that it reads.
-    if (has_early_ordered_reader_ && progress_.was_joining(now)) hold_order(key, search);
+    if (has_early_ordered_reader_ && progress_.was_joining(now)) {
+        hold_order(key, search);
+        deliveries_.look_back(now);
+    }
     reopen(key, search.first, takes_back_excuses, now);
 }
 

@@ -55,6 +55,8 @@ void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bo
 bool Wants::add(const std::string& pattern, const Demand& demand, Instant now) {
     if (config::glob_covers(config::kInternalTopics, pattern)) return false;
     Demand known = demand_covering(pattern);
+    // The wider pattern may end first, such as the one that stands for unknown readers at a start.
+    if (const auto own = wants_.find(pattern); own != wants_.end()) own->second.demand.add(demand);
     if (known.covers(demand)) return false;
     known.add(demand);
     Want& want = wants_[pattern];

@@ -9,6 +9,7 @@ Cursor::Cursor(const ReplayStart& start, Instant now)
       takes_late_(start.takes_late),
       end_(start.ends_now ? 0 : UINT64_MAX),
       began_(start.is_resuming || start.after ? Instant::min() : now) {
+    if (began_ == now) since_ = now - start.since.value_or(Duration::zero());
     if (start.after) gap_.reason = ReplayGap::unknown_id;
     if (start.after || start.since) looked_back_at_ = now;
 }
@@ -33,6 +34,7 @@ void Cursor::go_back(const Position& unfinished) {
 }
 
 void Cursor::rewind(const Cursor& start) {
+    since_ = std::min(since_, start.since_);
     looked_back_at_ = std::max(looked_back_at_, start.looked_back_at_);
     // After a change of network it reads everything anyway.
     if (start.position_.log_ == position_.log_) move_back(start.position_);

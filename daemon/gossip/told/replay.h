@@ -118,6 +118,7 @@ private:
     bool takes_late_ = false;
     std::uint64_t end_ = UINT64_MAX;
     Instant began_ = Instant::min();      // what had expired by then is missed by nobody
+    Instant since_ = Instant::min();      // it has not asked for what was delivered before
     Instant kept_from_ = Instant::min();  // kept messages that were delivered before are passed
     Instant looked_back_at_ = Instant::min();  // when it has last asked for earlier messages
     std::uint64_t told_to_ = 0;  // it has had a gap for the forgotten batches up to this number

@@ -46,7 +46,9 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
-    node_.look_back(patterns, {.since = std::min<Duration>(age, kWholeStore)});
+    is_clock_in_doubt_ |= is_older || began > now.wall;
+    const Duration doubt = is_clock_in_doubt_ ? node_.config().flood.clock_skew_max : Duration{};
+    node_.look_back(patterns, {.since = std::min<Duration>(age + doubt, kWholeStore)});
     ahead_for_.clear();
 }
 
@@ -115,7 +117,9 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {
     for (const gossip::Delivery& one : step.messages) {
-        const bool is_early = one.spared_at < began_at_ || step.predates_join;
+        const bool is_new_by_its_date = is_clock_in_doubt_ && one.created >= began_;
+        const bool is_early =
+            (one.spared_at < began_at_ && !is_new_by_its_date) || step.predates_join;
         if (is_early && jobs_.find(one.id) == nullptr) continue;
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
                            one.letter != nullptr && !one.letter->to.empty(),

@@ -72,6 +72,8 @@ private:
     gossip::Position read_before_;  // of the last run of the daemon
     WallTime began_;
     Instant began_at_{};               // the same moment
+    // The group is older than this daemon, so began_at_ is too late if the wall clock is behind.
+    bool is_clock_in_doubt_ = false;
     gossip::Position caught_up_from_;  // before this place, the time of arrival means nothing
     std::span<const gossip::Delivery> found_;  // the batch that find() has read last
 };

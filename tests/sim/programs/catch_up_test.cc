@@ -267,25 +267,29 @@ TEST_CASE("what a route has carried is replayed in order beside an earlier reade
     CHECK(count_overtaken(hosts, reader) == 0);
 }
 
-TEST_CASE("a boot with the clock behind costs a durable reader no routed message",
+TEST_CASE("a boot with the clock behind costs a durable reader or a group no routed message",
           "[sim][routed][catch_up]") {
     const std::size_t before = GENERATE(0U, 5U);
     const bool crashes = GENERATE(false, true);
-    CAPTURE(before, crashes);
-    Options options = ethernet(4, base_seed());
+    const std::int64_t behind_ms = GENERATE(6000, 60'000);  // less and more than the reader's age
+    const CatchUpKind kind = GENERATE(CatchUpKind::durable, CatchUpKind::worker);
+    CAPTURE(before, crashes, behind_ms, kind);
+    Options options = ethernet(7, base_seed());
     options.config.flood.routed = {"t"};
     Hosts hosts(std::move(options));
     Network& network = hosts.network();
     const ReaderHistory& reader =
-        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}}).reader();
+        hosts.add<ReadingProgram>(ReaderHistory{kind, kBehind, {"t"}}).reader();
     network.run_for(2s);
     publish_evenly(hosts, {0, "t", 1h}, before, 1s);
     crashes ? network.kill(kBehind, Stop::power_cut) : network.stop_and_wait(kBehind);
     publish_evenly(hosts, {0, "t", 1h}, 10, 1s);
-    network.set_clock_offset(kBehind, -60'000);
+    network.set_clock_offset(kBehind, -behind_ms);
     network.restart(kBehind);
     network.run_for(10s);
-    CHECK(reader.seen.size() == before + 10);
+    std::set<std::size_t> received;
+    for (const ReaderHistory::Receipt& receipt : reader.receipts) received.insert(receipt.message);
+    CHECK(received.size() == before + 10);
 }
 
 Options with_all_routed(std::size_t count) {
@@ -504,6 +508,20 @@ TEST_CASE("a durable message that arrived with the clock ahead stays older than 
     network.run_for(10s);
     CHECK_FALSE(program.reader().seen.contains(0));
     CHECK(program.reader().receipts.size() == 2);
+}
+
+TEST_CASE("after a crash, a durable message from a clock that was ahead makes no later one younger",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.set_clock_offset(kBehind, 100'000);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 5s);
+    network.set_clock_offset(kBehind, 0);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 20s);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 2s);
+    network.kill(kBehind, Stop::power_cut);
+    network.restart(kBehind);
+    CHECK(OrderedReplay(network, kBehind, {.since = 10s}).numbers == std::vector<std::size_t>{2});
 }
 
 TEST_CASE("a new durable reader that waits for its network loses nothing to a distant clock",
