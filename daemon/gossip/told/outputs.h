@@ -142,7 +142,7 @@ struct MissedBatches {
     std::uint64_t batches = 0;
     std::uint64_t messages = 0;  // at least; 0 if they may all have been for other hosts
     bool was_offline = false;    // they expired while this host was not running
-    std::vector<std::string> topics{"*"};  // patterns; only those of a route are known
+    std::vector<std::string> topics{"*"};  // patterns that cover theirs
 };
 
 struct Event {

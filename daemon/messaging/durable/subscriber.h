@@ -26,7 +26,7 @@ public:
     // See Program.
     std::size_t room_in_run(gossip::DeliveryRun rest) const;
     void add_to_run(gossip::DeliveryRun rest);
-    // Messages never reached this host. Their topics are unknown, so every subscriber is told.
+    // Messages never reached this host. It is told if it reads topics that they may have had.
     void tell_loss(const gossip::MissedBatches& missed);
 
     // These four are as in Follower.

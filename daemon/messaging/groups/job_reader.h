@@ -29,7 +29,7 @@ public:
     // The same, whatever an earlier run of the daemon has read.
     bool is_behind() const { return cursor_.position() < end(); }
     // The saved group says whether it had read what the store has now, until the next rewind().
-    void note_restored() { read_before_ = end(); }
+    void note_restored() { read_before_ = restored_at_ = end(); }
     // Reads on, as far as one turn may take or up to a gap, which it returns.
     gossip::Gap read(const std::vector<std::string>& patterns, Now now);
     // Messages on these topics from before the group began that no worker is known to have done.
@@ -70,6 +70,7 @@ private:
     std::set<std::string> ahead_for_;
     std::optional<gossip::Cursor> broadcasts_;
     gossip::Position read_before_;  // of the last run of the daemon
+    gossip::Position restored_at_;  // what stands before it had arrived in an earlier run
     WallTime began_;
     Instant began_at_{};               // the same moment
     // The group is older than this daemon, so began_at_ is too late if the wall clock is behind.

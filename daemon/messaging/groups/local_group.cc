@@ -113,6 +113,8 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         const std::int64_t doubt_ms = lag_ms && !is_catching_up(stage)
                                           ? std::max<std::int64_t>(*lag_ms, 0)
                                           : node_.config().flood.clock_skew_max / kMs;
+        is_lag_measured_ = lag_ms == rosters.snapshot.clock_offset_ms &&
+                           (is_lag_measured_ || (lag_ms && !is_catching_up(stage)));
         announced_began_ = std::min(announced_began_, own_plus(doubt_ms));
         if (is_clock_confirmed_ && was_set) {
             began_ = std::min(own_plus(0), of_roster);
@@ -275,9 +277,7 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 
 void LocalGroup::save(ByteWriter& writer) const {
     // The next run announces this, so it has the measured lag of the clock, but no mere doubt.
-    const bool is_measured =
-        announced_began_.ms - began_.ms < whole_ms(node_.config().flood.clock_skew_max);
-    writer.u64(is_measured ? announced_began_.ms : began_.ms);
+    writer.u64(is_lag_measured_ ? announced_began_.ms : began_.ms);
     const bool is_complete = member_.has_left() && !has_unread_ && !untold_gap;
     writer.u8(static_cast<std::uint8_t>((is_complete ? 0U : kSavedGapRestarted) |
                                         (untold_loss_ ? kSavedGapNeverCame : 0U)));

@@ -90,6 +90,7 @@ private:
     WallTime announced_began_{UINT64_MAX};
     std::optional<WallTime> own_began_;  // by the clock at `made_at_`; none if it was restored
     bool is_clock_confirmed_ = false;
+    bool is_lag_measured_ = false;  // what announced_began_ adds to began_ is no mere doubt
     LocalMember member_;
     Group& group_ = member_.group();
     JobReader reader_{node_, group_.jobs()};

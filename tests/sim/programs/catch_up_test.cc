@@ -455,17 +455,41 @@ TEST_CASE("a worker whose host boots with its clock behind does not move the gro
     CHECK(hosts.history().job(1).starts == 1);
 }
 
+TEST_CASE("a crash just after a group's beginning does not move that by an old step of the clock",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.stop_and_wait(kBehind);
+    network.set_clock_offset(kBehind, 30'000);
+    network.restart(kBehind);
+    network.run_for(5s);
+    network.set_clock_offset(kBehind, 0);
+    network.run_for(10s);
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(300ms);
+    network.kill(kBehind, Stop::power_cut);
+    publish_evenly(hosts, {0, "t", 1h}, 3, 1s);
+    network.restart(kBehind);
+    network.run_for(10s);
+    for (std::size_t job = 0; job < 3; ++job) CHECK(hosts.history().job(job).starts == 1);
+}
+
 TEST_CASE("a durable job that is published with the clock behind after a boot is done",
           "[sim][programs][catch_up]") {
+    const std::size_t publisher = GENERATE(kBehind, 1U);
+    CAPTURE(publisher);
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
     hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
     network.run_for(5s);
-    network.kill(kBehind, Stop::power_cut);
-    network.partition({{kBehind}});
-    network.set_clock_offset(kBehind, -60'000);
-    network.restart(kBehind);
-    publish_evenly(hosts, {kBehind, "t", 2h}, 1, 10s);
+    network.partition({{kBehind}, {1}});
+    for (const std::size_t host : std::set{kBehind, publisher}) {
+        network.kill(host, Stop::power_cut);
+        network.set_clock_offset(host, -60'000);
+        network.restart(host);
+    }
+    publish_evenly(hosts, {publisher, "t", 2h}, 1, 10s);
+    network.set_clock_offset(1, 0);  // so nothing shows any more that it was behind
     network.heal();
     network.run_for(30s);
     CHECK(hosts.history().job(0).confirmed.has_value());
