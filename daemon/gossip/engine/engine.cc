@@ -108,7 +108,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->sync.begin(std::move(remembered), expects_others,
                        std::bind_front(&Engine::is_unlisted, this), now.monotonic);
     if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
-    parts_->route_fetcher.begin();
+    parts_->route_fetcher.begin(now);
 }
 
 Engine::~Engine() = default;

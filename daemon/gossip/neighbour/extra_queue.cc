@@ -3,27 +3,46 @@
 #include <algorithm>
 
 namespace hearsay::gossip {
+namespace {
+
+// A digest stays behind the statements that it covers, or the neighbour would ask for them again.
+bool is_bulk(wire::Extra extra) {
+    using wire::Extra;
+    const auto is_among = [&](Extra first, Extra last) { return first <= extra && extra <= last; };
+    return is_among(Extra::value, Extra::value_parts) ||
+           is_among(Extra::kept_digest, Extra::kept_piece) ||
+           is_among(Extra::sync_levels, Extra::catalog_page) || extra == Extra::past_record;
+}
+
+}  // namespace
 
 bool ExtraQueue::push(wire::Extra extra, Bytes bytes) {
-    if (waiting_.size() + sent_.size() >= kHeldMax) return false;
-    waiting_.push_back({extra, std::move(bytes)});
+    const std::size_t held = urgent_.size() + bulk_.size() + sent_.size();
+    if (held >= (is_bulk(extra) ? kBulkMax : kHeldMax)) return false;
+    // A queue that is there already is not of these extras.
+    if (held == 0) quickest_ = Duration::max();
+    (is_bulk(extra) ? bulk_ : urgent_).push_back({extra, std::move(bytes)});
     return true;
 }
 
 bool ExtraQueue::fill(wire::PlaintextWriter& writer, wire::SessionId session, std::uint64_t number,
                       Instant now) {
     const std::size_t before = sent_.size();
-    while (!waiting_.empty() && writer.add_extra(waiting_.front().extra, waiting_.front().bytes)) {
-        Held& next = waiting_.front();
-        sent_bytes_ += next.size();
-        sent_.push_back({next.extra, std::move(next.bytes), next.tries + 1, session, number, now});
-        waiting_.pop_front();
-    }
+    const auto fill_from = [&](std::deque<Held>& waiting) {
+        while (!waiting.empty() && writer.add_extra(waiting.front().extra, waiting.front().bytes)) {
+            Held& next = waiting.front();
+            sent_bytes_ += next.size();
+            sent_.push_back(
+                {next.extra, std::move(next.bytes), next.tries + 1, session, number, now});
+            waiting.pop_front();
+        }
+    };
+    fill_from(urgent_);
+    if (sent_bytes_ < window_) fill_from(bulk_);
     return sent_.size() > before;
 }
 
-void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack,
-                            const RoundTrip& round_trip, Instant now) {
+void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack, Instant now) {
     if (ack.ranges.empty()) return;
     const auto is_acked = [&](const Held& held) {
         return held.session == session &&
@@ -38,18 +57,21 @@ void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack,
         held->is_overtaken |= is_reached;
         if (!is_acked(*held)) continue;
         sent_bytes_ -= held->size();
-        adapt_window(*held, round_trip, now);
+        adapt_window(*held, now);
         quiet_since_ = now;
         probe_count_ = 0;
     }
     std::erase_if(sent_, is_acked);
 }
 
-// In each round trip it is halved if a queue stands, and else doubled while extras wait for it.
-void ExtraQueue::adapt_window(const Held& acked, const RoundTrip& round_trip, Instant now) {
-    if (now - acked.sent_at > round_trip.least() + DelayWindow::kQueueTimeNarrow)
+// In each round trip it is halved if the queue has grown, and else doubled while extras wait for
+// it.
+void ExtraQueue::adapt_window(const Held& acked, Instant now) {
+    const Duration took = now - acked.sent_at;
+    quickest_ = std::min(quickest_, took);
+    if (took > quickest_ + DelayWindow::kQueueTimeNarrow)
         window_ = std::max(kWindowMin, window_ - acked.size() / 2);
-    else if (!waiting_.empty())
+    else if (!bulk_.empty())
         window_ = std::min(window_ + acked.size(), kHeldMax * wire::kDatagramSizeDefault);
 }
 
@@ -70,7 +92,7 @@ void ExtraQueue::take_back_oldest_packet() {
     for (auto held = std::make_reverse_iterator(end); held != sent_.rend(); ++held) {
         sent_bytes_ -= held->size();
         if (held->tries < kTriesMax)
-            waiting_.push_front(std::move(*held));
+            urgent_.push_front(std::move(*held));
         else
             ++given_up_;
     }
@@ -80,12 +102,13 @@ void ExtraQueue::take_back_oldest_packet() {
 std::optional<Instant> ExtraQueue::next_deadline(const RoundTrip& round_trip) const {
     if (sent_.empty()) return std::nullopt;
     const Held& oldest = sent_.front();
-    const auto patience_after = [&](unsigned tries) {
-        return std::max(round_trip.probe_timeout(), kPatienceMin) *
-               (1U << std::min(tries / 2, kDoublingsMax));
+    const auto doubled = [](Duration patience, unsigned tries) {
+        return patience * (1U << std::min(tries / 2, kDoublingsMax));
     };
-    if (oldest.is_overtaken) return oldest.sent_at + patience_after(oldest.tries);
-    return std::max(oldest.sent_at, quiet_since_) + patience_after(probe_count_ + 1);
+    const Duration patience = std::max(round_trip.probe_timeout(), kPatienceMin);
+    if (oldest.is_overtaken) return oldest.sent_at + doubled(patience, oldest.tries);
+    return std::max(oldest.sent_at, quiet_since_) +
+           doubled(std::max(patience, echo_time_ * 3 / 2), probe_count_ + 1);
 }
 
 }  // namespace hearsay::gossip

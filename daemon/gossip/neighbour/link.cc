@@ -146,7 +146,7 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     touch();
     channel.note_ack(ack, now);
     lost_.clear();
-    extras_.handle_ack(channel.facts().our_session, ack, round_trip_, now);
+    extras_.handle_ack(channel.facts().our_session, ack, now);
     path_.handle_ack(channel.facts().our_session, ack);
     channel.recovery().keep_queues_short(core_.has_quiet_publishers);
     channel.recovery().set_narrow(drain_.is_narrow(now));
@@ -186,6 +186,7 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
         echo_time_ = std::chrono::microseconds(now_us - heartbeat.echo_us -
                                                heartbeat.echo_delay_us);
         one_way = *echo_time_ / 2;
+        extras_.note_echo(*echo_time_);
         echoed_at_ = std::max(echoed_at_, Instant(std::chrono::microseconds(heartbeat.echo_us)));
         if (!round_trip_.has_sample()) round_trip_.add_sample(*echo_time_, Duration::zero());
     }
@@ -195,10 +196,9 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
         static_cast<std::int64_t>(std::min(heartbeat.wall_ms, kWallMsMax)) -
         static_cast<std::int64_t>(now.wall.ms);
     // A long round trip is a queue, which may be all in one direction. It only bounds the offset.
-    clock_offset_ms_ =
-        one_way <= kOneWayEvenMax
-            ? least_ms + one_way / 1ms
-            : std::clamp(clock_offset_ms_.value_or(0), least_ms, least_ms + 2 * one_way / 1ms);
+    clock_offset_ms_ = one_way <= kOneWayEvenMax
+                           ? least_ms + one_way / 1ms
+                           : std::clamp<std::int64_t>(0, least_ms, least_ms + 2 * one_way / 1ms);
 }
 
 ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {

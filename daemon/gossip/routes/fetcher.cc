@@ -10,6 +10,8 @@ namespace {
 constexpr Duration kHeadDelayMax = std::chrono::seconds(30);
 // Nothing that is older can be fetched.
 constexpr Duration kLookBackMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
+// Of the measured offset of a neighbour's clock.
+constexpr Duration kClockError = std::chrono::milliseconds(250);
 
 std::uint32_t age_to_ask(Instant time, Instant now) {
     if (time == Instant::max() || time < now - 24 * kLookBackMax) return RouteRequest::kNoAge;
@@ -35,7 +37,8 @@ std::uint64_t digest_settled(const StreamWindow& window, wire::NumberRange numbe
 
 }  // namespace
 
-void RouteFetcher::begin() {
+void RouteFetcher::begin(Now now) {
+    started_ = now;
     awaited_ = deliveries_.first_ends_of_awaited();
     std::erase_if(awaited_, [](const auto& one) { return wire::route_of(one.first.epoch) == 0; });
 }
@@ -127,6 +130,8 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
     if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
         have_overlap(filter_, route.says.topics))
         demand = wants_.demand_for(route.says.topics);
+    if (demand.since != Instant::min() && demand.since <= started_.monotonic)
+        demand.since -= clock_lag_;
     // A reader that has been there from the start is owed what this host is. The members date that.
     if (demand.resumed_since == Instant::max())
         demand.owed_since = std::max(demand.owed_since, progress_.covered_since(now));
@@ -136,6 +141,21 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
             {awaited->second - std::chrono::milliseconds(route.says.lifetime_ms) - kExpiryMargin});
     if (table_.is_kept_here(key, route, now)) demand.since = Instant::min();
     return demand;
+}
+
+// Only the wall clock dates the readers of an earlier run, so they are older than they seem if it
+// was behind at the start. That shows in the neighbours' clocks, or in a step since.
+void RouteFetcher::follow_clock(Now now) {
+    const Duration passed = now.monotonic - started_.monotonic;
+    const auto offset_ms = parts_.links.clock_offset_ms();
+    if (!offset_ms || passed > kLookBackMax) return;
+    const std::int64_t lag_ms = static_cast<std::int64_t>(now.wall.ms - started_.wall.ms) -
+                                passed / std::chrono::milliseconds(1) + *offset_ms;
+    const Duration lag = std::chrono::milliseconds(std::clamp<std::int64_t>(
+        lag_ms, 0, core_.config.flood.clock_skew_max / std::chrono::milliseconds(1)));
+    if (lag <= clock_lag_ + kClockError) return;
+    clock_lag_ = lag;
+    for (const auto& [key, search] : searches_) follow_route(key, now.monotonic);
 }
 
 void RouteFetcher::follow_changes(Instant now) {
@@ -492,7 +512,10 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
 
 void RouteFetcher::handle_timeout(Now now) {
     if (searches_.empty()) return;
-    if (tick_at_ <= now.monotonic) look_at_holes(now.monotonic);
+    if (tick_at_ <= now.monotonic) {
+        follow_clock(now);
+        look_at_holes(now.monotonic);
+    }
     for (auto next = active_.begin(); next != active_.end();) {
         const StreamKey key = *next++;
         Search& search = searches_.at(key);

@@ -41,7 +41,7 @@ public:
           carrier_(carrier) {}
 
     // After a restart: what was delivered before is fetched again, as neighbours bring the rest.
-    void begin();
+    void begin(Now now);
     // See Engine.
     bool look_back(std::span<const std::string> patterns, const ReplayStart& start, Instant now);
     bool is_looking_back() const { return looking_back_ > 0; }
@@ -132,6 +132,7 @@ private:
     bool has_all_of(const StreamKey& key, const Stock& stock) const;
     void take_stock(Search& search, const RouteReply& reply, Instant now) const;
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
+    void follow_clock(Now now);
     void hold_order(const StreamKey& key, Search& search);
     void stop_looking_back(const StreamKey& key, Search& search);
 
@@ -146,6 +147,8 @@ private:
     std::map<StreamKey, Search> searches_;  // one for each route but those of this run
     std::set<StreamKey> active_;            // those that are due, or have a round
     std::map<StreamKey, Instant> awaited_;  // see begin()
+    Now started_{};
+    Duration clock_lag_{};  // how far the wall clock was behind then, as far as is known
     std::size_t looking_back_ = 0;
     bool has_early_ordered_reader_ = false;  // it has looked back while this host was joining
     std::uint64_t wants_version_ = 0;

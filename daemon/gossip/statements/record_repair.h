@@ -31,8 +31,7 @@ public:
     // Sent to one neighbour that lacks it; what is lost is found missing again. Who joins a large
     // network is sent thousands at once.
     static constexpr Duration kSendTime = std::chrono::seconds(2);
-    // Records of the past, a second and link. No window holds extras back, and the burst leaves
-    // half of their queue to others.
+    // Records of the past, a second and link. The burst leaves room for other extras.
     static constexpr double kPastRate = 256;
     static constexpr double kPastBurst = ExtraQueue::kBurstMax;
 

@@ -10,13 +10,13 @@ constexpr std::uint64_t kBeginningEpoch = std::uint64_t{1} << 62;
 // Its one number is the start time of the process in which the name began.
 NamedReader::StreamName stream_of_process() { return {{}, kBeginningEpoch}; }
 
-}  // namespace
-
 bool began_in_this_process(const NamedReader::Saved& saved, const NodePort& node) {
     const auto process = saved.streams.find(stream_of_process());
     return process != saved.streams.end() &&
            process->second.finished.contains(node.identity().started_wall.ms);
 }
+
+}  // namespace
 
 void record_beginning(NamedReader::Saved& saved, const NodePort& node,
                       const gossip::ReplayStart& start, WallTime now) {

@@ -10,7 +10,6 @@ namespace hearsay::host {
 
 void record_beginning(NamedReader::Saved& saved, const NodePort& node,
                       const gossip::ReplayStart& start, WallTime now);
-bool began_in_this_process(const NamedReader::Saved& saved, const NodePort& node);
 // nullopt: unknown. That is so for a name of an older release, and for one of this process, whose
 // host may have been fetching history when it began.
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,

@@ -143,23 +143,18 @@ void Follower::look_back(const std::vector<std::string>& patterns, const FollowO
     const gossip::ReplayStart& start = options.start;
     if (!start.since && !start.after && !options.name) return;
     const Instant now = feed_.now().monotonic;
-    // After a restart only the wall clock dates a name, and that may be behind. So more is fetched
-    // than seems to be wanted, and ResumedPlace tells what of it is new.
-    const bool is_clock_in_doubt =
-        is_resumed_ && (!began_in_this_process(named_->saved(), feed_.node()) ||
-                        named_->saved().began > feed_.now().wall);
     for (const std::string& pattern : patterns) {
         gossip::ReplayStart from = start;
         if (const Instant began = beginning_of(pattern, options); began != Instant::min()) {
             from.after.reset();
             from.since = now - began;
+            // This clock is behind the one that has dated the name, so the name is older.
+            if (is_resumed_ && named_->saved().began > feed_.now().wall)
+                from.since = feed_.node().config().flood.clock_skew_max;
             from.is_resuming = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
         }
         if (feed_.node().look_back({&pattern, 1}, from))
             cursor_->add_gap({gossip::ReplayGap::dropped});
-        if (!is_clock_in_doubt) continue;
-        const Duration doubted = *from.since + feed_.node().config().flood.clock_skew_max;
-        feed_.node().look_back({&pattern, 1}, {.since = doubted, .in_order = start.in_order});
     }
     if (feed_.node().is_looking_back()) end_when_fetched_ = {.in_order = start.in_order};
 }
@@ -192,6 +187,8 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
         // Without a cursor it is older than this daemon, whatever the clock says.
         if (!changes_order)
             start.since = std::max(*start.since, now.monotonic - feed_.node().identity().started);
+        // A clock that has been set back since has dated later messages before the name.
+        if (saved.began > now.wall) *start.since += feed_.node().config().flood.clock_skew_max;
         start.is_resuming = true;
     } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.

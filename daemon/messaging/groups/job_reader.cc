@@ -47,8 +47,7 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
     is_clock_in_doubt_ |= is_older || began > now.wall;
-    const Duration doubt = is_clock_in_doubt_ ? node_.config().flood.clock_skew_max : Duration{};
-    node_.look_back(patterns, {.since = std::min<Duration>(age + doubt, kWholeStore)});
+    node_.look_back(patterns, {.since = std::min<Duration>(age, kWholeStore)});
     ahead_for_.clear();
 }
 

@@ -88,7 +88,9 @@ TEST_CASE("a host that joins over a slow line keeps its links while it gets the 
         for (const gossip::LinkSnapshot& link : network.snapshot(laptop).links)
             slowest = std::max(slowest, link.rtt.value_or(0s));
     }
-    CHECK(Scenario::show("slowest round trip, s", in_seconds(slowest)) < 1.5);
+    // The line, the queue that the windows tolerate, and twice their least size on every link.
+    const double windows = 2.0 * kHosts * 8 * (8 << 10) / static_cast<double>(rate);
+    CHECK(Scenario::show("slowest round trip, s", in_seconds(slowest)) < 0.08 + 0.15 + windows);
     CHECK(network.counter_total(gossip::Counter::links_lost) == 0);
     CHECK(network.engine(laptop).values(network.now_of(network.node(laptop))).size() ==
           kHosts * values);

@@ -273,7 +273,8 @@ TEST_CASE("a boot with the clock behind costs a durable reader or a group no rou
     const bool crashes = GENERATE(false, true);
     const std::int64_t behind_ms = GENERATE(6000, 60'000);  // less and more than the reader's age
     const CatchUpKind kind = GENERATE(CatchUpKind::durable, CatchUpKind::worker);
-    CAPTURE(before, crashes, behind_ms, kind);
+    const bool is_set_before_link = GENERATE(false, true);
+    CAPTURE(before, crashes, behind_ms, kind, is_set_before_link);
     Options options = ethernet(7, base_seed());
     options.config.flood.routed = {"t"};
     Hosts hosts(std::move(options));
@@ -285,8 +286,12 @@ TEST_CASE("a boot with the clock behind costs a durable reader or a group no rou
     crashes ? network.kill(kBehind, Stop::power_cut) : network.stop_and_wait(kBehind);
     publish_evenly(hosts, {0, "t", 1h}, 10, 1s);
     network.set_clock_offset(kBehind, -behind_ms);
+    if (is_set_before_link) network.fabric().set_group(kBehind, 1);
     network.restart(kBehind);
-    network.run_for(10s);
+    network.run_for(1s);
+    if (is_set_before_link) network.set_clock_offset(kBehind, 0);
+    network.heal();
+    network.run_for(20s);
     std::set<std::size_t> received;
     for (const ReaderHistory::Receipt& receipt : reader.receipts) received.insert(receipt.message);
     CHECK(received.size() == before + 10);
@@ -476,7 +481,7 @@ TEST_CASE("a crash just after a group's beginning does not move that by an old s
 
 TEST_CASE("a durable job that is published with the clock behind after a boot is done",
           "[sim][programs][catch_up]") {
-    const std::size_t publisher = GENERATE(kBehind, 1U);
+    const std::size_t publisher = GENERATE(std::size_t{kBehind}, std::size_t{1});
     CAPTURE(publisher);
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
@@ -546,6 +551,44 @@ TEST_CASE("after a crash, a durable message from a clock that was ahead makes no
     network.kill(kBehind, Stop::power_cut);
     network.restart(kBehind);
     CHECK(OrderedReplay(network, kBehind, {.since = 10s}).numbers == std::vector<std::size_t>{2});
+}
+
+TEST_CASE("a durable reader that began with the clock ahead misses nothing after a crash",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    publish_evenly(hosts, {0, "t", 2h}, 1, 5s);  // older than the reader
+    network.set_clock_offset(kBehind, 100'000);
+    auto& program = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
+    network.run_for(1s);
+    set_stopped(hosts, program, true);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 5s);
+    network.set_clock_offset(kBehind, 0);
+    publish_evenly(hosts, {0, "t", 2h}, 1, 5s);
+    network.kill(kBehind, Stop::power_cut);
+    network.restart(kBehind);
+    set_stopped(hosts, program, false);
+    network.run_for(10s);
+    CHECK_FALSE(program.reader().seen.contains(0));
+    CHECK(program.reader().seen.size() == 2);
+}
+
+TEST_CASE("with a right clock, a restart fetches nothing from before a durable reader or a group",
+          "[sim][routed][catch_up]") {
+    const CatchUpKind kind = GENERATE(CatchUpKind::durable, CatchUpKind::worker);
+    Hosts hosts(with_all_routed(7));
+    Network& network = hosts.network();
+    network.run_for(5s);
+    publish_evenly(hosts, {0, "t", 1h}, 5, 5s);
+    const auto& had_it = hosts.history().messages.at(3).delivered;
+    std::size_t host = 0;
+    while (had_it.contains(host)) ++host;
+    hosts.add<ReadingProgram>(ReaderHistory{kind, host, {"t"}});
+    network.run_for(2s);
+    network.stop_and_wait(host);
+    network.restart(host);
+    network.run_for(10s);
+    CHECK_FALSE(had_it.contains(host));
 }
 
 TEST_CASE("a new durable reader that waits for its network loses nothing to a distant clock",

@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 // Each of its extras fills a packet, and its round trip is 10 ms.
 struct ExtraSender {
     static constexpr std::size_t kSize = 1024;
-    static constexpr std::size_t kFirstWindow = ExtraQueue::kWindowInitial / kSize;
+    static constexpr std::size_t kFirstWindow = ExtraQueue::kWindowMin / kSize;
 
     explicit ExtraSender(std::size_t count) {
         round_trip.add_sample(10ms, 0ms);
@@ -32,7 +32,7 @@ struct ExtraSender {
     void acknowledge(wire::NumberRange packets) {
         wire::Ack ack;
         ack.ranges = {&packets, 1};
-        queue.handle_ack(session, ack, round_trip, now);
+        queue.handle_ack(session, ack, now);
     }
 
     ExtraQueue queue;
@@ -51,8 +51,32 @@ TEST_CASE("the window of extras doubles with timely acks and halves with late on
     };
     CHECK(sender.send() == ExtraSender::kFirstWindow);
     for (const std::size_t packets : {16U, 32U}) CHECK(send_after_ack(10ms) == packets);
-    for (const std::size_t packets : {16U, 8U, 4U, 2U, 2U}) CHECK(send_after_ack(1s) == packets);
-    CHECK(send_after_ack(10ms) == 4);
+    for (const std::size_t packets : {16U, 8U, 8U}) CHECK(send_after_ack(1s) == packets);
+    CHECK(send_after_ack(10ms) == 16);
+}
+
+TEST_CASE("a queue that was there before them neither slows extras nor repeats them", "[link]") {
+    ExtraSender sender(1);
+    sender.send();
+    sender.now += 10ms;
+    sender.acknowledge({1, 1});
+    sender.queue.note_echo(900ms);
+    for (int i = 0; i < 100; ++i)
+        REQUIRE(sender.queue.push(wire::Extra::value, Bytes(ExtraSender::kSize)));
+    for (const std::size_t packets : {8U, 16U, 32U}) {
+        CHECK(sender.send() == packets);
+        sender.now += 900ms;
+        CHECK(sender.send() == 0);
+        sender.acknowledge({1, sender.last});
+    }
+}
+
+TEST_CASE("a ban leaves at once, however many values wait", "[link]") {
+    ExtraSender sender(ExtraQueue::kBulkMax);
+    sender.send();
+    CHECK_FALSE(sender.queue.push(wire::Extra::value, Bytes(8)));
+    REQUIRE(sender.queue.push(wire::Extra::decision, Bytes(100)));
+    CHECK(sender.send() == 1);
 }
 
 TEST_CASE("silence costs a few probes, and no second copy of all extras", "[link]") {
