@@ -186,6 +186,8 @@ void PublisherOrder::add(Stream& stream, Place place, DeliveryLog::Entry batch, 
         if (wire::route_of(one.epoch) != 0)
             streams_.progress().note_claim({key.publisher, one.epoch}, one.seq, now, now);
     const std::uint64_t seq = place.seq;
+    // All neighbours lacked it when they were asked, so a new one may also have those before it.
+    if (availability_.is_absent(key, seq)) availability_.note(key, {1, seq}, {}, false, now);
     if (was_spared(key, place)) {
         fetched_at_ = now;
         // One that is in order so far keeps its place among those that are held with it.
@@ -337,7 +339,11 @@ void PublisherOrder::append(const StreamKey& key, Held& held, Instant now) {
     held_bytes_ -= held.bytes;
     if (StoredBatch* const stored = ordered_.batch_of(held.batch))
         StoreShares::hold_back(*stored, false);
-    late_.note(key, held.place, ordered_.end());
+    // This run's own batches come in order, so no clock that was set back may say otherwise.
+    if (run_of(key) == StreamKey{core_.self_id, core_.epoch})
+        late_.note_saved(key, held.place.seq, held.place.created_ms, ordered_.end());
+    else
+        late_.note(key, held.place, ordered_.end());
     if (held.is_restored) return append_restored(held.batch, now);
     ordered_.add(std::move(held.batch), now);
 }
