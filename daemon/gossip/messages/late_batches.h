@@ -31,7 +31,7 @@ public:
 
     // To be called with every batch of a stream that enters the log, in that order.
     void note(const StreamKey& key, const BatchPlace& place, std::uint64_t number);
-    // The same for an entry that an older release has saved, of which less is known.
+    // The same for a batch that no clock makes late: saved by an older release, or of this run.
     void note_saved(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
                     std::uint64_t number);
     // Whether that batch would be late if it entered the log now.

@@ -11,7 +11,7 @@ constexpr Duration kHeadDelayMax = std::chrono::seconds(30);
 // Nothing that is older can be fetched.
 constexpr Duration kLookBackMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
 // Of the measured offset of a neighbour's clock.
-constexpr Duration kClockError = std::chrono::milliseconds(250);
+constexpr Duration kOffsetError = std::chrono::milliseconds(250);
 
 std::uint32_t age_to_ask(Instant time, Instant now) {
     if (time == Instant::max() || time < now - 24 * kLookBackMax) return RouteRequest::kNoAge;
@@ -151,9 +151,9 @@ void RouteFetcher::follow_clock(Now now) {
     if (!offset_ms || passed > kLookBackMax) return;
     const std::int64_t lag_ms = static_cast<std::int64_t>(now.wall.ms - started_.wall.ms) -
                                 passed / std::chrono::milliseconds(1) + *offset_ms;
-    const Duration lag = std::chrono::milliseconds(std::clamp<std::int64_t>(
-        lag_ms, 0, core_.config.flood.clock_skew_max / std::chrono::milliseconds(1)));
-    if (lag <= clock_lag_ + kClockError) return;
+    const Duration lag =
+        std::chrono::milliseconds(std::clamp<std::int64_t>(lag_ms, 0, wire::kLifetimeMsMax));
+    if (lag <= clock_lag_ + kOffsetError) return;
     clock_lag_ = lag;
     for (const auto& [key, search] : searches_) follow_route(key, now.monotonic);
 }

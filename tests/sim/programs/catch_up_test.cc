@@ -297,6 +297,30 @@ TEST_CASE("a boot with the clock behind costs a durable reader or a group no rou
     CHECK(received.size() == before + 10);
 }
 
+// A host without a battery goes on from the time of its stop, until its clock is set.
+TEST_CASE("a clock that has stood still for a long outage costs no routed message",
+          "[sim][routed][catch_up]") {
+    const CatchUpKind kind = GENERATE(CatchUpKind::durable, CatchUpKind::worker);
+    CAPTURE(kind);
+    Options options = ethernet(5, base_seed());
+    options.config.flood.routed = {"t"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{kind, kBehind, {"t"}}).reader();
+    network.run_for(2s);
+    network.stop_and_wait(kBehind);
+    publish_evenly(hosts, {0, "t", 1h}, 8, 1min);  // for longer than flood.clock_skew_max
+    network.set_clock_offset(kBehind, -480'000);
+    network.fabric().set_group(kBehind, 1);
+    network.restart(kBehind);
+    network.run_for(1s);
+    network.set_clock_offset(kBehind, 0);
+    network.heal();
+    network.run_for(30s);
+    CHECK(reader.receipts.size() == 8);
+}
+
 Options with_all_routed(std::size_t count) {
     Options options = ethernet(count, base_seed());
     options.config.flood.routed = {"*"};
