@@ -34,6 +34,7 @@ void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now,
     if (is_gap && (hints & wire::kHintFollowsProbe) == 0 && now - opened_at_ >= kGapsCountAfter)
         gap_at_ = now;
     received_.add(number);
+    lowest_arrived_.front() = std::min(lowest_arrived_.front(), number);
     if (unacked_ == 0) ack_due_at_ = now + kAckDelay + RoundTrip::kAckDelayExtra;
     if (is_gap || (elicits_ack && (hints & wire::kHintAckMayWait) == 0))
         ack_due_at_ = std::min(ack_due_at_, now + kAckDelay);
@@ -69,7 +70,13 @@ wire::Ack Channel::take_ack(std::span<wire::NumberRange> ranges, Instant now) {
     wire::Ack ack;
     const auto waited = std::chrono::duration_cast<std::chrono::microseconds>(now - largest_at_);
     ack.delay_us = static_cast<std::uint32_t>(std::clamp<std::int64_t>(waited.count(), 0, 1 << 30));
-    ack.ranges = ranges.first(received_.copy_newest(ranges));
+    const std::uint64_t lowest = std::ranges::min(lowest_arrived_);
+    std::size_t count = received_.copy_newest(ranges);
+    // One older range stays, so that the peer sees the gap before the others.
+    while (count > 1 && ranges[count - 2].last < lowest) --count;
+    ack.ranges = ranges.first(count);
+    std::shift_right(lowest_arrived_.begin(), lowest_arrived_.end(), 1);
+    lowest_arrived_.front() = UINT64_MAX;
     unacked_ = 0;
     return ack;
 }

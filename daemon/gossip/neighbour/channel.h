@@ -74,6 +74,7 @@ struct Established {
     crypto::Secret network_secret;      // a copy, to see when that one is removed
     Bytes auth_i;                       // initiator: to send until the peer is heard
     std::optional<Duration> round_trip; // of the handshake
+    Duration round_trip_max{};          // known even if a packet of it was sent twice
 
     bool uses_removed_secret(const crypto::Network& network) const {
         return std::ranges::none_of(network.secrets, [&](const crypto::Secret& secret) {
@@ -134,6 +135,10 @@ public:
 
     static constexpr Duration kAckDelay = std::chrono::milliseconds(5);
     static constexpr std::size_t kAckEvery = 8;  // packets, by weight: an ack goes out at once
+    // So many acks name a packet, even if there is a gap behind it. With three datagrams of ten
+    // lost, one packet of 15,000 is then sent again needlessly. Naming all ranges for ever would
+    // make each ack 600 bytes long on a link that has once lost packets (RFC 9000 section 13.2.3).
+    static constexpr std::size_t kAckRepeats = 8;
     static constexpr Duration kAuthRetry = std::chrono::milliseconds(200);
 
     // Until then a size probe may leave before it is known that the neighbour reads hints.
@@ -148,6 +153,8 @@ private:
     Instant auth_again_at_;
 
     PacketRanges received_;
+    // The lowest number that has arrived since the last ack, and before each of the earlier ones.
+    std::array<std::uint64_t, kAckRepeats> lowest_arrived_{};
     LossMeter gaps_;
     std::optional<Instant> gap_at_;
     std::uint64_t gaps_known_to_ = 0;  // in the peer's acks, gaps below this number are no news

@@ -1,5 +1,6 @@
 #include "daemon/gossip/neighbour/link.h"
 
+#include <map>
 #include <set>
 
 #include "tests/catch.h"
@@ -502,6 +503,24 @@ TEST_CASE("the initiator makes new keys after about 120 s, the responder after 1
         CHECK_FALSE(pair.link->has_worn_out_keys(kStart + 180s - 1ns));
         CHECK(pair.link->has_worn_out_keys(kStart + 180s));
     }
+}
+
+TEST_CASE("acks name each packet several times, and then forget the gaps around it", "[link]") {
+    Ground near(1);
+    Channel channel(ground::make_session(near, 2, false).near, kStart);
+    std::map<std::uint64_t, std::size_t> times_named;
+    // Every second packet is lost, and one comes very late.
+    for (std::uint64_t step = 1; step <= 60; ++step) {
+        const std::uint64_t number = step == 30 ? 25 : 2 * step;
+        channel.note_received(number, true, kStart);
+        std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
+        const wire::Ack ack = channel.take_ack(ranges, kStart);
+        for (const wire::NumberRange& range : ack.ranges)
+            for (std::uint64_t one = range.first; one <= range.last; ++one) ++times_named[one];
+        if (step >= 30 + Channel::kAckRepeats) CHECK(ack.ranges.size() == Channel::kAckRepeats + 1);
+    }
+    for (const std::uint64_t number : {2U, 25U, 58U, 100U})
+        CHECK(times_named[number] >= Channel::kAckRepeats);
 }
 
 }  // namespace
