@@ -14,9 +14,20 @@ bool is_bulk(wire::Extra extra) {
            is_among(Extra::sync_levels, Extra::catalog_page) || extra == Extra::past_record;
 }
 
+// A neighbour asks for these again when they are slow to come, and a second copy tells it nothing.
+bool is_content(wire::Extra extra) {
+    return extra == wire::Extra::value || extra == wire::Extra::kept_piece;
+}
+
 }  // namespace
 
+bool ExtraQueue::is_waiting(wire::Extra extra, const Bytes& bytes) const {
+    return std::ranges::any_of(
+        bulk_, [&](const Held& held) { return held.extra == extra && held.bytes == bytes; });
+}
+
 bool ExtraQueue::push(wire::Extra extra, Bytes bytes) {
+    if (is_content(extra) && is_waiting(extra, bytes)) return true;
     const std::size_t held = urgent_.size() + bulk_.size() + sent_.size();
     if (held >= (is_bulk(extra) ? kBulkMax : kHeldMax)) return false;
     // A queue that is there already is not of these extras.

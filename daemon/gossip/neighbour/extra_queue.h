@@ -63,6 +63,7 @@ private:
         std::size_t size() const { return wire::kFrameHeaderSize + bytes.size(); }
     };
 
+    bool is_waiting(wire::Extra extra, const Bytes& bytes) const;
     void adapt_window(const Held& acked, Instant now);
     void take_back_oldest_packet();
 

@@ -231,6 +231,7 @@ public:
     // The neighbour is a leaf that has this host as its first or only hub: see LeafFilters.
     bool is_primary_hub = false;
     bool is_awaited_leaf = false;  // Filter::is_waited_for
+    bool is_current = false;       // The neighbour has said that it has caught up: see SyncState.
     // The neighbour has begun to want more then. Older messages are catch-up.
     Instant widened_at{};
     // The neighbour gets messages without this host: see Detours.

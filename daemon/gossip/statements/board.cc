@@ -358,6 +358,13 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     take(std::move(value), checked->known_by, now);
 }
 
+// What a host catches up on, a neighbour that has caught up will have. Sending it on to all of them
+// would fill a slow uplink. If the neighbour lacks it after all, the Comparison finds that.
+bool Board::is_old_news(const Value& value, const Link& to, Now now) const {
+    return core_.sync.values != SyncStage::current && to.is_current &&
+           value.version + whole_ms(now.monotonic - to.opened_at) < now.wall.ms;
+}
+
 // New, and checked or our own.
 void Board::take(SignedValue value, LinkMask known_by, Now now) {
     const SignedValue* known = table_.find(value.says.host, value.says.key);
@@ -373,11 +380,12 @@ void Board::take(SignedValue value, LinkMask known_by, Now now) {
     const bool stays_unsaved = value.says.is_held && (known == nullptr || known->says.is_held);
     if (value.says.host == core_.self_id) note_change(now, is_renewal || stays_unsaved);
     const Bytes bytes = value.encode();
-    table_.put(std::move(value));
     links_.for_each([&](Link& link) {
-        if (is_compared_with(link) && (known_by & link.mask()) == 0)
+        if (is_compared_with(link) && (known_by & link.mask()) == 0 &&
+            (known_by == 0 || !is_old_news(value.says, link, now)))
             link.queue_extra(wire::Extra::value, bytes);
     });
+    table_.put(std::move(value));
     comparison_.note_change(now.monotonic);
     sweep_at_ = sweep_at_.value_or(now.monotonic + kSweepPause);
 }

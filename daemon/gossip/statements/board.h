@@ -101,6 +101,7 @@ private:
     void begin_listening(Now now);
     void end_listening(Now now);
     void sweep(Now now);
+    bool is_old_news(const Value& value, const Link& to, Now now) const;
     void take(SignedValue value, LinkMask known_by, Now now);
     void answer_for_us(SignedValue said, Now now);
     void sign_again(Now now);

@@ -103,15 +103,19 @@ void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
     if (!may_answer(answer_at, now)) return;
     const std::uint64_t differing = differing_sums(bytes, statements_.bucket_sums(from));
     if (!terms_.parts) return statements_.send_differing(from, 0, differing);
-    const std::uint64_t filled = differing_sums(bytes, Sums{});  // of the others it has nothing
     // Beginning anywhere, so that no bucket waits for all before it.
     const std::size_t first = core_.random.below(kSumCount);
-    const Duration pause =
-        std::max(kPausePerPart, from.round_trip().value_or(Duration::zero()) / kPartsPerRoundTrip);
+    const Duration round_trip = from.round_trip().value_or(Duration::zero());
+    const Duration pause = std::max(kPausePerPart, round_trip / kPartsPerRoundTrip);
     std::size_t told = 0;
     for (std::size_t i = 0; i < kSumCount && told < terms_.buckets_together; ++i) {
         const auto bucket = static_cast<std::uint8_t>((first + i) % kSumCount);
-        if (((differing & filled) >> bucket & 1) == 0) continue;
+        const std::uint64_t theirs = ByteReader(bytes.subspan(bucket * sizeof theirs)).u64();
+        if ((differing >> bucket & 1) == 0 || theirs == 0) continue;
+        // A second neighbour with the same statements would send the same answer.
+        Asked& asked = asked_[bucket];
+        if (asked.their_sum == theirs && asked.slot != from.slot() && now < asked.until) continue;
+        asked = {theirs, from.slot(), now + 2 * round_trip};
         from.queue_extra(*terms_.parts, with_sums({bucket}, statements_.part_sums(bucket)));
         ++told;
         answer_at += pause;

@@ -80,6 +80,13 @@ private:
         Instant answer_buckets_at{};
     };
 
+    // The parts of a bucket have been told to a neighbour, whose answer is still due.
+    struct Asked {
+        std::uint64_t their_sum = 0;
+        std::size_t slot = 0;
+        Instant until{};
+    };
+
     void tell(Link& link);
     void tell_if_due(Link& link, Instant now);
     bool may_answer(Instant& not_before, Instant now) const;
@@ -89,6 +96,7 @@ private:
     Compared& statements_;
     Terms terms_;
     std::array<Talk, kLinksMax> talks_;
+    std::array<Asked, kSumCount> asked_;
     std::optional<Instant> tell_at_;
 };
 

@@ -65,6 +65,8 @@ bool SyncState::handle_frame(Link& from, wire::Extra extra, ByteView bytes, Now 
         std::optional<std::uint8_t>& announced = peer.sources[catalog].announced;
         announced = std::clamp(bytes[catalog], announced.value_or(0), kCurrent);
     }
+    from.is_current = std::ranges::all_of(
+        peer.sources, [](const Source& source) { return source.announced == kCurrent; });
     return true;
 }
 

@@ -1,5 +1,6 @@
 #include "daemon/gossip/neighbour/extra_queue.h"
 
+#include "base/byte_io.h"
 #include "tests/catch.h"
 
 namespace hearsay::gossip {
@@ -14,7 +15,15 @@ struct ExtraSender {
 
     explicit ExtraSender(std::size_t count) {
         round_trip.add_sample(10ms, 0ms);
-        for (; count > 0; --count) REQUIRE(queue.push(wire::Extra::value, Bytes(kSize)));
+        add_values(count);
+    }
+
+    void add_values(std::size_t count) {
+        for (; count > 0; --count) {
+            Bytes value(kSize - sizeof value_count);
+            ByteWriter(value).u64(++value_count);
+            REQUIRE(queue.push(wire::Extra::value, value));
+        }
     }
 
     // Returns how many packets leave.
@@ -38,6 +47,7 @@ struct ExtraSender {
     ExtraQueue queue;
     RoundTrip round_trip;
     wire::SessionId session = 1;
+    std::uint64_t value_count = 0;
     std::uint64_t last = 0;
     Instant now{1h};
 };
@@ -61,14 +71,23 @@ TEST_CASE("a queue that was there before them neither slows extras nor repeats t
     sender.now += 10ms;
     sender.acknowledge({1, 1});
     sender.queue.note_echo(900ms);
-    for (int i = 0; i < 100; ++i)
-        REQUIRE(sender.queue.push(wire::Extra::value, Bytes(ExtraSender::kSize)));
+    sender.add_values(100);
     for (const std::size_t packets : {8U, 16U, 32U}) {
         CHECK(sender.send() == packets);
         sender.now += 900ms;
         CHECK(sender.send() == 0);
         sender.acknowledge({1, sender.last});
     }
+}
+
+TEST_CASE("content that is asked for again while it waits is sent once", "[link]") {
+    using wire::Extra;
+    const Extra extra = GENERATE(Extra::value, Extra::kept_piece, Extra::value_digest);
+    ExtraSender sender(0);
+    for (const int content : {1, 2, 1})
+        REQUIRE(sender.queue.push(extra, Bytes(ExtraSender::kSize, std::uint8_t(content))));
+    // Of digests the last one counts, so none is left out.
+    CHECK(sender.send() == (extra == Extra::value_digest ? 3U : 2U));
 }
 
 TEST_CASE("a ban leaves at once, however many values wait", "[link]") {
