@@ -17,7 +17,9 @@ DirectLink::DirectLink(Core& core, Uplink& uplink, Established established, Inst
 Instant DirectLink::end_at() const {
     const Instant end = std::min(heard_at_ + kIdleMax, channel_.opened_at() + kAgeMax);
     const LossRecovery& recovery = channel_.recovery();
-    const Duration patience = std::max(kBrokenAfter, 4 * round_trip_.probe_timeout());
+    // The first ack cannot come sooner than the handshake's packets did.
+    const Duration first_ack = round_trip_.has_sample() ? Duration{} : 3 * facts().round_trip_max;
+    const Duration patience = std::max({kBrokenAfter, 4 * round_trip_.probe_timeout(), first_ack});
     if (!is_confirmed()) return channel_.opened_at() + patience;
     if (recovery.in_flight() == 0) return end;
     const Instant since = std::max(progress_at(), heard_at_);

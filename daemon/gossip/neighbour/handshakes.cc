@@ -264,6 +264,7 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
     facts.is_initiator = true;
     facts.is_direct = is_direct;
     facts.round_trip = dial.round_trip;
+    facts.round_trip_max = dial.peer.read_at - dial.begun_at;
     facts.auth_i = wire::write_auth_i_clear(dial.their_session);
     const Bytes sealed =
         seal_auth(crypto::Role::initiator, dial.keys->handshake_initiator, dial.keys->transcript,
@@ -462,6 +463,7 @@ void Handshakes::finish_accept(wire::SessionId session, Accept& accept, bool is_
     Established facts = facts_of(accept.peer, accept.at, accept.secret_place);
     facts.our_session = session;
     facts.their_session = accept.their_session;
+    facts.round_trip_max = accept.peer.read_at - (accept.expires_at - kAcceptWait);
     facts.is_direct = (accept.peer.payload.flags & wire::kFlagDirect) != 0;
     facts.send_key = std::move(accept.keys.session_responder);
     facts.receive_key = std::move(accept.keys.session_initiator);

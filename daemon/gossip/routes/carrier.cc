@@ -24,6 +24,15 @@ constexpr std::size_t kSpareTriesMax = 3;
 
 // ---- sending ------------------------------------------------------------------------------------
 
+DirectLetters::Way RouteCarrier::way_to(const crypto::NodeId& host, Instant now) {
+    // A link that stands is the usual case, and needs no look at the neighbours.
+    const auto way = letters_.way_to(host, Duration{}, now);
+    if (way == DirectLetters::Way::direct) return way;
+    const Duration patience =
+        has_handed_over_ ? kLastDialPatience : kDialPatience + letters_.dial_time(host);
+    return letters_.way_to(host, patience, now);
+}
+
 bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
                         Instant now) {
     holds_routed_ |= batch.is_routed;
@@ -34,7 +43,7 @@ bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose 
     using enum DirectLetters::Way;
     const auto way = waiting_.contains(host) ? not_yet : way_to(host, now);
     if (way == direct) return push(batch, host, purpose, now);
-    if (way == flood) {
+    if (way == flood || batch.deadline < now + 2 * letters_.dial_time(host)) {
         fall_back(batch, purpose, now);
         return true;
     }

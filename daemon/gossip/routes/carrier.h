@@ -108,9 +108,7 @@ private:
         Instant at;  // when it was published, but not before those with lower numbers
     };
 
-    DirectLetters::Way way_to(const crypto::NodeId& host, Instant now) {
-        return letters_.way_to(host, has_handed_over_ ? kLastDialPatience : kDialPatience, now);
-    }
+    DirectLetters::Way way_to(const crypto::NodeId& host, Instant now);
     std::map<crypto::NodeId, std::vector<Spare>> spares(Instant now) const;
     bool is_stalled(const crypto::NodeId& host, Instant now) const;
     // Returns the lowest number from that one on that no host has acknowledged.

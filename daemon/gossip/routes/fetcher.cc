@@ -501,7 +501,9 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
     } else {
         // A slow link may take minutes for a round, while the lowest numbers expire.
         if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
-        round.next = reply.looked_to + 1;
+        // The last batch of a page can overtake others that were lost on the way. So what is still
+        // missing then is asked for again, until the source has none of it.
+        round.next = reply.last_sent == 0 ? reply.looked_to + 1 : round.page_first;
         round.awaited = reply.last_sent;
         round.until = now.monotonic + kReplyWait;
     }
