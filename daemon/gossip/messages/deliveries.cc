@@ -282,7 +282,34 @@ const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFil
 }
 
 bool Deliveries::is_there(const DeliveryLog::Entry& entry) const {
-    return entry.is_kept ? kept_.find_delivered(entry.uid) != nullptr : batch_of(entry) != nullptr;
+    return entry.is_kept ? kept_.find_delivered(entry.uid) != nullptr
+                         : arrived_.batch_of(entry) != nullptr;
+}
+
+const StoredBatch* Deliveries::batch_of(const DeliveryLog::Entry& entry) const {
+    if (const StoredBatch* const stored = arrived_.batch_of(entry)) return stored;
+    const auto copy = copies_.find({entry.deadline, entry.uid});
+    return copy == copies_.end() ? nullptr : &copy->second;
+}
+
+// Whether the flood would have given the reader that batch at once, when it looked back.
+bool Deliveries::may_read_copy(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
+    const Instant asked_at = cursor.looked_back_at_;
+    const StoredBatch* const batch = cursor.in_order_ && !entry.is_kept ? batch_of(entry) : nullptr;
+    return batch != nullptr && std::min(entry.at, batch->spared_at) <= asked_at &&
+           (is_there(entry) || asked_at <= batch->deadline);
+}
+
+// False: there is no room. Precondition: batch_of(entry).
+bool Deliveries::keep_copy(const DeliveryLog::Entry& entry, Instant asked_at) const {
+    if (copies_.contains({entry.deadline, entry.uid})) return true;
+    const StoredBatch& batch = *batch_of(entry);
+    if (copied_bytes_ + batch.byte_count > core_.config.limits.store / 4) return false;
+    copied_bytes_ += batch.byte_count;
+    StoredBatch& copy = copies_[{entry.deadline, entry.uid}] = batch;
+    copy.header.topic = copy.topic;
+    copy.deadline = std::max(copy.deadline, asked_at);  // the store removes batches a little late
+    return true;
 }
 
 const DeliveryLog::Entry* Deliveries::entry_at(const Position& position) const {
@@ -417,28 +444,31 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
 }
 
 // Order is given up before messages are, so not if one that the reader wants is about to expire.
-// Most fetches take a few round trips, so at first it is enough if that outlives the next tick.
 bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                                    const ReplayFilter& filter) const {
     if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
     const StoredBatch* const batch = batch_of(entry);
-    const Duration margin =
-        now_ < cursor.looked_back_at_ + kTick ? kTick * 5 / 4 : PublisherOrder::kReadTime;
     return batch != nullptr &&
            order_.may_follow_fetched({batch->header.publisher, batch->header.epoch},
                                      batch->header.seq) &&
-           !is_unread_expiring(cursor, filter, margin);
+           !is_unread_expiring(cursor, filter, true);
 }
 
-// From the end, where the new messages are.
+// From the end, where the new messages are. One that the reader has asked for is copied instead if
+// it `looks_back`, and then lasts kPatience longer.
 bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter,
-                                    Duration within) const {
+                                    bool looks_back) const {
     const auto& all = log_of(cursor.in_order_).entries();
     const auto unread =
         std::ranges::lower_bound(all, cursor.position_.number_, {}, &DeliveryLog::Entry::number);
+    const Instant soon = std::max(now_, cursor.looked_back_at_) + PublisherOrder::kReadTime;
     return std::any_of(all.rbegin(), std::make_reverse_iterator(unread), [&](const auto& later) {
-        return later.deadline <= now_ + within && batch_of(later) != nullptr &&
-               may_be_wanted(later, first_unread(cursor, later), filter);
+        if (later.deadline > soon || batch_of(later) == nullptr ||
+            !may_be_wanted(later, first_unread(cursor, later), filter))
+            return false;
+        if (!may_read_copy(cursor, later)) return is_there(later);
+        return !looks_back || !keep_copy(later, cursor.looked_back_at_) ||
+               later.deadline + PublisherOrder::kPatience <= soon;
     });
 }
 
@@ -494,7 +524,7 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
             tick_at_ = tick_at_.value_or(now_ + kTick);
             break;
         }
-        if (has_unread && !is_there(*entry)) {
+        if (has_unread && !is_there(*entry) && !may_read_copy(cursor, *entry)) {
             if (!note_missing(cursor, *entry, filter)) break;
         } else if (has_unread && yields(cursor, *entry, load)) {
             if (cursor.gap_) break;
@@ -531,6 +561,8 @@ void Deliveries::handle_timeout(Instant now) {
     now_ = now;
     order_.handle_timeout(now);
     if (look_back_) end_look_back_if_due(now);
+    while (!copies_.empty() && copies_.begin()->first.first + PublisherOrder::kPatience <= now)
+        copied_bytes_ -= copies_.extract(copies_.begin()).mapped().byte_count;
     if (tick_at_ && *tick_at_ <= now) {
         tick_at_.reset();
         ++changes_;
@@ -660,9 +692,10 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.at = last;
         const std::uint64_t number = ordered_.restore(entry);
         if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = number;
+        // An older release has saved neither flags nor the time of signing.
         if (const PastDeliveries::Batch& batch = past.arrived[place];
             batch.seq != 0 && past.late_batches.empty())
-            order_.late().note_saved(batch.stream, batch.seq, batch.delivered_ms, number);
+            order_.late().note_by_seq(batch.stream, batch.seq, batch.delivered_ms, number);
     }
     if (!past.late_batches.empty()) order_.late().restore(past.late_batches, first);
     for (std::size_t i = 0; i < past.held.size(); ++i)

@@ -100,9 +100,7 @@ public:
                     const Load& load) const;
     // Null: that batch has gone. Precondition: it is a position in the order of delivery.
     const DeliveryLog::Entry* entry_at(const Position& position) const;
-    const StoredBatch* batch_of(const DeliveryLog::Entry& entry) const {
-        return arrived_.batch_of(entry);
-    }
+    const StoredBatch* batch_of(const DeliveryLog::Entry& entry) const;
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const {
@@ -126,13 +124,15 @@ private:
     bool waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                            const ReplayFilter& filter) const;
     bool is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter,
-                            Duration within = PublisherOrder::kReadTime) const;
+                            bool looks_back = false) const;
     bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);
     void append_restored(const DeliveryLog::Entry& held, Instant now);
     void end_look_back_if_due(Instant now);
     bool is_there(const DeliveryLog::Entry& entry) const;
+    bool may_read_copy(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
+    bool keep_copy(const DeliveryLog::Entry& entry, Instant asked_at) const;
     Position position_at(std::uint64_t number, std::uint32_t index = 0) const;
     void follow_changes(Cursor& cursor) const;
     const DeliveryLog::Entry* next_entry(Cursor& cursor, const ReplayFilter& filter) const;
@@ -156,6 +156,10 @@ private:
     mutable Refetch refetch_;  // readers tell it what they lack
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<LookBack> look_back_;
+    // Of batches that expire while a reader waits for that, by deadline. Bound: a quarter of the
+    // store.
+    mutable std::map<std::pair<Instant, crypto::Uid>, StoredBatch> copies_;
+    mutable std::uint64_t copied_bytes_ = 0;
     Instant now_{};  // of the last timeout
     // Rises when a reader's wait may have ended: when a batch is back, and at its tick.
     std::uint64_t changes_ = 1;

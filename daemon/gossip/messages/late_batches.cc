@@ -13,7 +13,10 @@ void LateBatches::note(const StreamKey& key, const BatchPlace& place, std::uint6
     const std::uint64_t overtaker = find_overtaker(key, place);
     if (overtaker == UINT64_MAX)
         return marks_[key].push_back({place.seq, place.created_ms, number});
-    add({number, overtaker, key, place});
+    Late late{number, overtaker, key, place};
+    // It may have been held while a higher number was found to be late.
+    late.place.is_fetched |= next_fetched(key, place.seq) != nullptr;
+    add(std::move(late));
 }
 
 void LateBatches::add(Late late) {
@@ -22,12 +25,18 @@ void LateBatches::add(Late late) {
     late_[number] = std::move(late);
 }
 
-// The time of signing is not saved. That of the delivery serves against batches that come later,
-// but not among these, whose flags are unknown too.
-void LateBatches::note_saved(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
-                             std::uint64_t number) {
+void LateBatches::note_by_seq(const StreamKey& key, std::uint64_t seq, std::uint64_t time_ms,
+                              std::uint64_t number) {
     note(key, {.seq = seq, .created_ms = UINT64_MAX}, number);
-    if (find(number) == nullptr) marks_.at(key).back().created_ms = delivered_ms;
+    if (find(number) == nullptr) marks_.at(key).back().created_ms = time_ms;
+}
+
+// The next batch of that route that is read ahead. Null: there is none, or it is no route.
+const LateBatches::Late* LateBatches::next_fetched(const StreamKey& key, std::uint64_t seq) const {
+    const auto batches = fetched_.find(key);
+    if (wire::route_of(key.epoch) == 0 || batches == fetched_.end()) return nullptr;
+    const auto next = batches->second.upper_bound(seq);
+    return next == batches->second.end() ? nullptr : find(next->second);
 }
 
 // UINT64_MAX: the batch is in order.
@@ -61,6 +70,9 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
         first = std::min(first,
                          std::partition_point(marks.begin(), marks.end() - 1, is_earlier)->number);
     }
+    // Whatever the clock says, it is late if a higher number of its route is.
+    if (const Late* const next = first == UINT64_MAX ? next_fetched(key, place.seq) : nullptr)
+        first = std::max(next->overtaken_at, earlier_to + 1);
     // Older releases have saved nothing of batches that had expired.
     const Stream* const stream = first == UINT64_MAX ? streams_.find(key) : nullptr;
     return stream != nullptr && place.seq < stream->passed ? 1 : first;

@@ -31,9 +31,9 @@ public:
 
     // To be called with every batch of a stream that enters the log, in that order.
     void note(const StreamKey& key, const BatchPlace& place, std::uint64_t number);
-    // The same for a batch that no clock makes late: saved by an older release, or of this run.
-    void note_saved(const StreamKey& key, std::uint64_t seq, std::uint64_t delivered_ms,
-                    std::uint64_t number);
+    // The same, but only its `seq` and its run can make it late. `time_ms` dates it for later ones.
+    void note_by_seq(const StreamKey& key, std::uint64_t seq, std::uint64_t time_ms,
+                     std::uint64_t number);
     // Whether that batch would be late if it entered the log now.
     bool is_overtaken(const StreamKey& key, const BatchPlace& place) const {
         return find_overtaker(key, place) != UINT64_MAX;
@@ -66,6 +66,7 @@ private:
     };
 
     static bool is_read_before(const Late& one, const Late& other);
+    const Late* next_fetched(const StreamKey& key, std::uint64_t seq) const;
     std::uint64_t find_overtaker(const StreamKey& key, const BatchPlace& place) const;
     void add(Late late);
     void prune();

@@ -339,9 +339,11 @@ void PublisherOrder::append(const StreamKey& key, Held& held, Instant now) {
     held_bytes_ -= held.bytes;
     if (StoredBatch* const stored = ordered_.batch_of(held.batch))
         StoreShares::hold_back(*stored, false);
-    // This run's own batches come in order, so no clock that was set back may say otherwise.
-    if (run_of(key) == StreamKey{core_.self_id, core_.epoch})
-        late_.note_saved(key, held.place.seq, held.place.created_ms, ordered_.end());
+    // This run's own batches are in order unless some have expired in a wait, whatever the clock.
+    const auto run = held_.find(run_of(key));
+    if (run_of(key) == StreamKey{core_.self_id, core_.epoch} &&
+        (run == held_.end() || !run->second.has_passed_ahead))
+        late_.note_by_seq(key, held.place.seq, held.place.created_ms, ordered_.end());
     else
         late_.note(key, held.place, ordered_.end());
     if (held.is_restored) return append_restored(held.batch, now);
@@ -384,7 +386,9 @@ void PublisherOrder::release_ready(const crypto::NodeId& publisher, Instant now)
 // Also the lower numbers that expire soon, so that these keep their order among themselves.
 void PublisherOrder::pass_expiring(const StreamKey& key, std::uint64_t seq, Instant now) {
     core_.count(Counter::order_given_up);
-    Queue& queue = held_.at(run_of(key)).queues.at(key.epoch);
+    Run& run = held_.at(run_of(key));
+    run.has_passed_ahead = true;
+    Queue& queue = run.queues.at(key.epoch);
     const auto end = expiring_.upper_bound({key, seq});
     for (auto next = expiring_.lower_bound({key, 0}); next != end; next = expiring_.erase(next)) {
         Held& held = queue.at(next->second);

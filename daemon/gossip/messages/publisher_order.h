@@ -95,6 +95,7 @@ private:
         Instant settles_at;
         bool is_young = false;
         Instant advanced_at = Instant::min();  // when something that it lacked last arrived
+        bool has_passed_ahead = false;         // some batch, as it was about to expire
 
         bool begins_with_fetched() const;
     };

@@ -182,6 +182,30 @@ TEST_CASE("a late message is flagged for the readers of what overtook it",
     CHECK(got == (reads_both ? "1 0! 2 " : "0 2 "));
 }
 
+// Method: the new messages wait for a large one of the run before, and expire stream by stream.
+TEST_CASE("a host's own message is flagged if a later one has overtaken it",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    publish_evenly(hosts, {kBehind, "old", 1h, 1, {}, 900'000}, 1, 1s);
+    publish_evenly(hosts, {kBehind, "old", 1h}, 1, 5s);
+    network.kill(kBehind);
+    network.bottlenecks().set_access(kBehind, {kMbit});
+    network.restart(kBehind);
+    network.run_for(3s);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::plain, kBehind, {"t"}, true}).reader();
+    network.run_for(10ms);
+    hosts.publish({kBehind, "t", 2s});
+    hosts.publish({kBehind, "t", 2s, 1, kBehind});
+    hosts.publish({kBehind, "t", 2s});
+    network.run_for(3s);
+    REQUIRE(reader.receipts.size() == 3);
+    REQUIRE(count_overtaken(hosts, reader) == 1);
+    for (const ReaderHistory::Receipt& receipt : reader.receipts)
+        CHECK(receipt.is_out_of_order == (&receipt == &reader.receipts.back()));
+}
+
 TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][programs][catch_up]") {
     const CatchUpKind kind = GENERATE(CatchUpKind::resuming, CatchUpKind::durable);
     const bool has_earlier_reader = GENERATE(false, true);

@@ -630,6 +630,63 @@ TEST_CASE("a new route is in order after its publisher's clock was set back",
     CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
 }
 
+TEST_CASE("a fetched route is in order after its publisher's clock was set back",
+          "[sim][programs][routes]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    network.set_clock_offset(0, 20'000);
+    hosts.publish({0, "a", 1h});
+    network.run_for(3s);
+    const std::size_t host = host_without(hosts, 0);
+    add_reader(hosts, host, "b");
+    network.set_clock_offset(0, 0);
+    for (const char* const topic : {"a", "b"}) {
+        network.run_for(1s);
+        hosts.publish({0, topic, 1h});
+    }
+    network.run_for(3s);
+    REQUIRE_FALSE(hosts.history().messages[1].delivered.contains(host));
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"?"}, true, 60s})
+            .reader();
+    network.run_for(2s);
+    CHECK(reader.receipts.size() == 3);
+    CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
+    CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
+}
+
+// The routed messages take 0.2 s, 2 s or 17 s to fetch. A flooded one expires meanwhile.
+TEST_CASE("a message that expires during a look back costs neither itself nor the order",
+          "[sim][programs][routes]") {
+    const std::size_t count = GENERATE(1U, 10U, 100U);
+    const Duration left = GENERATE(-1ms, 10ms, 150ms);  // the store removes it a little later
+    CAPTURE(count, left / 1ms);
+    Options options = with_routes();
+    options.config.flood.routed = {"routed"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    for (std::size_t i = 0; i < count; ++i) hosts.publish({0, "routed", 1h, 1, {}, 20'000});
+    network.run_for(3s);
+    const std::size_t host = host_without(hosts, count - 1);
+    network.bottlenecks().set_access(host, {}, {kMbit});
+    hosts.publish({0, "flooded", 1h});
+    hosts.publish({0, "flooded", 2s});
+    network.run_for(1s);
+    const Instant end = hosts.history().messages.back().arrival_at(host) + 2s;
+    network.run_for(end - left - network.time());
+    const ReaderHistory wish{ReaderKind::resuming, host, {"*ed"}, true, 60s};
+    const ReaderHistory& reader = hosts.add<ReadingProgram>(wish).reader();
+    network.run_for(400ms);
+    const ReaderHistory& too_late = hosts.add<ReadingProgram>(wish).reader();
+    network.run_for(30s);
+    REQUIRE(reader.seen.size() == count + 2);
+    CHECK(reader.gaps.empty());
+    CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message) ==
+          (count < 100));
+    CHECK(reader.receipts[reader.seen.at(count + 1).place].at <= end + 5s);
+    CHECK(too_late.seen.size() == count + 1);
+}
+
 // Its power fails, and it starts before its network.
 void boot_offline(Network& network, std::size_t host) {
     network.kill(host, Stop::power_cut);
