@@ -71,6 +71,7 @@ void Messaging::tell_patterns() {
 
 void Messaging::keep_house() {
     feed_.note_patterns_changed();  // the place of a named reader may have expired
+    feed_.follow_clock();
     groups_.forget_unused();
     queues_.look_again();
 }

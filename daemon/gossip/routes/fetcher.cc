@@ -10,8 +10,6 @@ namespace {
 constexpr Duration kHeadDelayMax = std::chrono::seconds(30);
 // Nothing that is older can be fetched.
 constexpr Duration kLookBackMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
-// Of the measured offset of a neighbour's clock.
-constexpr Duration kOffsetError = std::chrono::milliseconds(250);
 
 std::uint32_t age_to_ask(Instant time, Instant now) {
     if (time == Instant::max() || time < now - 24 * kLookBackMax) return RouteRequest::kNoAge;
@@ -146,14 +144,12 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
 // Only the wall clock dates the readers of an earlier run, so they are older than they seem if it
 // was behind at the start. That shows in the neighbours' clocks, or in a step since.
 void RouteFetcher::follow_clock(Now now) {
-    const Duration passed = now.monotonic - started_.monotonic;
     const auto offset_ms = parts_.links.clock_offset_ms();
-    if (!offset_ms || passed > kLookBackMax) return;
-    const std::int64_t lag_ms = static_cast<std::int64_t>(now.wall.ms - started_.wall.ms) -
-                                passed / std::chrono::milliseconds(1) + *offset_ms;
+    if (!offset_ms || now.monotonic - started_.monotonic > kLookBackMax) return;
+    const std::int64_t lag_ms = clock_step_ms(started_, now) + *offset_ms;
     const Duration lag =
         std::chrono::milliseconds(std::clamp<std::int64_t>(lag_ms, 0, wire::kLifetimeMsMax));
-    if (lag <= clock_lag_ + kOffsetError) return;
+    if (lag <= clock_lag_ + std::chrono::milliseconds(kClockErrorMs)) return;
     clock_lag_ = lag;
     for (const auto& [key, search] : searches_) follow_route(key, now.monotonic);
 }

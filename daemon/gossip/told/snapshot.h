@@ -16,6 +16,15 @@
 // for the hot path.
 namespace hearsay::gossip {
 
+// The error of a clock offset that was measured on a busy link; a guess.
+inline constexpr std::int64_t kClockErrorMs = 250;
+
+// How far the wall clock was set forward between these two readings.
+inline std::int64_t clock_step_ms(Now from, Now to) {
+    return static_cast<std::int64_t>(to.wall.ms - from.wall.ms) -
+           (to.monotonic - from.monotonic) / std::chrono::milliseconds(1);
+}
+
 enum class MemberState : std::uint8_t { alive, suspect, failed, left };
 std::string_view name_of(MemberState state);
 

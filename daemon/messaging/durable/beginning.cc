@@ -44,6 +44,24 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node,
     }
 }
 
+// An offset from before the step may confirm a wrong one. So each call begins with the first date.
+bool redate_beginning(NamedReader& reader, const NodePort& node,
+                      std::optional<gossip::Snapshot>& hosts, Now now) {
+    if (!reader.began_at) return false;
+    std::int64_t back_ms = -gossip::clock_step_ms(*reader.began_at, now);
+    if (back_ms > gossip::kClockErrorMs) {
+        if (!hosts) hosts = node.snapshot();
+        back_ms -= std::max<std::int64_t>(hosts->clock_offset_ms.value_or(0), 0);
+    }
+    const auto first_ms = static_cast<std::int64_t>(reader.began_at->wall.ms);
+    const std::int64_t date_ms = first_ms - std::clamp<std::int64_t>(back_ms, 0, first_ms);
+    WallTime& began = reader.saved().began;
+    if (std::abs(date_ms - static_cast<std::int64_t>(began.ms)) <= gossip::kClockErrorMs)
+        return false;
+    began.ms = static_cast<std::uint64_t>(date_ms);
+    return true;
+}
+
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                                       const gossip::Delivery& message) {
     if (!saved.streams.contains(stream_of_process()) || began_in_this_process(saved, node))
@@ -81,7 +99,7 @@ Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& h
     for (const gossip::LinkSnapshot& link : hosts.links)
         if (link.id == publisher) offset = link.clock_offset_ms.value_or(median);
     const std::int64_t lag = std::max(-offset, median - offset);
-    return std::chrono::milliseconds(lag > kClockErrorMs ? lag + kClockErrorMs : 0);
+    return std::chrono::milliseconds(lag > gossip::kClockErrorMs ? lag + gossip::kClockErrorMs : 0);
 }
 
 }  // namespace hearsay::host

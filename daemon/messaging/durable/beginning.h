@@ -10,6 +10,11 @@ namespace hearsay::host {
 
 void record_beginning(NamedReader::Saved& saved, const NodePort& node,
                       const gossip::ReplayStart& start, WallTime now);
+// If the clock has been set back since a name began in this process, its date moves back as far as
+// the neighbours' clocks agree. Returns whether the date has changed. `hosts` is filled when it is
+// first needed.
+bool redate_beginning(NamedReader& reader, const NodePort& node,
+                      std::optional<gossip::Snapshot>& hosts, Now now);
 // nullopt: unknown. That is so for a name of an older release, and for one of this process, whose
 // host may have been fetching history when it began.
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
@@ -17,9 +22,6 @@ std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const Nod
 // Whether the clocks show that the message is older than the name.
 bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
                  const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now);
-
-// The error of a clock offset that was measured on a busy link; a guess.
-inline constexpr std::int64_t kClockErrorMs = 250;
 
 // For where only clocks can tell.
 // How far that publisher's clock is behind this host's or the neighbours', whichever is more.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/messaging/durable/beginning.h"
 #include "daemon/messaging/durable/subscriber.h"
 
 namespace hearsay::host {
@@ -38,6 +39,13 @@ std::set<std::string> Feed::collect_patterns() {
     return patterns;
 }
 
+void Feed::follow_clock() {
+    std::optional<gossip::Snapshot> hosts;
+    readers_.for_each([&](NamedReader& reader) {
+        if (redate_beginning(reader, node_, hosts, now())) confirmations().urge_saving();
+    });
+}
+
 std::optional<Instant> Feed::save_due() const {
     if (confirmations().is_saving_urgent()) return saved_at_ + kUrgentSaveInterval;
     if (confirmations().empty()) return std::nullopt;
@@ -45,6 +53,8 @@ std::optional<Instant> Feed::save_due() const {
 }
 
 Bytes Feed::begin_saving() {
+    // Not with each urgent save, as it may take a snapshot.
+    if (now().monotonic >= saved_at_ + NamedReaders::kSaveInterval) follow_clock();
     saved_at_ = now().monotonic;
     confirmations().begin_saving();
     return readers_.encode(now().wall);

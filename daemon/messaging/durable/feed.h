@@ -47,6 +47,9 @@ public:
     void remove_follower() { --follower_count_; }
     std::size_t follower_count() const { return follower_count_; }
 
+    // To be called every few seconds: see redate_beginning().
+    void follow_clock();
+
     bool decode(ByteView content) override { return readers_.decode(content, now().wall); }
     void note_loss() override { readers_.note_loss(now().wall); }
     void decode_patterns(ByteView content) override { readers_.decode_patterns(content); }

@@ -75,21 +75,27 @@ public:
 
     // After a crash only the reader's own record says what it has had. Numbers do not compare
     // across routes, but what expires over a longest lifetime after this message was made is later.
-    // The publisher's clock may have been set back, so that counts only for a message that is old.
+    // The publisher's clock may have been set back, so that counts only for a message that is old,
+    // and not if the same test takes an earlier batch of its own stream for later.
     bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step) const {
         if (!message.may_repeat || message.kept_number != 0) return false;
         const bool is_old = message.spared_at == Instant::max()
                                 ? step.predates_join
                                 : message.spared_at < now_.monotonic;
+        const auto seems_later = [&](const NumberRanges::Range& finished) {
+            return finished.ends_ms > message.created.ms + wire::kLifetimeMsMax;
+        };
+        if (const auto own = last_finished_.find({message.publisher, message.epoch});
+            own != last_finished_.end()) {
+            if (own->second.last > message.seq) return true;
+            if (seems_later(own->second)) return false;
+        }
         for (auto each = last_finished_.lower_bound({message.publisher, 0});
              each != last_finished_.end() && each->first.publisher == message.publisher; ++each) {
             const std::uint64_t epoch = each->first.epoch;
             const bool is_across_routes = wire::run_of(epoch) == wire::run_of(message.epoch) &&
                                           wire::route_of(epoch) != wire::route_of(message.epoch);
-            if (epoch == message.epoch && each->second.last > message.seq) return true;
-            if (is_across_routes && is_old &&
-                each->second.ends_ms > message.created.ms + wire::kLifetimeMsMax)
-                return true;
+            if (is_across_routes && is_old && seems_later(each->second)) return true;
         }
         return false;
     }
@@ -203,6 +209,7 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
         saved.began.ms -=
             std::min(saved.began.ms,
                      static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1)));
+    if (is_new) named_->began_at = Now{now.monotonic - age_of(saved.began, now), saved.began};
     gossip::Cursor cursor = feed_.node().begin_replay(start);
     // In the other order, what it has yet to read may stand before its last message.
     if (!is_new && changes_order)

@@ -112,6 +112,7 @@ public:
     void forget_expired(WallTime now);
 
     std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
+    std::optional<Now> began_at;             // by both clocks, if that was in this process
 
 private:
     struct Sent {

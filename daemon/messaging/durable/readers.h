@@ -3,6 +3,7 @@
 #include <sys/types.h>
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -40,6 +41,9 @@ public:
                        bool may_crowd = true);
     NamedReader* find(uid_t user, const std::string& name);
     std::size_t size() const { return readers_.size(); }
+    void for_each(const std::function<void(NamedReader&)>& visit) {
+        for (auto& [key, reader] : readers_) visit(reader);
+    }
     // The file could not be read, so a name that seems new may not be.
     void note_loss(WallTime now);
     // Whether a place that is kept for so long may have been lost, and would still stand.

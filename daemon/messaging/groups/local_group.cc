@@ -14,12 +14,6 @@ constexpr unsigned kSavedGapNeverCame = 2;
 // Neighbours' clocks are compared with each heartbeat, so several times within this.
 constexpr Duration kClocksComparedWithin = std::chrono::seconds(1);
 
-// How far the wall clock has been set forward in between.
-std::int64_t clock_step_ms(Now from, Now to) {
-    return static_cast<std::int64_t>(to.wall.ms - from.wall.ms) -
-           (to.monotonic - from.monotonic) / std::chrono::milliseconds(1);
-}
-
 }  // namespace
 
 LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
@@ -91,8 +85,8 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     began_ = std::min(began_, of_roster);
     announced_began_ = std::min(announced_began_, of_roster);
     if (!is_clock_confirmed_) {
-        const std::int64_t step_ms = clock_step_ms(made_at_, now);
-        const bool was_set = std::abs(step_ms) > kClockErrorMs;
+        const std::int64_t step_ms = gossip::clock_step_ms(made_at_, now);
+        const bool was_set = std::abs(step_ms) > gossip::kClockErrorMs;
         const auto own_plus = [&](std::int64_t ms) {
             if (!own_began_) return began_;
             ms += static_cast<std::int64_t>(own_began_->ms) + (was_set ? step_ms : 0);
@@ -101,13 +95,14 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         std::optional<std::int64_t> lag_ms = rosters.snapshot.clock_offset_ms;
         // The clock may have been set back since that was measured.
         const NodeIdentity self = node_.identity();
-        const std::int64_t set_back_ms = -clock_step_ms({self.started, self.started_wall}, now);
-        if (lag_ms && set_back_ms > kClockErrorMs &&
+        const std::int64_t set_back_ms =
+            -gossip::clock_step_ms({self.started, self.started_wall}, now);
+        if (lag_ms && set_back_ms > gossip::kClockErrorMs &&
             now.monotonic < made_at_.monotonic + kClocksComparedWithin)
             lag_ms = std::max(*lag_ms, set_back_ms);
         const gossip::SyncStage stage = node_.sync().values;
         is_clock_confirmed_ =
-            lag_ms ? std::abs(*lag_ms) <= kClockErrorMs
+            lag_ms ? std::abs(*lag_ms) <= gossip::kClockErrorMs
                    : stage == gossip::SyncStage::current && rosters.snapshot.links.empty();
         // The first neighbour may have booted with a wrong clock too.
         const std::int64_t doubt_ms = lag_ms && !is_catching_up(stage)

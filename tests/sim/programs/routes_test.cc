@@ -767,6 +767,58 @@ TEST_CASE("after a crash, a new message is not flagged for its publisher's clock
     CHECK_FALSE(reader.receipts.back().is_out_of_order);
 }
 
+TEST_CASE("after a crash, a message is not flagged because its publisher's clock was ahead before",
+          "[sim][programs][routes]") {
+    Options options = with_routes();
+    options.config.flood.routed = {"routed"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"*ed"}, true}).reader();
+    network.set_clock_offset(0, 60'000);
+    for (const char* const topic : {"flooded", "routed"}) {
+        network.run_for(1s);
+        hosts.publish({0, topic, 1h});
+    }
+    network.run_for(6s);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    network.set_clock_offset(0, 0);
+    boot_offline(network, 1);
+    hosts.publish({0, "flooded", 1h});
+    network.run_for(6s);
+    plug_in(network, 1);
+    REQUIRE(reader.receipts.size() == 3);
+    CHECK_FALSE(reader.receipts.back().is_out_of_order);
+}
+
+// A step to the right time moves the reader's beginning, and one to a wrong time does not.
+TEST_CASE("a durable reader keeps its beginning over a step back of the clock and a crash",
+          "[sim][programs][routes]") {
+    const auto [before_ms, after_ms] =
+        GENERATE(std::pair(60'000, 0), std::pair(0, -60'000), std::pair(60'000, -60'000));
+    const std::int64_t at_boot_ms = GENERATE(0, -40'000);
+    CAPTURE(before_ms, after_ms, at_boot_ms);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 1h});
+    network.run_for(45s);
+    const std::size_t host = host_without(hosts, 0);
+    network.set_clock_offset(host, before_ms);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}}).reader();
+    network.run_for(2s);
+    network.set_clock_offset(host, after_ms);
+    network.run_for(2 * host::Messaging::kHousekeepingInterval);
+    network.kill(host, Stop::power_cut);
+    hosts.publish({0, "orders", 1h});
+    network.run_for(5s);
+    network.set_clock_offset(host, at_boot_ms);
+    network.restart(host);
+    network.run_for(15s);
+    CHECK_FALSE(reader.seen.contains(0));
+    CHECK(reader.seen.contains(1));
+}
+
 TEST_CASE("a reader that is back before its host knows the routes gets them in order",
           "[sim][programs][routes]") {
     Hosts hosts(with_routes());
