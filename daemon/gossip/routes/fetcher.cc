@@ -36,7 +36,7 @@ std::uint64_t digest_settled(const StreamWindow& window, wire::NumberRange numbe
 }  // namespace
 
 void RouteFetcher::begin(Now now) {
-    started_ = now;
+    started_ = stepped_ = now;
     awaited_ = deliveries_.first_ends_of_awaited();
     std::erase_if(awaited_, [](const auto& one) { return wire::route_of(one.first.epoch) == 0; });
 }
@@ -146,7 +146,13 @@ Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instan
 void RouteFetcher::follow_clock(Now now) {
     const auto offset_ms = parts_.links.clock_offset_ms();
     if (!offset_ms || now.monotonic - started_.monotonic > kLookBackMax) return;
-    const std::int64_t lag_ms = clock_step_ms(started_, now) + *offset_ms;
+    if (std::abs(clock_step_ms(stepped_, now)) > kClockErrorMs) stepped_ = now;
+    // An offset from before a step would count that step twice.
+    bool is_measured = true;
+    parts_.links.for_each([&](const Link& link) {
+        is_measured &= std::max(link.opened_at, link.echoed_at()) >= stepped_.monotonic;
+    });
+    const std::int64_t lag_ms = clock_step_ms(started_, now) + (is_measured ? *offset_ms : 0);
     const Duration lag =
         std::chrono::milliseconds(std::clamp<std::int64_t>(lag_ms, 0, wire::kLifetimeMsMax));
     if (lag <= clock_lag_ + std::chrono::milliseconds(kClockErrorMs)) return;

@@ -148,6 +148,7 @@ private:
     std::set<StreamKey> active_;            // those that are due, or have a round
     std::map<StreamKey, Instant> awaited_;  // see begin()
     Now started_{};
+    Now stepped_{};         // when the last step of the wall clock was noticed, or the start
     Duration clock_lag_{};  // how far the wall clock was behind then, as far as is known
     std::size_t looking_back_ = 0;
     bool has_early_ordered_reader_ = false;  // it has looked back while this host was joining

@@ -56,7 +56,9 @@ bool Wants::add(const std::string& pattern, const Demand& demand, Instant now) {
     if (config::glob_covers(config::kInternalTopics, pattern)) return false;
     Demand known = demand_covering(pattern);
     // The wider pattern may end first, such as the one that stands for unknown readers at a start.
-    if (const auto own = wants_.find(pattern); own != wants_.end()) own->second.demand.add(demand);
+    // A reader that is covered has lost nothing, so its resuming takes back no excuse.
+    if (const auto own = wants_.find(pattern); own != wants_.end())
+        own->second.demand.add({demand.since, demand.owed_since});
     if (known.covers(demand)) return false;
     known.add(demand);
     Want& want = wants_[pattern];

@@ -345,6 +345,31 @@ TEST_CASE("a clock that has stood still for a long outage costs no routed messag
     CHECK(reader.receipts.size() == 8);
 }
 
+TEST_CASE("a clock that is set after the links have come counts once", "[sim][routed][catch_up]") {
+    Options options = ethernet(5, base_seed());
+    options.config.flood.routed = {"t"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    hosts.publish({0, "t", 1h});
+    network.run_for(3s);
+    hosts.publish({0, "t", 1h});
+    network.run_for(20s);
+    const MessageHistory& early = hosts.history().messages.back();
+    std::size_t late = 0;
+    while (early.delivered.contains(late)) ++late;
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, late, {"t"}});
+    network.run_for(2s);
+    network.stop_and_wait(late);
+    network.run_for(40s);
+    // Counted twice, this would reach back to 40 s before the reader.
+    network.set_clock_offset(late, -40'000);
+    network.restart(late);
+    network.run_for(5s);
+    network.set_clock_offset(late, 0);
+    network.run_for(10s);
+    CHECK_FALSE(early.delivered.contains(late));
+}
+
 Options with_all_routed(std::size_t count) {
     Options options = ethernet(count, base_seed());
     options.config.flood.routed = {"*"};

@@ -76,6 +76,13 @@ TEST_CASE("a look back is news only if it wants more, and ends by itself", "[rou
     CHECK(wants.patterns().empty());
 }
 
+TEST_CASE("a reader that resumes within what is wanted changes nothing", "[routes]") {
+    Wants wants;
+    wants.set_readers({"a"}, second(1), true, second(1));
+    CHECK_FALSE(wants.add("a", {second(5), second(5), second(5)}, second(10)));
+    CHECK(wants.demand_covering("a").resumed_since == Instant::max());
+}
+
 TEST_CASE("wants are bounded, and no reader is dropped for that", "[routes]") {
     Wants wants;
     WantedPatterns read;
