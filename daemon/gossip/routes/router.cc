@@ -234,14 +234,16 @@ void Router::choose_way(Draft& draft, Now now) {
     for (auto& [number, route] : routes_) route.has_failed |= route.names(draft);
 }
 
-// Readers wait for a batch for no longer than PublisherOrder::kPatience.
-void Router::name_followed(Draft& draft, Instant now) {
-    if (routes_.empty() || !mixing_.is_on(now)) return;
+// Readers wait for a batch for no longer than PublisherOrder::kPatience. Older ones are ordered by
+// their times, unless the clock has been set back since.
+void Router::name_followed(Draft& draft, Now now) {
+    if (routes_.empty() || !mixing_.is_on(now.monotonic)) return;
     const std::uint64_t own =
         epoch_ | draft.route << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch);
     for (const auto& [epoch, last] : last_)
         if (epoch != own && (draft.route != 0 || wire::route_of(epoch) != 0) &&
-            now - last.at < 2 * PublisherOrder::kPatience)
+            (now.monotonic - last.at < 2 * PublisherOrder::kPatience ||
+             last.latest_ms >= now.wall.ms))
             append_followed({epoch, last.seq}, draft.follows);
 }
 
@@ -268,7 +270,7 @@ void Router::plan(Draft& draft, Now now) {
     handle_timeout(now);
     if (is_read_) {
         choose_way(draft, now);
-        name_followed(draft, now.monotonic);
+        name_followed(draft, now);
     }
     give_run_seq(draft);
     if (!draft.follows.empty() || draft.run_seq != 0) mixing_.note_mixed(draft);
@@ -278,7 +280,9 @@ void Router::send(StoredBatch& batch, Instant now) {
     if (sequence_ != nullptr && !batch.is_routed)
         sequence_->last = std::max(sequence_->last, batch.header.seq);
     if (!is_read_) return;
-    const LastBatch before = std::exchange(last_[batch.header.epoch], {batch.header.seq, now});
+    LastBatch& last = last_[batch.header.epoch];
+    const LastBatch before = std::exchange(
+        last, {batch.header.seq, now, std::max(last.latest_ms, batch.header.created_ms)});
     if (!batch.is_routed) return;
     // If its few hosts crash together, only its head tells the others of the loss. After a pause
     // that head would have taken a frame of its own anyway, so it costs nothing to send it now.

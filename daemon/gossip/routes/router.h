@@ -79,6 +79,7 @@ private:
     struct LastBatch {
         std::uint64_t seq = 0;
         Instant at{};
+        std::uint64_t latest_ms = 0;  // by the wall clock, of all batches of its stream
     };
     // The `seq` that programs see. It is that of the flooded stream until a batch takes a route.
     struct Sequence {
@@ -97,7 +98,7 @@ private:
     bool take(Route route, const Draft& draft, Now now);
     std::uint64_t find_route(const Draft& draft, Now now);
     void choose_way(Draft& draft, Now now);
-    void name_followed(Draft& draft, Instant now);
+    void name_followed(Draft& draft, Now now);
     void give_run_seq(Draft& draft);
 
     Core& core_;

@@ -364,7 +364,7 @@ TEST_CASE("a clock that is set after the links have come counts once", "[sim][ro
     // Counted twice, this would reach back to 40 s before the reader.
     network.set_clock_offset(late, -40'000);
     network.restart(late);
-    network.run_for(5s);
+    network.run_for(5s + GENERATE(0, 1, 2, 3) * 125ms);  // anywhere between two heartbeats
     network.set_clock_offset(late, 0);
     network.run_for(10s);
     CHECK_FALSE(early.delivered.contains(late));

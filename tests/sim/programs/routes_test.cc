@@ -655,6 +655,31 @@ TEST_CASE("a fetched route is in order after its publisher's clock was set back"
     CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
 }
 
+TEST_CASE("a route that was idle while its publisher's clock was set back keeps its place",
+          "[sim][programs][routes]") {
+    Options options = with_routes();
+    options.config.flood.routed = {"routed/*"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const ReaderHistory wish{ReaderKind::durable, 1, {"routed/*", "flooded"}, true};
+    const ReaderHistory& reader = hosts.add<ReadingProgram>(wish).reader();
+    hosts.publish({0, "routed/first", 1h});
+    network.run_for(5s);
+    network.kill(1);
+    network.run_for(10s);
+    network.set_clock_offset(0, 40'000);
+    hosts.publish({0, "routed/a", 1h});
+    network.run_for(15s);
+    network.set_clock_offset(0, 0);
+    hosts.publish({0, "flooded", 1h});
+    network.run_for(3s);
+    network.restart(1);
+    network.run_for(10s);
+    CHECK(reader.seen.size() == 3);
+    CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
+    CHECK(std::ranges::none_of(reader.receipts, &ReaderHistory::Receipt::is_out_of_order));
+}
+
 // The routed messages take 0.2 s, 2 s or 17 s to fetch. A flooded one expires meanwhile.
 TEST_CASE("a message that expires during a look back costs neither itself nor the order",
           "[sim][programs][routes]") {
