@@ -136,7 +136,7 @@ struct Engine::Parts {
 
     // Commands: they act at the next timeout.
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
-    DirectLetters direct{core, direct_links, links, membership, keeping, gate, deliverer};
+    DirectLetters direct{core, direct_links, membership, keeping, gate, deliverer};
     Wants wants;
     RouteTable route_table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier route_carrier{core, message_parts(), intake, direct_links, direct, route_table};

@@ -39,6 +39,9 @@ public:
           order_(core, streams, ordered_),
           refetch_(core, store, order_.availability()) {
         order_.append_restored = std::bind_front(&Deliveries::append_restored, this);
+        ordered_.has_copy = [this](const DeliveryLog::Entry& entry) {
+            return copies_.contains({entry.deadline, entry.uid});
+        };
     }
 
     // Something may have been delivered before, by an earlier process.

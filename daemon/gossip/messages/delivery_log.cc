@@ -49,7 +49,7 @@ void DeliveryLog::write_off(std::uint64_t number) {
 // Whether it may go; notes what is lost with it.
 bool DeliveryLog::forget(const Entry& entry, Instant now) {
     if (entry.is_kept ? is_held_(entry.uid) : batch_of(entry) != nullptr) return false;
-    if (entry.is_awaited && entry.deadline > now) return false;
+    if ((entry.is_awaited && entry.deadline > now) || (has_copy && has_copy(entry))) return false;
     TopicSummary& lost = entry.deadline > now ? evicted_ : expired_;
     for (const TopicSummary::Item& topic : entry.topics.items())
         lost.add_aging(topic.pattern, kForgottenPatternsMax, entry.number, entry.deadline);

@@ -57,6 +57,9 @@ public:
     explicit DeliveryLog(ChunkStore& store, IsHeld is_held = nullptr)
         : store_(store), is_held_(std::move(is_held)) {}
 
+    // Whether a batch that has left the store can still be read. Its entry is then not forgotten.
+    std::function<bool(const Entry&)> has_copy;
+
     void add(Entry entry, Instant now);
     // To be called before the first add(), with `at` ascending. Returns its number.
     std::uint64_t restore(Entry entry);

@@ -72,25 +72,10 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, Duration pa
     return since && now < *since + patience ? Way::not_yet : Way::flood;
 }
 
-Duration DirectLetters::dial_time(const crypto::NodeId& host) const {
-    // A dial takes two. The others are for the queue and the losses when many hosts dial at once,
-    // as they do for a new reader.
-    constexpr int kRoundTrips = 10;
-    const Link* const own = neighbours_.find(host);
-    // For a host that is no neighbour, the quickest link shows this host's part of the path.
-    std::optional<Duration> quickest;
-    neighbours_.for_each([&](const Link& link) {
-        if (const auto round_trip = link.round_trip(); round_trip && (!own || own == &link))
-            quickest = std::min(*round_trip, quickest.value_or(*round_trip));
-    });
-    return std::min(kRoundTrips * quickest.value_or(Duration{}), Handshakes::kDialWait);
-}
-
 DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, const DirectLetter& letter,
                                          Instant now) {
-    Duration patience = dial_patience_of(letter);
+    const Duration patience = dial_patience_of(letter);
     const Duration longer = std::min(kLongerPatience * patience, time_of(letter) / 2);
-    if (letter.letter.is_about_routes()) patience += dial_time(host);
     const Way way = way_to(host, longer, now);
     const bool is_early = way == Way::not_yet && now >= *links_.hopeful_since(host) + patience;
     return is_early && early_floods_.take(1, now) ? Way::flood : way;

@@ -30,11 +30,10 @@ public:
     // The addresses of a member, best first; none if it must not be dialled.
     std::function<std::vector<Endpoint>(const Member&, Instant now)> addresses_of;
 
-    DirectLetters(Core& core, DirectLinks& links, const Links& neighbours, Membership& membership,
-                  Keeping& keeping, PublishGate& gate, Deliverer& deliverer)
+    DirectLetters(Core& core, DirectLinks& links, Membership& membership, Keeping& keeping,
+                  PublishGate& gate, Deliverer& deliverer)
         : core_(core),
           links_(links),
-          neighbours_(neighbours),
           membership_(membership),
           keeping_(keeping),
           gate_(gate),
@@ -49,9 +48,6 @@ public:
               const PublishOptions& options, PublishTicket ticket, Now now);
     // How that host is reached now. It is dialled if need be, and a dial is waited for so long.
     Way way_to(const crypto::NodeId& host, Duration patience, Instant now);
-    // How long the path lets a dial of that host take, as far as the links to neighbours show it.
-    // Routes wait for this: on a slow line their flood would delay the dial that is to end it.
-    Duration dial_time(const crypto::NodeId& host) const;
     bool is_empty() const { return waiting_.empty() && !links_.is_sending(); }
 
     // See DirectLinks.
@@ -82,7 +78,6 @@ private:
 
     Core& core_;
     DirectLinks& links_;
-    const Links& neighbours_;
     Membership& membership_;
     Keeping& keeping_;
     PublishGate& gate_;

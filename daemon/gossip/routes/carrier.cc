@@ -24,12 +24,28 @@ constexpr std::size_t kSpareTriesMax = 3;
 
 // ---- sending ------------------------------------------------------------------------------------
 
+// How long the path lets a dial take, as far as the links to neighbours show it. On a slow line the
+// flood would delay the dial that is to end it.
+Duration RouteCarrier::dial_time(const crypto::NodeId& host) const {
+    // A dial takes two. The others are for the queue and the losses when many hosts dial at once,
+    // as they do for a new reader.
+    constexpr int kRoundTrips = 10;
+    const Link* const own = parts_.links.find(host);
+    // For a host that is no neighbour, the quickest link shows this host's part of the path.
+    std::optional<Duration> quickest;
+    parts_.links.for_each([&](const Link& link) {
+        if (const auto round_trip = link.round_trip(); round_trip && (!own || own == &link))
+            quickest = std::min(*round_trip, quickest.value_or(*round_trip));
+    });
+    return std::min(kRoundTrips * quickest.value_or(Duration{}), Handshakes::kDialWait);
+}
+
 DirectLetters::Way RouteCarrier::way_to(const crypto::NodeId& host, Instant now) {
     // A link that stands is the usual case, and needs no look at the neighbours.
     const auto way = letters_.way_to(host, Duration{}, now);
     if (way == DirectLetters::Way::direct) return way;
     const Duration patience =
-        has_handed_over_ ? kLastDialPatience : kDialPatience + letters_.dial_time(host);
+        has_handed_over_ ? kLastDialPatience : kDialPatience + dial_time(host);
     return letters_.way_to(host, patience, now);
 }
 
@@ -43,7 +59,7 @@ bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose 
     using enum DirectLetters::Way;
     const auto way = waiting_.contains(host) ? not_yet : way_to(host, now);
     if (way == direct) return push(batch, host, purpose, now);
-    if (way == flood || batch.deadline < now + 2 * letters_.dial_time(host)) {
+    if (way == flood || batch.deadline < now + 2 * dial_time(host)) {
         fall_back(batch, purpose, now);
         return true;
     }

@@ -108,6 +108,7 @@ private:
         Instant at;  // when it was published, but not before those with lower numbers
     };
 
+    Duration dial_time(const crypto::NodeId& host) const;
     DirectLetters::Way way_to(const crypto::NodeId& host, Instant now);
     std::map<crypto::NodeId, std::vector<Spare>> spares(Instant now) const;
     bool is_stalled(const crypto::NodeId& host, Instant now) const;

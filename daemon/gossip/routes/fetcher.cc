@@ -336,12 +336,19 @@ bool RouteFetcher::ask_source(const StreamKey& key, Search& search, Now now) {
             return false;
         }
         round.next = round.page_first;
+        round.unsure.reset();
     } else {
         round.tries = 0;
     }
     RouteRequest request{key};
     if (round.knows_source) {
-        request.wanted = missing(key, search, {round.next, round.last});
+        if (round.unsure && round.repeats++ < kTriesMax)
+            request.wanted = missing(key, search, *round.unsure);
+        if (request.wanted.empty()) {
+            round.unsure.reset();
+            round.repeats = 0;
+            request.wanted = missing(key, search, {round.next, round.last});
+        }
         if (request.wanted.empty()) return false;
         round.page_first = request.wanted.front().first;
     } else {
@@ -503,9 +510,11 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
     } else {
         // A slow link may take minutes for a round, while the lowest numbers expire.
         if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
-        // The last batch of a page can overtake others that were lost on the way. So what is still
-        // missing then is asked for again, until the source has none of it.
-        round.next = reply.last_sent == 0 ? reply.looked_to + 1 : round.page_first;
+        round.next = std::max(round.next, reply.looked_to + 1);
+        if (!round.unsure)
+            round.unsure = {round.page_first, reply.last_sent};
+        else if (reply.last_sent == 0)
+            round.unsure->first = reply.looked_to + 1;
         round.awaited = reply.last_sent;
         round.until = now.monotonic + kReplyWait;
     }

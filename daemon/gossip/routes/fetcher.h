@@ -64,6 +64,10 @@ private:
         std::uint64_t page_first = 0;
         std::uint64_t awaited = 0;  // the last number that the source has sent
         unsigned tries = 0;
+        // That number can overtake others whose packets were lost. So what the page still lacks is
+        // asked for again, up to kTriesMax times, until the source has none of it.
+        std::optional<wire::NumberRange> unsure{};
+        unsigned repeats = 0;
         bool is_incomplete = false;  // a source has not done its part
         bool is_final = false;       // RouteReply::is_final
         bool has_asked_all = false;

@@ -204,6 +204,23 @@ TEST_CASE("a place of an engine that is gone leads to all there is now", "[repla
     CHECK(scene.read(of_another) == Texts{"restarted 0", "a"});
 }
 
+TEST_CASE("a batch stays in a busy log as long as a copy of it can be read", "[replay]") {
+    ChunkStore store(1 << 20, {});
+    DeliveryLog log(store);
+    const Instant now = after(1s).monotonic;
+    const auto add_many = [&] {
+        for (std::size_t i = 0; i < 3 * DeliveryLog::kRemembered; ++i)
+            log.add({0, {}, DeliveryLog::kNoSlot, 0, 1, {}, now}, now);
+    };
+    log.has_copy = [](const DeliveryLog::Entry& entry) { return entry.number == 1; };
+    add_many();
+    CHECK(log.at(1) != nullptr);
+    CHECK(log.at(2) == nullptr);
+    log.has_copy = nullptr;
+    add_many();
+    CHECK(log.at(1) == nullptr);
+}
+
 TEST_CASE("names are remembered for a while after their messages, in bounded memory", "[replay]") {
     ChunkStore store(1 << 30, {});
     DeliveryLog log(store);

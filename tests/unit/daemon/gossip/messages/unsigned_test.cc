@@ -37,7 +37,7 @@ struct UnsignedStage : ground::Stage {
     Throttle throttle{core};
     Mixing mixing{core, links, store, streams, membership, keeping};
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
-    DirectLetters letters{core, direct_links, links, membership, keeping, gate, deliverer};
+    DirectLetters letters{core, direct_links, membership, keeping, gate, deliverer};
     wire::SessionId session = 0;
     std::optional<ground::FarEnd> peer;
 };

@@ -29,7 +29,7 @@ struct RouteStage : Stage {
     Throttle throttle{core};
     Mixing mixing{core, links, store, streams, membership, keeping};
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
-    DirectLetters letters{core, direct_links, links, membership, keeping, gate, deliverer};
+    DirectLetters letters{core, direct_links, membership, keeping, gate, deliverer};
     Wants wants;
     RouteTable table{core, links, membership, keeping, board, streams.progress(), wants};
     RouteCarrier carrier{core, parts(), intake, direct_links, letters, table};
