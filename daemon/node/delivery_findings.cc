@@ -267,9 +267,10 @@ std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
         return Finding{"routes_blocked",
                        Severity::notice,
                        "flood.routed has no effect, and every host gets all messages, while these "
-                       "hosts are older than 0.4.0: " +
+                       "hosts are not known to run 0.4.0 or later: " +
                            name_list(snapshot, routing.old_hosts),
-                       {"hearsay members   # upgrade them"},
+                       {"hearsay members   # upgrade them",
+                        config::hint::sudo() + "hearsay forget HOST   # if one is gone for good"},
                        true};
     auto advice = routing.advice;
     // The advice outlasts the reload that has followed it.

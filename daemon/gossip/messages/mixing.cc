@@ -5,11 +5,12 @@
 
 namespace hearsay::gossip {
 
-bool Mixing::has_older_member() const {
-    return std::ranges::any_of(membership_.all(), [&](const auto& entry) {
-        const Member& member = entry.second;
-        return !member.reads_mixed && !member.is_forgotten && !keeping_.is_out(member.id);
-    });
+std::vector<crypto::NodeId> Mixing::older_members() const {
+    std::vector<crypto::NodeId> older;
+    for (const auto& [id, member] : membership_.all())
+        if (!member.reads_mixed && !member.is_forgotten && !keeping_.is_out(id))
+            older.push_back(id);
+    return older;
 }
 
 // It begins when this host knows the members and what they read, and does not pause for a later
@@ -18,7 +19,7 @@ bool Mixing::is_on(Instant now) {
     if (!has_begun_ && is_catching_up(core_.sync.values)) return false;
     if (now - looked_at_ >= kLookPause) {
         looked_at_ = now;
-        has_older_ = has_older_member();
+        has_older_ = !older_members().empty();
         has_leaf_ = std::ranges::any_of(membership_.all(), [](const auto& entry) {
             const Member& member = entry.second;
             return member.spoken != nullptr && !member.is_gone() &&

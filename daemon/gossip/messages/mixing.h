@@ -51,6 +51,8 @@ public:
           keeping_(keeping) {}
 
     bool is_on(Instant now);
+    // The members that keep it off, alive or not.
+    std::vector<crypto::NodeId> older_members() const;
     // Whether so many waiting batches are worth mixing, as of the last is_on().
     bool is_worthwhile(std::size_t batches) const {
         return !has_leaf_ || batches >= kBesideLeavesMin;
@@ -73,7 +75,6 @@ private:
         Instant until;
     };
 
-    bool has_older_member() const;
     std::uint64_t hash_of_patterns(const std::string& topic);
     std::vector<const StoredBatch*> take_uncopied();
     void make_copies();

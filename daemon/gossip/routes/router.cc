@@ -327,6 +327,8 @@ RoutingSnapshot Router::snapshot(Now now) const {
                            advisor_.advice(now.monotonic),
                            table_.old_hosts(),
                            table_.topics_of_others(now.monotonic)};
+    for (const crypto::NodeId& id : mixing_.older_members())
+        if (!std::ranges::binary_search(table_.old_hosts(), id)) result.old_hosts.push_back(id);
     for (const auto& [number, route] : routes_)
         if (now.wall.ms < route.used_until_ms)
             result.routes.push_back({route.says.topics, route.readers, route.holders});

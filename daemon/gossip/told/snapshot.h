@@ -190,7 +190,8 @@ struct RoutingSnapshot {
 
     std::vector<Route> routes;  // those that have living messages
     std::vector<Advice> advice;
-    // Living hosts of releases before 0.4.0. While there is one, everything is flooded.
+    // Living hosts of releases before 0.4.0, and listed ones that may not read mixed batches. While
+    // there is one, everything is flooded.
     std::vector<crypto::NodeId> old_hosts;
     std::vector<Topic> topics_of_others{};  // the latest first
 };

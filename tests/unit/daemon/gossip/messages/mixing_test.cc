@@ -268,7 +268,9 @@ TEST_CASE("nothing is mixed for a host that has left, unless it is known to read
     member.sign(leave);
     stage.receive_and_check(3, leave.chunk(), ground::after(1s));
     REQUIRE(stage.membership.find(member.id())->state == MemberState::left);
-    CHECK(stage.mixing.is_on(ground::kStart + 2s) == (says_so || seen == Seen::newer));
+    const bool is_known = says_so || seen == Seen::newer;
+    CHECK(stage.mixing.is_on(ground::kStart + 2s) == is_known);
+    CHECK(std::ranges::count(stage.mixing.older_members(), member.id()) == (is_known ? 0 : 1));
 }
 
 TEST_CASE("a publisher that starts after a goodbye of this version mixes", "[mixing]") {
