@@ -18,7 +18,10 @@ void DeliveryLog::add(Entry entry, Instant now) {
     const std::uint64_t kept_from = end_ - std::min<std::uint64_t>(kRemembered, end_);
     std::erase_if(entries_,
                   [&](const Entry& old) { return old.number < kept_from && forget(old, now); });
-    kept_count_ = static_cast<std::size_t>(std::ranges::count_if(entries_, &Entry::is_kept));
+    const auto is_outside_store = [&](const Entry& one) {
+        return one.is_kept || (has_copy && has_copy(one));
+    };
+    kept_count_ = static_cast<std::size_t>(std::ranges::count_if(entries_, is_outside_store));
 }
 
 std::uint64_t DeliveryLog::restore(Entry entry) {

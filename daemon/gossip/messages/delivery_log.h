@@ -16,8 +16,8 @@ namespace hearsay::gossip {
 //
 // Of those that are forgotten, a summary of the topics stays.
 //
-// Bound, at about 100 bytes each: twice as many as were stored, kept or awaited when the last was
-// added and kRemembered together.
+// Bound, at about 100 bytes each: twice as many as were stored, kept, copied or awaited when the
+// last was added and kRemembered together.
 class DeliveryLog {
 public:
     static constexpr std::size_t kRemembered = 8192;
@@ -105,7 +105,7 @@ private:
     std::deque<Entry> entries_;  // numbers and times ascend
     std::uint64_t end_ = 1;
     std::size_t awaited_count_ = 0;
-    std::size_t kept_count_ = 0;  // that were held at the last look
+    std::size_t kept_count_ = 0;  // that were held or had a copy at the last look
     // Of those that left the store and were then forgotten.
     TopicSummary evicted_;
     TopicSummary expired_;

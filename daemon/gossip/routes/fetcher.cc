@@ -335,6 +335,7 @@ bool RouteFetcher::ask_source(const StreamKey& key, Search& search, Now now) {
             round.is_incomplete = true;
             return false;
         }
+        if (round.repeats > 0) round.repeated_to = round.awaited;
         round.next = round.page_first;
         round.unsure.reset();
     } else {
@@ -512,7 +513,7 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
         if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
         round.next = std::max(round.next, reply.looked_to + 1);
         if (!round.unsure)
-            round.unsure = {round.page_first, reply.last_sent};
+            round.unsure = {std::max(round.page_first, round.repeated_to + 1), reply.last_sent};
         else if (reply.last_sent == 0)
             round.unsure->first = reply.looked_to + 1;
         round.awaited = reply.last_sent;

@@ -68,6 +68,9 @@ private:
         // asked for again, up to kTriesMax times, until the source has none of it.
         std::optional<wire::NumberRange> unsure{};
         unsigned repeats = 0;
+        // A repeat has waited in vain for this number. This host may refuse that batch, so later
+        // pages do not wait for it again.
+        std::uint64_t repeated_to = 0;
         bool is_incomplete = false;  // a source has not done its part
         bool is_final = false;       // RouteReply::is_final
         bool has_asked_all = false;

@@ -243,7 +243,7 @@ void Router::name_followed(Draft& draft, Now now) {
     for (const auto& [epoch, last] : last_)
         if (epoch != own && (draft.route != 0 || wire::route_of(epoch) != 0) &&
             (now.monotonic - last.at < 2 * PublisherOrder::kPatience ||
-             last.latest_ms >= now.wall.ms))
+             last.latest_ms >= draft.created.wall.ms))
             append_followed({epoch, last.seq}, draft.follows);
 }
 

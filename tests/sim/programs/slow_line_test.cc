@@ -123,6 +123,35 @@ TEST_CASE("a reader that looks back gets a route in order although packets of th
     CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
 }
 
+TEST_CASE("a batch that the reader's host refuses delays a fetch only once",
+          "[sim][slow_links][join]") {
+    constexpr std::size_t kCount = 200;  // 16 pages
+    Hosts hosts(with_routed_logs(base_seed()));
+    Network& network = hosts.network();
+    hosts.publish({0, "logs/0", 600s});
+    network.run_for(3s);
+    network.set_clock_offset(0, 3'600'000);
+    hosts.publish({0, "logs/0", 600s});
+    network.run_for(20ms);
+    network.set_clock_offset(0, 0);
+    network.run_for(10s);
+    for (std::size_t i = 0; i < kCount; ++i) {
+        hosts.publish({0, "logs/0", 600s, 1, {}, 20'000});
+        network.run_for(20ms);
+    }
+    network.run_for(2s);
+    std::size_t late = 0;
+    while (hosts.history().messages.back().delivered.contains(late)) ++late;
+    const ReaderHistory& reader =
+        hosts
+            .add<ReadingProgram>(
+                ReaderHistory{ReaderHistory::Kind::durable, late, {"logs/0"}, false, 300s})
+            .reader();
+    network.run_for(6s);
+    REQUIRE_FALSE(reader.seen.contains(1));
+    CHECK(reader.seen.size() == kCount + 1);
+}
+
 TEST_CASE("a route has its direct link although a round trip takes over a second",
           "[sim][slow_links][join]") {
     Options options = with_routed_logs(base_seed());
