@@ -152,11 +152,10 @@ bool Router::is_narrow(const Route& route) const {
 }
 
 // A stream is used again once its last statement has ended.
-std::optional<Router::Route> Router::new_route(const Draft& draft, Hosts readers,
-                                               WallTime now) const {
+std::optional<Router::Route> Router::new_route(const Draft& draft, Hosts readers, Now now) const {
     for (std::uint64_t number = 1; number <= wire::kRoutesMax; ++number) {
         const auto used = routes_.find(number);
-        if (used != routes_.end() && now.ms < used->second.until_ms) continue;
+        if (used != routes_.end() && !used->second.has_ended(now)) continue;
         Route route{
             epoch_ | number << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch),
             std::move(readers), RouteStatement::copies_for(draft.lifetime_ms)};
@@ -177,6 +176,8 @@ bool Router::take(Route route, const Draft& draft, Now now) {
         for (const crypto::NodeId& id : *hosts) route.says.members.push_back(first_bytes_of(id));
     const std::uint64_t ends_ms = now.wall.ms + draft.lifetime_ms;
     route.used_until_ms = std::max(route.used_until_ms, ends_ms);
+    route.lives_until =
+        std::max(route.lives_until, now.monotonic + std::chrono::milliseconds(draft.lifetime_ms));
     // See RouteTable::is_over().
     const Duration margin = 2 * RouteTable::kClockError;
     // After a step of the clock, the statement may have ended early.
@@ -208,11 +209,11 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     if (!reaches_all) return 0;
     const Route* latest = nullptr;
     for (const auto& [number, route] : routes_) {
-        if (!route.suits(draft, *readers) || route.until_ms <= now.wall.ms) continue;
+        if (!route.suits(draft, *readers) || route.has_ended(now)) continue;
         if (route.names(draft)) return take(route, draft, now) ? number : 0;
         if (latest == nullptr || route.opened_at >= latest->opened_at) latest = &route;
     }
-    auto route = new_route(draft, std::move(*readers), now.wall);
+    auto route = new_route(draft, std::move(*readers), now);
     if (!route) return 0;
     route->opened_at = now.monotonic;
     // With the topics of the one before, so that they can be mixed again.

@@ -67,10 +67,15 @@ private:
         std::uint64_t until_ms = 0;       // of the statement
         std::uint64_t used_until_ms = 0;  // the end of its last batch
         Instant opened_at{};
+        Instant lives_until{};  // its last batch, by the monotonic clock
         bool is_resting = false;
         bool has_failed = false;  // the last batch for it was flooded instead
 
         bool is_addressed() const { return (epoch & wire::kLetterEpoch) != 0; }
+        // A wall clock that jumps ahead must not end a route whose batches can still be fetched.
+        bool has_ended(Now now) const {
+            return until_ms <= now.wall.ms && lives_until <= now.monotonic;
+        }
         // Whether it goes where the draft has to, and whether it also names its topics.
         bool suits(const Draft& draft, const Hosts& its_readers) const;
         bool names(const Draft& draft) const;
@@ -94,7 +99,7 @@ private:
     bool cover(Route& route, const std::string& topic, bool has_jobs) const;
     bool choose_holders(Route& route, Instant now);
     bool is_narrow(const Route& route) const;
-    std::optional<Route> new_route(const Draft& draft, Hosts readers, WallTime now) const;
+    std::optional<Route> new_route(const Draft& draft, Hosts readers, Now now) const;
     bool take(Route route, const Draft& draft, Now now);
     std::uint64_t find_route(const Draft& draft, Now now);
     void choose_way(Draft& draft, Now now);

@@ -123,7 +123,8 @@ TEST_CASE("a reader that looks back gets a route in order although packets of th
     CHECK(std::ranges::is_sorted(reader.receipts, {}, &ReaderHistory::Receipt::message));
 }
 
-TEST_CASE("a batch that the reader's host refuses delays a fetch only once",
+// The publisher's clock is an hour ahead for one batch, which all others refuse.
+TEST_CASE("a refused batch delays a fetch only once, and hides no earlier one",
           "[sim][slow_links][join]") {
     constexpr std::size_t kCount = 200;  // 16 pages
     Hosts hosts(with_routed_logs(base_seed()));
