@@ -154,7 +154,7 @@ std::optional<std::uint64_t> RouteCarrier::copy_unacked(const StreamKey& key, st
     if (route == table_.routes().end()) return first;
     const auto members = table_.members_of(key, route->second);
     const auto stalls = [&](const crypto::NodeId& host) { return is_stalled(host, now); };
-    if (!std::ranges::all_of(members, stalls, &RouteTable::Host::id)) return first;
+    if (!is_leaving_ && !std::ranges::all_of(members, stalls, &RouteTable::Host::id)) return first;
     std::size_t tries = kSpareTriesMax;
     for (const crypto::NodeId& host : table_.holders_for(key.publisher)) {
         if (std::ranges::count(members, host, &RouteTable::Host::id) > 0) continue;

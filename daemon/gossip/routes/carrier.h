@@ -73,6 +73,9 @@ public:
     // Before a clean stop, a host that is no member gets what would be left on too few. It always
     // gets the publisher's, since all members may be stopping together.
     void hand_over(Instant now);
+    // At the end of a clean stop, another host also gets what members are merely too slow for.
+    // False: there is nothing of that kind, or this has been called before.
+    bool begin_last_copies() { return !std::exchange(is_leaving_, true) && !unacked_.empty(); }
     bool is_empty() const { return waiting_.empty(); }
 
     // False: not now.
@@ -145,6 +148,7 @@ private:
     std::uint64_t last_check_ = 0;
     bool holds_routed_ = false;
     bool has_handed_over_ = false;
+    bool is_leaving_ = false;
 };
 
 }  // namespace hearsay::gossip

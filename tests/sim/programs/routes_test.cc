@@ -240,6 +240,30 @@ TEST_CASE("at a stop a message without a copy goes before the spare copies of ot
     CHECK(reader.seen.size() == 1);
 }
 
+TEST_CASE("a clean stop leaves a slow reader's messages on another host", "[sim][programs]") {
+    const std::size_t count = GENERATE(1U, 10U);
+    CAPTURE(count);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}}).reader();
+    network.bottlenecks().set_access(1, {}, {2 * kMbit});
+    network.run_for(2s);
+    hosts.publish({0, "orders", 60s});
+    network.run_for(3s);
+    // The reader's link takes four seconds for these.
+    for (std::size_t i = 0; i < count; ++i)
+        hosts.publish({0, "orders", 60s, 1, {}, 1'000'000 / count});
+    network.run_for(50ms);
+    network.stop_and_wait(0);
+    network.run_for(20s);
+    CHECK(hosts.history().messages.at(1).is_routed);
+    // Backpressure has kept the last ones from being accepted.
+    for (std::size_t number = 0; number <= count; ++number)
+        CHECK(reader.seen.contains(number) == hosts.history().messages.at(number).is_accepted);
+    CHECK(reader.gaps.empty());
+}
+
 void set_stopped(Hosts& hosts, SimulatedProgram& program, bool is_stopped) {
     program.is_stopped = is_stopped;
     hosts.wake(program.host());
