@@ -56,7 +56,7 @@ bool History::may_be_spared(const MessageHistory& message, const ReaderHistory& 
     const bool was_reading = std::ranges::any_of(reader.connected, [&](const Period& one) {
         return one.from < message.published && message.published + 1s < one.until;
     });
-    return (message.is_routed && !was_reading) ||
+    return (message.is_routed && !was_reading && !is_held(message)) ||
            touches(hosts[reader.host].leaf, message.published,
                    std::min(message.arrival_at(reader.host), message.expiry()));
 }
