@@ -216,6 +216,7 @@ void Board::handle_decided(Now now) {
         return config::is_routing_key(value.key) && value.host != core_.self_id &&
                keeping_.is_out(value.host);
     });
+    comparison_.forget_differences();
     comparison_.note_change(now.monotonic);
     begin_listening(now);
 }

@@ -37,7 +37,8 @@ public:
                                               .parts = wire::Extra::value_parts,
                                               .buckets_together = 16,
                                               .tell_again = std::chrono::milliseconds(200),
-                                              .tell_again_max = std::chrono::seconds(10)};
+                                              .tell_again_max = std::chrono::seconds(10),
+                                              .remembers_differences = true};
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kSweepPause = std::chrono::minutes(1);
 

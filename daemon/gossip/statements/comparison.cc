@@ -1,6 +1,7 @@
 #include "daemon/gossip/statements/comparison.h"
 
 #include "base/byte_io.h"
+#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -75,6 +76,21 @@ bool Comparison::may_answer(Instant& not_before, Instant now) const {
     return true;
 }
 
+// A difference that outlasts an answer is mostly what one side holds and the other refuses. Older
+// hosts do not repeat a lost answer, so beside them it is no evidence of that.
+bool Comparison::may_ask_about(std::uint64_t difference, const Link& link, Instant now) {
+    if (!terms_.remembers_differences || older_hosts::is_older(link)) return true;
+    auto& known = talks_[link.slot()].differences;
+    if (known.size() >= kDifferencesMax && !known.contains(difference))
+        known.erase(
+            std::ranges::min_element(known, {}, [](const auto& one) { return one.second.ask_at; }));
+    auto& [ask_at, pause] = known[difference];
+    if (now < ask_at) return false;
+    pause = std::clamp(4 * pause, terms_.tell_again, terms_.tell_again_max);
+    ask_at = now + pause;
+    return true;
+}
+
 bool Comparison::handle_digest(Link& from, std::uint64_t theirs, std::optional<bool> wants_answer,
                                Instant now) {
     Talk& talk = talks_[from.slot()];
@@ -90,6 +106,7 @@ bool Comparison::handle_digest(Link& from, std::uint64_t theirs, std::optional<b
     }
     // Who repeats itself has not heard ours. If every repeat had its answer, that would be one too.
     const bool is_asked = wants_answer.value_or(!has_changed && ++talk.repeats % 2 == 0);
+    if (agrees_with(from)) talk.differences.clear();
     if (agrees_with(from) && is_asked) tell(from);
     tell_if_due(from, now);
     if (!agrees_with(from) && may_answer(talk.answer_digest_at, now))
@@ -101,7 +118,8 @@ void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
     if (bytes.size() != sizeof(Sums)) return core_.count(Counter::refused_malformed_frames);
     Instant& answer_at = talks_[from.slot()].answer_buckets_at;
     if (!may_answer(answer_at, now)) return;
-    const std::uint64_t differing = differing_sums(bytes, statements_.bucket_sums(from));
+    const Sums ours = statements_.bucket_sums(from);
+    const std::uint64_t differing = differing_sums(bytes, ours);
     if (!terms_.parts) return statements_.send_differing(from, 0, differing);
     // Beginning anywhere, so that no bucket waits for all before it.
     const std::size_t first = core_.random.below(kSumCount);
@@ -115,6 +133,7 @@ void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
         // A second neighbour with the same statements would send the same answer.
         Asked& asked = asked_[bucket];
         if (asked.their_sum == theirs && asked.slot != from.slot() && now < asked.until) continue;
+        if (!may_ask_about(theirs - ours[bucket], from, now)) continue;
         asked = {theirs, from.slot(), now + 2 * round_trip};
         from.queue_extra(*terms_.parts, with_sums({bucket}, statements_.part_sums(bucket)));
         ++told;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+
 #include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/statements/sums.h"
 
@@ -35,6 +37,8 @@ public:
     // in four gets through, and all of so many fail once in a hundred times. Who still differs then
     // will for long, as it is not let in or has no room, and the pauses double.
     static constexpr unsigned kQuickRounds = 16;
+    // For one neighbour: one lasting difference in each bucket, and room for passing ones.
+    static constexpr std::size_t kDifferencesMax = 4 * kSumCount;
 
     struct Terms {
         wire::Extra buckets{};
@@ -44,6 +48,9 @@ public:
         Duration tell_again_max{};
         Duration answer_pause{};        // short frames have long answers: so often at most
         bool tells_of_nothing = false;  // else silence says that nothing is held
+        // The statements change all the time, so the pauses between rounds never grow. Instead,
+        // those between the questions about one difference do.
+        bool remembers_differences = false;
     };
 
     Comparison(Core& core, Links& links, Compared& statements, const Terms& terms)
@@ -54,6 +61,10 @@ public:
     // pause, when what is new has spread: a digest on its way would differ everywhere.
     void note_change(Instant now);
     void tell_at_once(Instant now) { note_change(now - terms_.tell_again); }
+    // This host may now take what it has refused before.
+    void forget_differences() {
+        for (Talk& talk : talks_) talk.differences.clear();
+    }
     // The neighbour has said that it holds what is held here.
     bool agrees_with(const Link& link) const {
         return talks_[link.slot()].theirs == statements_.digest(link);
@@ -69,6 +80,10 @@ public:
     std::optional<Instant> next_deadline() const { return tell_at_; }
 
 private:
+    struct Difference {
+        Instant ask_at{};  // not before
+        Duration pause{};
+    };
     struct Talk {
         std::optional<std::uint64_t> theirs;  // its digest
         std::optional<std::uint64_t> told;    // ours, when it was last told
@@ -78,6 +93,8 @@ private:
         Instant tell_at{};
         Instant answer_digest_at{};  // not before
         Instant answer_buckets_at{};
+        // By its sum of a bucket less ours, which stays the same while other statements change.
+        std::map<std::uint64_t, Difference> differences;
     };
 
     // The parts of a bucket have been told to a neighbour, whose answer is still due.
@@ -89,6 +106,7 @@ private:
 
     void tell(Link& link);
     void tell_if_due(Link& link, Instant now);
+    bool may_ask_about(std::uint64_t difference, const Link& link, Instant now);
     bool may_answer(Instant& not_before, Instant now) const;
 
     Core& core_;

@@ -96,6 +96,38 @@ TEST_CASE("a laptop that joins over a slow line reads routed topics, whole and i
     CHECK(viewer.seen.size() >= network.size() * 200);
 }
 
+// The others keep the values of a host that is out, for an hour, and one that restarts refuses
+// them.
+TEST_CASE("values that a host refuses leave most of its slow line free while others change",
+          "[sim][slow_links][join]") {
+    constexpr std::size_t kSlow = 1;
+    constexpr std::size_t kBanned = kServerCount - 1;
+    constexpr std::size_t kRefusedCount = 60;
+    Options options = ethernet(kServerCount, base_seed());
+    options.keepers = {0};
+    Network network(options);
+    network.run_for(5s);
+    for (std::size_t i = 0; i < kRefusedCount; ++i)
+        REQUIRE_FALSE(network.set_value(kBanned, {"stock/" + std::to_string(i), "1"}));
+    network.run_for(2s);
+    REQUIRE_FALSE(network.decide(0, gossip::BanHost{network.node(kBanned).id}));
+    network.run_for(2s);
+    network.stop_and_wait(kSlow);
+    network.restart(kSlow);
+    network.bottlenecks().set_access(kSlow, {kMbit, 40ms}, {kMbit, 40ms});
+    const auto bytes_after_20s = [&] {
+        for (std::size_t step = 0; step < 100; ++step) {
+            REQUIRE_FALSE(network.set_value(2 + step % 5, {"open", std::to_string(step)}));
+            network.run_for(200ms);
+        }
+        return network.snapshot(kSlow).counters[gossip::Counter::bytes_received];
+    };
+    const std::uint64_t at_first = bytes_after_20s();
+    REQUIRE(network.counter_total(gossip::Counter::refused_not_in) >= kRefusedCount);
+    const std::uint64_t bits_per_second = (bytes_after_20s() - at_first) * 8 / 20;
+    CHECK(bits_per_second < 500'000);
+}
+
 TEST_CASE("a reader that looks back gets a route in order although packets of the fetch are lost",
           "[sim][slow_links][join]") {
     constexpr std::size_t kCount = 60;
