@@ -49,7 +49,7 @@ constexpr int kRoundsMax = 2;
 constexpr std::size_t kDatagramsPerCheck = 8;
 
 // The engine has left by then (gossip::Departure), unless the loop is starved.
-constexpr Duration kLeaveTime = 2500ms;
+constexpr Duration kLeaveTime = 2s;
 // The sender of a remote command asks for its result every half second at the latest.
 constexpr Duration kMoveDelay = 5s;
 constexpr Duration kHouseInterval = 5s;

@@ -125,9 +125,7 @@ void Departure::handle_timeout(Now now) {
         look_at_ = time + kLookPause;
         const bool has_unsent_batch = note_unsent();
         if (!close_at_ && !has_unsent_batch && gate_.is_empty()) routes_.hand_over(time);
-        // Not sooner, since on a slow uplink the copies would take the room of the originals.
-        if (!close_at_ && has_unsent_batch && time >= *drain_until_ && routes_.begin_last_copies())
-            drain_until_ = time + kCopyTime;
+        if (time + kCopyTime >= *drain_until_) routes_.begin_last_copies();
         if (!close_at_ && (time >= *drain_until_ || !has_to_wait(has_unsent_batch, time))) {
             parts_.membership.own().leave();
             close_at_ = time + kGoodbyeTime;

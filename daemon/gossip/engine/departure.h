@@ -13,17 +13,18 @@ namespace hearsay::gossip {
 //   1. The node goes on as usual, and dials whoever it can, until a full host has acknowledged each
 //      of its living messages, and a neighbour has its kept messages, values and decisions. Once
 //      every message has that copy, it hands over spare copies of routed ones. All this
-//      ends after kDrainTimeMax, and at once if there is nobody to dial. If the members of a route
-//      have been too slow for that, another host has kCopyTime to take what they lack.
+//      ends after kDrainTimeMax, and at once if there is nobody to dial. In the last kCopyTime,
+//      another host also gets what the members of a route have been too slow for.
 //   2. It floods its goodbye, and serves its neighbours until they have asked for nothing of its
 //      own for kGoodbyeTime.
 //   3. It closes its links.
 class Departure {
 public:
-    // Together they stay below the time that the host allows.
+    // Together they stay below the two seconds that the host allows.
     static constexpr Duration kDrainTimeMax = std::chrono::milliseconds(1500);
-    static constexpr Duration kCopyTime = std::chrono::milliseconds(500);
     static constexpr Duration kGoodbyeTime = std::chrono::milliseconds(300);
+    // It is short, since on a slow uplink the copies take the room of the originals.
+    static constexpr Duration kCopyTime = std::chrono::milliseconds(300);
     // A look at the messages takes time in their number.
     static constexpr Duration kLookPause = std::chrono::milliseconds(10);
     // So long after its start, an answer to the node's first beacons may still come.

@@ -74,8 +74,7 @@ public:
     // gets the publisher's, since all members may be stopping together.
     void hand_over(Instant now);
     // At the end of a clean stop, another host also gets what members are merely too slow for.
-    // False: there is nothing of that kind, or this has been called before.
-    bool begin_last_copies() { return !std::exchange(is_leaving_, true) && !unacked_.empty(); }
+    void begin_last_copies() { is_leaving_ = true; }
     bool is_empty() const { return waiting_.empty(); }
 
     // False: not now.

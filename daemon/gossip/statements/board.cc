@@ -10,6 +10,9 @@
 namespace hearsay::gossip {
 namespace {
 
+// A change reaches all hosts sooner, so an older value has come by comparison.
+constexpr Duration kNewsAgeMax = std::chrono::seconds(2);
+
 // As if the clock had shown so much more when it was set.
 Value redated(Value value, std::int64_t step_ms) {
     value.since_ms += static_cast<std::uint64_t>(step_ms);
@@ -349,6 +352,8 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     if (!is_valid) return core_.count(Counter::refused_values);
     const SignedValue* known = table_.find(value.says.host, value.says.key);
     if (known != nullptr && known->says.version >= value.says.version) return;
+    // While repair brings old values, a bucket may differ only because its answer found no room.
+    if (value.says.version + whole_ms(kNewsAgeMax) < now.wall.ms) comparison_.forget_differences();
     if (value.says.host == core_.self_id) return answer_for_us(std::move(value), now);
     while (known == nullptr && table_.bytes() >= kBytesMax) {
         const Value* const evicted = value_to_evict_for(value.says.host);

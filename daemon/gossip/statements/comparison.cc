@@ -80,6 +80,7 @@ bool Comparison::may_answer(Instant& not_before, Instant now) const {
 // hosts do not repeat a lost answer, so beside them it is no evidence of that.
 bool Comparison::may_ask_about(std::uint64_t difference, const Link& link, Instant now) {
     if (!terms_.remembers_differences || older_hosts::is_older(link)) return true;
+    if (core_.sync.values != SyncStage::current) return true;  // catching up has a deadline
     auto& known = talks_[link.slot()].differences;
     if (known.size() >= kDifferencesMax && !known.contains(difference))
         known.erase(

@@ -61,7 +61,7 @@ public:
     // pause, when what is new has spread: a digest on its way would differ everywhere.
     void note_change(Instant now);
     void tell_at_once(Instant now) { note_change(now - terms_.tell_again); }
-    // This host may now take what it has refused before.
+    // This host may now take what it has refused, or an answer has brought something.
     void forget_differences() {
         for (Talk& talk : talks_) talk.differences.clear();
     }

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kPollInterval = 10ms;
 constexpr Duration kResolveInterval = 5s;
-constexpr Duration kLeaveLimit = 2500ms;  // what the shell allows for a goodbye
+constexpr Duration kLeaveLimit = 2s;  // what the shell allows for a goodbye
 
 crypto::Secret secret_of(std::uint64_t seed, std::string_view purpose, std::uint64_t number = 0) {
     std::array<std::uint64_t, 2> numbers{seed, number};
