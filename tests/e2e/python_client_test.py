@@ -2,6 +2,7 @@
 import datetime
 import os
 import socket
+import tempfile
 import threading
 import unittest
 import unittest.mock
@@ -18,6 +19,24 @@ class PythonClient(Case):
 
     def path(self, daemon):
         return f"{daemon.folder}/api"
+
+    def test_a_call_that_a_stopping_daemon_does_not_take_goes_to_the_next(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        listener = self.enterContext(socket.socket(socket.AF_UNIX))
+        listener.bind(f"{folder}/api")
+        listener.listen()
+        listener.settimeout(10)
+
+        def serve_one_call_each():
+            for number in (1, 2):
+                program = self.enterContext(listener.accept()[0])
+                program.recv(1 << 16)
+                program.shutdown(socket.SHUT_RD)  # as a daemon that stops, some time before it closes
+                program.sendall(b'{"ok":true,"daemon":%d}\n' % number)
+
+        threading.Thread(target=serve_one_call_each, daemon=True).start()
+        with hearsay.Client(f"{folder}/api", timeout=5) as client:
+            self.assertEqual([client.ask("ping")["daemon"] for _ in range(2)], [1, 2])
 
     def test_what_one_host_publishes_another_receives(self):
         a, b = self.network_of("alpha", "beta")

@@ -117,8 +117,13 @@ class Client:
         if request["op"] in _PUBLISH_OPS and not self._outbox.is_empty():
             self._outbox.wait(_ANSWERED)
         connection = self._connection()
+        before = connection.written
         try:
             connection.send(data, self._timeout, lambda: self._is_held(request))
+            # A daemon that stops has taken none of it. A new connection may have been told why, so it is read.
+            if 0 < before == connection.written and self._reconnect is not False:
+                connection.end()
+                return self._ask(request, payload)
             reply: dict[str, Any] | None = connection.receive(self._timeout)
             was_held = False
             while reply is None and self._is_held(request):
