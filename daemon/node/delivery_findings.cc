@@ -267,7 +267,7 @@ std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
         return Finding{"routes_blocked",
                        Severity::notice,
                        "flood.routed has no effect, and every host gets all messages, while these "
-                       "hosts are not known to run 0.4.0 or later: " +
+                       "hosts are older than 0.4.0: " +
                            name_list(snapshot, routing.old_hosts),
                        {"hearsay members   # upgrade them",
                         config::hint::sudo() + "hearsay forget HOST   # if one is gone for good"},

@@ -411,7 +411,7 @@ TEST_CASE("old hosts are named if they keep flood.routed from working", "[findin
     const Finding advice = advice_on_routes(snapshot, flood).value();
     CHECK(advice.code == "routes_blocked");
     CHECK(health_of({advice}).sentences.empty());
-    CHECK_THAT(advice.text, Catch::EndsWith("0.4.0 or later: pi"));
+    CHECK_THAT(advice.text, Catch::EndsWith("older than 0.4.0: pi"));
     CHECK_FALSE(advice_on_routes(snapshot, {}));
 }
 
