@@ -105,7 +105,7 @@ void hearsay_client::forget() {
     watched.reset();
     work.reset();
     has_answer_limit = false;
-    listening_request = watch_request = repeated_from = repeated_to = 0;
+    listening_request = dated_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
 }
@@ -686,8 +686,16 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
         listening_request = work->begin_anew() ? ++last_id : 0;
         if (listening_request != 0) requests = request_line(last_id, work->join_request());
     } else if (listening.has_topics()) {
+        const std::string id = newest_id();
+        const std::string request = listening.request_after(id);
+        // An older daemon refuses the first of these two, and a newer one the second. To wait for
+        // the refusal would let a `subscribe` of the program overtake the second.
+        if (const std::string beginning = listening.beginning_for(id); !beginning.empty()) {
+            dated_request = ++last_id;
+            requests = request_line(dated_request, request + beginning);
+        }
         listening_request = ++last_id;
-        requests = request_line(listening_request, listening.request_after(newest_id()));
+        requests += request_line(listening_request, request);
     }
     for (const auto& [what, request] : listening.repeated()) {
         requests += request_line(++last_id, what == "watch" ? request + kWithSync : request);
@@ -771,9 +779,12 @@ void hearsay_client::note_answer(std::string_view line) {
         note_warnings(line);
         // The program would otherwise wait for ever, for what it is no longer allowed to get.
         const auto code = json_text(json_member(json_member(line, "error"), "code"));
-        if (hearsay::client::is_denial(code.value_or(""))) refusal = line;
+        if (number != dated_request && hearsay::client::is_denial(code.value_or("")))
+            refusal = line;
     }
     if (request == std::to_string(watch_request)) return note_watch_answer(line);
+    if (number != 0 && number == dated_request && hearsay::flag_at(line, "ok"))
+        listening_request = 0;
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;
     if (work ? note_join_answer(line) : hearsay::flag_at(line, "ok")) return;

@@ -101,6 +101,7 @@ struct hearsay_client {
     std::atomic<std::uint32_t> call_under_way = 0;
     std::chrono::steady_clock::time_point opened_at{};  // the last connection
     std::uint64_t listening_request = 0;  // that went on listening and is not answered yet
+    std::uint64_t dated_request = 0;      // the same with `began`, which goes just before it
     std::uint64_t repeated_from = 0;      // the first of the requests that went on with the rest
     std::uint64_t repeated_to = 0;        // the last of them
     std::string refusal;                  // an answer to one of these, if that was a no

@@ -18,6 +18,7 @@ void Listening::subscribe(const char* const* topics, std::size_t count,
         since_ms_ = options == nullptr ? 0 : options->since_ms;
         is_ordered_ = options != nullptr && options->ordered != 0;
         began_ = Clock::now();
+        began_by_wall_ = std::chrono::system_clock::now();
         last_id_.clear();
     }
     topics_.insert(topics_.end(), topics, topics + count);
@@ -57,6 +58,16 @@ std::string Listening::request_after(const std::string& id) const {
     }
     add_subscribe_options(options, request);  // true: the daemon has taken them before
     return request + R"(,"runs":true)";
+}
+
+std::string Listening::beginning_for(const std::string& id) const {
+    if (id.empty() || !since_id_.empty()) return "";
+    // The steady clock stands still while the host sleeps.
+    const auto elapsed =
+        std::chrono::ceil<std::chrono::milliseconds>(std::max<std::chrono::nanoseconds>(
+            Clock::now() - began_, std::chrono::system_clock::now() - began_by_wall_));
+    const std::int64_t ms = elapsed.count() + since_ms_;
+    return ms > UINT32_MAX ? "" : R"(,"began":)" + seconds_text(static_cast<std::uint32_t>(ms));
 }
 
 }  // namespace hearsay::client

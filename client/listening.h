@@ -34,6 +34,9 @@ public:
     // Members of a subscribe request for what came after that message; when it is "", for all that
     // the first request was meant to bring.
     std::string request_after(const std::string& id) const;
+    // The member that tells such a request when the reading began. "": that is not known, or the
+    // request says it already.
+    std::string beginning_for(const std::string& id) const;
 
 private:
     using Clock = std::chrono::steady_clock;
@@ -44,6 +47,7 @@ private:
     bool is_ordered_ = false;
     bool has_events_ = false;
     Clock::time_point began_{};
+    std::chrono::system_clock::time_point began_by_wall_{};
     std::string last_id_;
     std::map<std::string, std::string> repeated_;
 };

@@ -1,4 +1,4 @@
-"""Catching up beside hosts of a release, and readers' places over a downgrade."""
+"""Catching up beside hosts of a release, and readers' places over an upgrade or downgrade."""
 import tempfile
 
 from full_host import FullHost, network
@@ -21,10 +21,11 @@ def catching_up(old: Build, new: Build) -> str:
     return f"a host whose only neighbour is of the release had caught up {uptime:.0f} s after its start"
 
 
-def read_until_silent(host: FullHost, since: str | int, topic: str = "t/*") -> list[tuple[str, bytes]]:
+def read_until_silent(host: FullHost, since: str | int | None, topic: str = "t/*",
+                      name: str | None = None) -> list[tuple[str, bytes]]:
     messages = []
     with host.daemon.api() as api:
-        api.call("subscribe", topics=[topic], since=since, ordered=True)
+        api.call("subscribe", topics=[topic], since=since, ordered=True, name=name)
         while not api.is_silent(2):
             event, payload = api.read_event()
             if payload:
@@ -65,3 +66,38 @@ def downgraded_reader(old: Build, new: Build) -> str:
         skipped = set(before[1:]) - set(read_until_silent(host, before[0][0]))
         assert not skipped, f"{len(skipped)} of {len(sent) - 1} messages were skipped"
     return "an ordered reader that had read a fetched message ahead skipped nothing after a downgrade"
+
+
+def upgraded_route_reader(old: Build, new: Build) -> str:
+    """The release has numbered its routes apart from the flood. Its ids and positions hold with `one_sequence` too."""
+    if not old.has_queues:
+        return "nothing to show: the release has no routes"
+    routing = '[flood]\nrouted = ["t/*"]\n'
+    with tempfile.TemporaryDirectory() as place, \
+            network(place, source=old, reader=old, c=old, d=old, e=old) as (source, reader, *_):
+        def publish_each(payload: bytes) -> list[bytes]:
+            with source.daemon.api() as api:
+                for topic in "t/a", "t/b":
+                    await_route(api, topic, lifetime=600)
+                    api.call("publish", topic.encode() + payload, topic=topic, lifetime=600)
+            return [b"t/a" + payload, b"t/b" + payload]
+
+        source.daemon.write_config(routing)
+        source.call("reload")
+        with reader.daemon.api() as api:
+            api.call("subscribe", topics=["t/*"], ordered=True, name="position")
+            publish_each(b" is confirmed")
+            unread = publish_each(b" is unread")
+            last = read_until_silent(reader, 600)[1][0]
+            api.call("confirm", message=last)
+        for host, config in (reader, ""), (source, routing + "one_sequence = true\n"):
+            host.stop()
+            host.build = new
+            if config:
+                host.daemon.write_config(config)
+            host.start().wait_for(source if host is reader else reader, "alive")
+            unread += publish_each(b" is new" if config else b" is from the release")
+        for since, name in (last, None), (None, "position"):
+            got = [payload for _, payload in read_until_silent(reader, since, name=name)]
+            assert got == unread, (name, got)
+    return "a routed id and a position of the release resumed in order after the upgrade of reader and publisher"

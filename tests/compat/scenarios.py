@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from catching_up import catching_up, downgraded_reader
+from catching_up import catching_up, downgraded_reader, upgraded_route_reader
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from confirmed_names import confirmed_names
 from conversation import broken_answers
@@ -154,4 +154,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
              loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
-             clients_and_drain, lossless_upgrade]
+             upgraded_route_reader, clients_and_drain, lossless_upgrade]

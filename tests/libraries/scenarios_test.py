@@ -117,7 +117,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
     """Stands before a host's daemon, and makes it refuse `cancel`, `limit`, channels and queues as 0.2.0 does."""
     daemon_threads = True
     request_queue_size = 128
-    unknown = rb"short|cancel|limit|channel(?:.open)?|queues?|copies"
+    unknown = rb"short|cancel|limit|channel(?:.open)?|queues?|copies|began"
 
     def __init__(self, host):
         self.target, self.path, self.connections = host.path, host.path + ".old", set()
@@ -144,7 +144,7 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
 
 class DaemonWithoutLeases(OldDaemon):
     """As 0.4.0."""
-    unknown = rb"short|resume|grace|cut_off_wait|final|to_queue|now|stop"
+    unknown = rb"short|resume|grace|cut_off_wait|final|to_queue|now|stop|began"
 
 
 class LaterDaemon(OldDaemon):
@@ -339,6 +339,28 @@ class Scenarios(Hosts):
                     self.restart_unnoticed(program, self.host.stop, f"t/during{round_number}")
                     self.assertEqual(program.topics(1), [f"t/during{round_number}"])
                 self.assertEqual(self.publish("t/after"), program.topics(1))
+
+    def test_reader_that_resumes_says_when_it_began(self):
+        self.start_hosts(2)
+        daemon, before = self.old_daemon(CountingDaemon), time.monotonic()
+        program, after = self.obeying(daemon, "subscribe t/*"), time.monotonic()
+        self.assertEqual(self.publish("t/before"), program.topics(1))
+        time.sleep(0.5)
+        at_least = time.monotonic() - after
+        self.restart_unnoticed(program, self.host.stop, "t/during")
+        self.assertEqual(program.topics(1), ["t/during"])
+        age = float(re.findall(rb'"began": ?([\d.]+)', daemon.requests)[-1])
+        self.assertTrue(at_least <= age <= time.monotonic() - before, age)
+        self.assertEqual(self.publish("t/after"), program.topics(1))
+
+    def test_reader_resumes_on_a_daemon_that_refuses_its_beginning(self):
+        self.start_hosts(2)
+        program = self.obeying(self.old_daemon(DaemonWithoutLeases), "subscribe t/*")
+        self.assertEqual(self.publish("t/before"), program.topics(1))
+        for topic in "t/during", "t/again":
+            self.restart_unnoticed(program, self.host.stop, topic)
+            self.assertEqual(program.topics(1), [topic])
+        self.assertFalse(program.has_reported_loss(), program.log)
 
     def test_crash_of_the_daemon_loses_nothing(self):
         for subscription in ("t/*", "t/* durable"):

@@ -63,6 +63,7 @@ type Subscription struct {
 	receipts *receipts
 	began    time.Time // of the first request; zero until it is made
 	accepted bool
+	lastID   string // of the last message; it stays empty with a name
 }
 
 // Subscribe returns once the daemon has registered the patterns, in which * matches any run of
@@ -72,7 +73,7 @@ func (c *Client) Subscribe(ctx context.Context, topics []string, options *Subscr
 	if s.options.Since != 0 && s.options.After != "" {
 		return nil, &Error{"bad_request", "Since and After do not go together"}
 	}
-	s.stream = stream{client: c, request: s.request, handle: s.handle}
+	s.stream = stream{client: c, request: s.request, handle: s.handle, optional: []string{"began"}}
 	if s.options.Name != "" {
 		s.receipts = newReceipts(c, s.options.Name)
 	}
@@ -137,6 +138,11 @@ func (s *Subscription) request() request {
 		s.receipts.forgetSaved()
 	}
 	switch {
+	case s.lastID != "":
+		r["since"] = s.lastID
+		if s.options.After == "" {
+			r.setSeconds("began", s.options.Since+longestSince(s.began))
+		}
 	case s.options.After != "":
 		r["since"] = s.options.After
 	case s.accepted: // nothing has come yet, so resume from the time of the first request
@@ -146,6 +152,15 @@ func (s *Subscription) request() request {
 		r.setSeconds("since", s.options.Since)
 	}
 	return r
+}
+
+// longestSince also asks the wall clock, because the monotonic one stands still while the host sleeps.
+func longestSince(then time.Time) time.Duration {
+	monotonic, wall := time.Since(then), time.Since(then.Round(0))
+	if wall > monotonic {
+		return wall
+	}
+	return monotonic
 }
 
 func (s *Subscription) handle(_ *conn, f *frame) error {
@@ -167,7 +182,7 @@ func (s *Subscription) handle(_ *conn, f *frame) error {
 			return err
 		}
 		if s.receipts == nil {
-			s.options.After = message.ID
+			s.lastID = message.ID
 		} else if !s.receipts.isNew(message.ID) {
 			return nil
 		}

@@ -77,6 +77,8 @@ class _Feed(Generic[_Item]):
         self._is_open = True
         self._lost = ""  # how the daemon ended it
         self._began: float | None = None  # when the daemon first said yes
+        self._began_by_wall = time.time()
+        self._omits_began = False  # for the next request, as the daemon has refused that key
         self._last_id: str | None = None
         self._has_overflowed = False  # then it reads from the daemon's store
         self._followed = _Followed(request["name"]) if "name" in request else None
@@ -184,7 +186,7 @@ class _Feed(Generic[_Item]):
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
-        if self._is_put_off(item):
+        if self._is_put_off(item) or self._lacks_began(item):
             return False
         self._note_reply(item)
         return True
@@ -195,6 +197,14 @@ class _Feed(Generic[_Item]):
             return False
         self._lose(Refused(reply["error"]["code"], reply["error"]["message"]), self._loop_patience())
         return True
+
+    def _lacks_began(self, reply: dict[str, Any]) -> bool:
+        """Whether an older daemon has refused to resume with that key. It is then asked without."""
+        is_refused = reply.get("error", {}).get("code") == "bad_request" and "began" in self._request_now()
+        self._omits_began = is_refused
+        if is_refused:
+            self._disconnect()
+        return is_refused
 
     def _loop_patience(self) -> float:
         """For how many seconds a loop waits for the daemon."""
@@ -318,10 +328,15 @@ class _Feed(Generic[_Item]):
             return self._request
         if self._began is None:  # with `since`, a burst for all channels waits in the store and overflows no queue
             return {"since": 0, **self._request} if self._peers is _sharing else self._request
-        since: Any = self._last_id or self._request.get("since", 0.0)
-        if not isinstance(since, str):
-            since = min(since + time.monotonic() - self._began, _LIFETIME_MAX)
-        return {**self._request, "since": since}
+        since: Any = self._request.get("since", 0.0)
+        if isinstance(since, str):
+            return {**self._request, "since": self._last_id or since}
+        elapsed = time.monotonic() - self._began
+        request = {**self._request, "since": self._last_id or min(since + elapsed, _LIFETIME_MAX)}
+        if self._last_id and not self._omits_began:
+            # The monotonic clock stands still while the host sleeps.
+            request["began"] = since + max(elapsed, time.time() - self._began_by_wall)
+        return request
 
     def _pause(self, deadline: float | None) -> float:
         """How long to wait while there is no connection."""

@@ -31,6 +31,7 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
     if (request.name || request.keep || request.ordered || request.since_id)
         return bad_request('"' + noun +
                            R"(" does not go with "name", "keep", "ordered" or an id as "since")");
+    if (request.began) return bad_request('"' + noun + R"(" does not go with "began")");
     if (request.since && *request.since < Duration::zero())
         return bad_request(R"("since" must not be negative)");
     if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))

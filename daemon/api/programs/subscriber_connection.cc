@@ -34,8 +34,14 @@ void SubscriberConnection::subscribe(const SubscribeRequest& request) {
         return output().reply_error(
             request, {"bad_request",
                       R"("since" is a number of seconds, or the id of a message: "UID/INDEX")"});
-    if (const auto error = subscriber_.subscribe(
-            request.topics, {{after, request.since, request.ordered}, request.name, request.keep}))
+    if (request.began && (!after || request.name || *request.began < Duration::zero()))
+        return output().reply_error(
+            request,
+            {"bad_request",
+             R"("began" is a number of seconds, and needs an id as "since" and no "name")"});
+    const FollowOptions options{
+        {after, request.since, request.ordered}, request.name, request.keep, request.began};
+    if (const auto error = subscriber_.subscribe(request.topics, options))
         return output().reply_error(request, *error);
     uncovered_by_.reset();
     program_.reading().first_pattern = patterns().front();

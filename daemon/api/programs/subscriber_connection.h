@@ -13,6 +13,7 @@ struct SubscribeRequest : TypedRequest {
     bool ordered = flag("ordered");
     Time since = time("since");
     Text since_id = text("since");
+    Time began = time("began");
     Text name = text("name");
     Time keep = time("keep");
     Text group = text("group");

@@ -44,13 +44,22 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node,
     }
 }
 
+bool marks_beginning(const NamedReader::StreamName& stream) {
+    return (stream.epoch & kBeginningEpoch) != 0;
+}
+
 // An offset from before the step may confirm a wrong one. So each call begins with the first date.
 bool redate_beginning(NamedReader& reader, const NodePort& node,
                       std::optional<gossip::Snapshot>& hosts, Now now) {
-    if (!reader.began_at) return false;
+    if (!reader.began_at) {
+        reader.began_at = Now{node.identity().started, reader.saved().began};
+        reader.is_older_than_process = true;
+    }
     std::int64_t back_ms = -gossip::clock_step_ms(*reader.began_at, now);
     if (back_ms > gossip::kClockErrorMs) {
         if (!hosts) hosts = node.snapshot();
+        // A clock that is behind after a boot looks the same, and is far more common.
+        if (reader.is_older_than_process && !hosts->clock_offset_ms) return false;
         back_ms -= std::max<std::int64_t>(hosts->clock_offset_ms.value_or(0), 0);
     }
     const auto first_ms = static_cast<std::int64_t>(reader.began_at->wall.ms);

@@ -10,9 +10,11 @@ namespace hearsay::host {
 
 void record_beginning(NamedReader::Saved& saved, const NodePort& node,
                       const gossip::ReplayStart& start, WallTime now);
-// If the clock has been set back since a name began in this process, its date moves back as far as
-// the neighbours' clocks agree. Returns whether the date has changed. `hosts` is filled when it is
-// first needed.
+// Whether it is one of those streams.
+bool marks_beginning(const NamedReader::StreamName& stream);
+// If the clock has been set back since a name began, its date moves back as far as the neighbours'
+// clocks agree. Of a name from an earlier process it is only known that it is older than this one.
+// Returns whether the date has changed. `hosts` is filled when it is first needed.
 bool redate_beginning(NamedReader& reader, const NodePort& node,
                       std::optional<gossip::Snapshot>& hosts, Now now);
 // nullopt: unknown. That is so for a name of an older release, and for one of this process, whose

@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
 constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
+// For so long a request may have waited in the socket, while the age in it stood still. A guess.
+constexpr Duration kRequestDelayMax = std::chrono::seconds(1);
 
 Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
@@ -58,8 +60,12 @@ void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
 class ResumedPlace {
 public:
     ResumedPlace(const NamedReader::Saved& saved, Now now) : began_(saved.began), now_(now) {
-        for (const auto& [name, stream] : saved.streams)
-            if (!stream.finished.all().empty()) last_finished_[name] = stream.finished.all().back();
+        for (const auto& [name, stream] : saved.streams) {
+            if (stream.finished.all().empty() || marks_beginning(name)) continue;
+            last_finished_[name] = stream.finished.all().back();
+            std::uint64_t& last_run = last_runs_[name.publisher];
+            last_run = std::max(last_run, wire::run_of(name.epoch));
+        }
     }
 
     bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
@@ -79,6 +85,9 @@ public:
     // and not if the same test takes an earlier batch of its own stream for later.
     bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step) const {
         if (!message.may_repeat || message.kept_number != 0) return false;
+        if (const auto last = last_runs_.find(message.publisher);
+            last != last_runs_.end() && last->second > wire::run_of(message.epoch))
+            return true;
         const bool is_old = message.spared_at == Instant::max()
                                 ? step.predates_join
                                 : message.spared_at < now_.monotonic;
@@ -104,6 +113,7 @@ private:
     WallTime began_;
     Now now_;
     std::map<NamedReader::StreamName, NumberRanges::Range> last_finished_;
+    std::map<crypto::NodeId, std::uint64_t> last_runs_;  // of each publisher among those
 };
 
 std::optional<ApiError> Follower::begin(const FollowOptions& options) {
@@ -137,11 +147,20 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
 
 Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& options) const {
     const Now now = feed_.now();
-    // A message's id says nothing of when its reader began.
-    if (options.start.after && !is_resumed_) return Instant::min();
+    if (options.start.after && !is_resumed_) return stated_beginning(options);
     if (!options.name) return now.monotonic - options.start.since.value_or(Duration::zero());
     const bool is_added = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
     return now.monotonic - age_of(is_added ? named_->saved().used : named_->saved().began, now);
+}
+
+// A message's id says nothing of when its reader began, so the reader may say it. A wrong beginning
+// would hide messages, so it counts only if that message is known to have come after it.
+Instant Follower::stated_beginning(const FollowOptions& options) const {
+    if (!options.began) return Instant::min();
+    const Duration age = *options.began + kRequestDelayMax;
+    const gossip::Cursor then =
+        feed_.node().begin_replay({.since = age, .in_order = options.start.in_order});
+    return then.position() < cursor_->position() ? feed_.now().monotonic - age : Instant::min();
 }
 
 // The patterns that a name has had before were wanted all along.
@@ -151,9 +170,9 @@ void Follower::look_back(const std::vector<std::string>& patterns, const FollowO
     const Instant now = feed_.now().monotonic;
     for (const std::string& pattern : patterns) {
         gossip::ReplayStart from = start;
-        if (const Instant began = beginning_of(pattern, options); began != Instant::min()) {
+        if (!start.after || is_resumed_) {
             from.after.reset();
-            from.since = now - began;
+            from.since = now - beginning_of(pattern, options);
             // This clock is behind the one that has dated the name, so the name is older.
             if (is_resumed_ && named_->saved().began > feed_.now().wall)
                 from.since = feed_.node().config().flood.clock_skew_max;

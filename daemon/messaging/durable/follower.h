@@ -16,6 +16,8 @@ struct FollowOptions {
     gossip::ReplayStart start{};
     std::optional<std::string> name{};
     std::optional<Duration> keep{};  // how long the place of that name outlasts its reader
+    // Of a reader that resumes by id: for how long it has wanted its topics.
+    std::optional<Duration> began{};
 };
 
 // A subscriber that asked for what came before, or for order, reads messages from the node's chunk
@@ -83,6 +85,7 @@ public:
 
 private:
     gossip::Cursor find_place(const FollowOptions& options);
+    Instant stated_beginning(const FollowOptions& options) const;
     bool has_room_to_follow() const;
     gossip::ReplayFilter make_filter();
     void read(std::size_t looks, std::size_t queued_max);

@@ -112,7 +112,8 @@ public:
     void forget_expired(WallTime now);
 
     std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
-    std::optional<Now> began_at;             // by both clocks, if that was in this process
+    std::optional<Now> began_at;             // by both clocks; see redate_beginning()
+    bool is_older_than_process = false;      // then its monotonic time is only an upper bound
 
 private:
     struct Sent {

@@ -73,6 +73,7 @@ void ReadingProgram::subscribe(Connection& connection) {
         if (reader_.since > 0s) options.start.since = reader_.since;
     } else if (last_) {
         options.start.after = last_;
+        options.began = reader_.since + (now - reader_.began.value());
     } else if (reader_.kind == ReaderHistory::Kind::resuming) {
         options.start.since = reader_.since + (now - reader_.began.value_or(now));
         if (reader_.began) reader_.resumed_by_age = now;

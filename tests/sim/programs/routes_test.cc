@@ -193,6 +193,41 @@ TEST_CASE("a reader never gets routed messages from long before it began", "[sim
     CHECK(reader.gaps.empty());
 }
 
+TEST_CASE("a reader that resumes by id gets nothing older that was fetched for another reader",
+          "[sim][programs]") {
+    const bool in_order = GENERATE(false, true);
+    const bool does_restart = GENERATE(false, true);
+    CAPTURE(in_order, does_restart);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    for (int i = 0; i < 2; ++i) {
+        hosts.publish({0, "orders", 600s});
+        network.run_for(20s);
+    }
+    const std::size_t host = host_without(hosts, 0);
+    auto& program = hosts.add<ReadingProgram>(
+        ReaderHistory{ReaderKind::resuming, host, {"orders"}, in_order, 30s});
+    network.run_for(5s);
+    REQUIRE(program.reader().seen.contains(1));
+    program.is_stopped = true;
+    const ReaderHistory& other =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}, false, 300s})
+            .reader();
+    hosts.publish({0, "orders", 600s});
+    network.run_for(5s);
+    REQUIRE(other.seen.contains(0));
+    if (does_restart) {
+        network.stop_and_wait(host);
+        network.restart(host);
+    }
+    program.is_stopped = false;
+    hosts.wake(host);
+    network.run_for(15s);
+    CHECK_FALSE(program.reader().seen.contains(0));
+    CHECK(program.reader().seen.contains(2));
+    CHECK(program.reader().gaps.empty());
+}
+
 TEST_CASE("routed messages outlast a clean stop of all their hosts at once, in their order",
           "[sim][programs]") {
     constexpr std::size_t kCount = 300;
@@ -775,12 +810,17 @@ TEST_CASE("a crashed publisher gets its routed and flooded messages back in thei
 }
 
 // A name that began without a network is dated by the clock, so it gets older messages here.
-TEST_CASE("after a crash, a message behind a later one of another route is flagged",
+TEST_CASE("after a crash, a message behind a later one of another route or run is flagged",
           "[sim][programs][routes]") {
     Hosts hosts(with_routes());
     Network& network = hosts.network();
     hosts.publish({0, "orders", 1h});
     network.run_for(10s);
+    if (GENERATE(false, true)) {
+        network.stop_and_wait(0);
+        network.restart(0);
+        network.run_for(10s);
+    }
     const std::size_t host = host_without(hosts, 0);
     boot_offline(network, host);
     const ReaderHistory& reader =
@@ -862,6 +902,32 @@ TEST_CASE("a durable reader keeps its beginning over a step back of the clock an
     hosts.publish({0, "orders", 1h});
     network.run_for(5s);
     network.set_clock_offset(host, at_boot_ms);
+    network.restart(host);
+    network.run_for(15s);
+    CHECK_FALSE(reader.seen.contains(0));
+    CHECK(reader.seen.contains(1));
+}
+
+TEST_CASE("a durable reader that began with its clock ahead is dated again by a later daemon",
+          "[sim][programs][routes]") {
+    const std::int64_t at_last_boot_ms = GENERATE(0, -40'000);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 1h});
+    network.run_for(45s);
+    const std::size_t host = host_without(hosts, 0);
+    network.set_clock_offset(host, 100'000);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}}).reader();
+    network.run_for(2s);
+    boot_offline(network, host);
+    network.set_clock_offset(host, 0);
+    plug_in(network, host);
+    network.run_for(host::Messaging::kHousekeepingInterval);
+    network.kill(host, Stop::power_cut);
+    hosts.publish({0, "orders", 1h});
+    network.run_for(5s);
+    network.set_clock_offset(host, at_last_boot_ms);
     network.restart(host);
     network.run_for(15s);
     CHECK_FALSE(reader.seen.contains(0));
