@@ -121,26 +121,42 @@ std::vector<std::string> narrowed(const std::set<std::string>& wide,
     return {result.begin(), result.end()};
 }
 
+std::set<std::string> shortened(const std::set<std::string>& patterns, std::size_t size_max) {
+    std::set<std::string> result;
+    for (const std::string& pattern : patterns)
+        result.insert(result.end(),
+                      pattern.size() <= size_max ? pattern : starred(pattern, size_max - 1));
+    return result;
+}
+
+std::size_t bytes_of(const std::set<std::string>& patterns) {
+    std::size_t bytes = 0;
+    for (const std::string& pattern : patterns) bytes += pattern.size();
+    return bytes;
+}
+
 }  // namespace
 
-std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
-                                           std::size_t bytes_max) {
-    const std::set<std::string> exact = patterns;
-    while (true) {
-        std::size_t bytes = 0;
-        std::size_t longest = 0;
-        for (const std::string& pattern : patterns) {
-            bytes += pattern.size();
-            longest = std::max(longest, pattern.size());
+// Shorter patterns are never more, so the greatest size that fits is found by bisection.
+std::vector<std::string> covering_patterns(const std::set<std::string>& patterns,
+                                           std::size_t count_max, std::size_t bytes_max) {
+    std::size_t longest = 1;
+    for (const std::string& pattern : patterns) longest = std::max(longest, pattern.size());
+    std::size_t fitting = 0;
+    std::size_t too_long = std::min<std::size_t>(longest, UINT8_MAX) + 1;
+    std::set<std::string> best;
+    // Mostly they fit as they are, so that is tried first.
+    for (std::size_t size = too_long - 1; size > fitting; size = (fitting + too_long) / 2) {
+        std::set<std::string> tried = shortened(patterns, size);
+        if (tried.size() <= count_max && bytes_of(tried) <= bytes_max) {
+            fitting = size;
+            best = std::move(tried);
+        } else {
+            too_long = size;
         }
-        if (patterns.size() <= count_max && bytes <= bytes_max && longest <= UINT8_MAX)
-            return narrowed(patterns, exact, std::min<std::size_t>(bytes_max - bytes, UINT16_MAX));
-        if (longest <= 1) return {"*"};
-        std::set<std::string> shorter;
-        for (const std::string& pattern : patterns)
-            shorter.insert(pattern.size() < longest ? pattern : starred(pattern, longest - 2));
-        patterns = std::move(shorter);
     }
+    if (fitting == 0) return {"*"};
+    return narrowed(best, patterns, std::min<std::size_t>(bytes_max - bytes_of(best), UINT16_MAX));
 }
 
 }  // namespace hearsay::config

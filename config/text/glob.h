@@ -24,7 +24,7 @@ std::string starred(std::string_view text, std::size_t size);
 // At most `count_max` patterns of `bytes_max` together that match all that `patterns` do, and as
 // little else as shortening the longest of them gives. None has more than 255 bytes.
 // Precondition: both limits are at least 1.
-std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
-                                           std::size_t bytes_max);
+std::vector<std::string> covering_patterns(const std::set<std::string>& patterns,
+                                           std::size_t count_max, std::size_t bytes_max);
 
 }  // namespace hearsay::config

@@ -31,7 +31,7 @@ void Wants::set_readers(const std::set<std::string>& patterns, Instant since, bo
     std::set<std::string> read;
     for (const std::string& pattern : patterns)
         if (!config::glob_covers(config::kInternalTopics, pattern)) read.insert(pattern);
-    const auto few = config::covering_patterns(std::move(read), kCountMax, SIZE_MAX);
+    const auto few = config::covering_patterns(read, kCountMax, SIZE_MAX);
     for (const std::string& pattern : few) {
         if (wants_.contains(pattern)) continue;
         Demand demand = demand_covering(pattern);
