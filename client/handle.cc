@@ -132,9 +132,20 @@ Patience hearsay_client::patience_for(std::string_view members) const {
     return patience;
 }
 
-hearsay_client::Written hearsay_client::write_request(std::string_view members,
-                                                      std::string_view payload,
-                                                      Patience& patience) {
+hearsay_code hearsay_client::write_request(std::string_view members, std::string_view payload,
+                                           Patience& patience) {
+    Written written = try_to_write(members, payload, patience);
+    // With a limit, or a daemon that closes each connection would be dialled for ever.
+    const Deadline deadline = written.is_cut_off ? deadline_in(timeout_ms) : Deadline();
+    while (written.is_cut_off && reconnects && (!deadline || Clock::now() < *deadline)) {
+        patience = patience_for(members);
+        written = try_to_write(members, payload, patience);
+    }
+    return written.code;
+}
+
+hearsay_client::Written hearsay_client::try_to_write(std::string_view members,
+                                                     std::string_view payload, Patience& patience) {
     Failure failure = make_ready(deadline_in(timeout_ms));
     if (failure.code != HEARSAY_OK) return {fail(std::move(failure))};
     const std::uint64_t id = ++last_id;
@@ -181,7 +192,7 @@ std::string hearsay_client::take_last_answers(std::uint64_t id) {
 
 hearsay_code hearsay_client::ask(std::string_view members, std::string_view payload) {
     Patience patience = patience_for(members);
-    hearsay_code code = write_request(members, payload, patience).code;
+    hearsay_code code = write_request(members, payload, patience);
     if (code != HEARSAY_OK) return code;
     code = receive_reply(last_id, std::move(patience));
     note_reply(members, code);
@@ -190,14 +201,8 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
 
 hearsay_code hearsay_client::post(std::string_view members, std::string_view payload) {
     Patience patience = patience_for(members);
-    Written written = write_request(members, payload, patience);
-    // With a limit, or a daemon that closes each connection would be dialled for ever.
-    const Deadline deadline = written.is_cut_off ? deadline_in(timeout_ms) : Deadline();
-    while (written.is_cut_off && reconnects && (!deadline || Clock::now() < *deadline)) {
-        patience = patience_for(members);
-        written = write_request(members, payload, patience);
-    }
-    if (written.code != HEARSAY_OK) return written.code;
+    const hearsay_code code = write_request(members, payload, patience);
+    if (code != HEARSAY_OK) return code;
     posted.unanswered.insert(last_id);
     if (last_id % kPostsBetweenReads == 0) take_in();  // the next call meets any failure again
     return HEARSAY_OK;

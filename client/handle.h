@@ -178,9 +178,12 @@ private:
         hearsay_code code = HEARSAY_OK;
         bool is_cut_off = false;  // the connection ended before the daemon had enough to do it
     };
-    // The request then has the id `last_id`.
-    Written write_request(std::string_view members, std::string_view payload,
-                          hearsay::client::Patience& patience);
+    // The request then has the id `last_id`. If this handle reconnects, what a stopping daemon has
+    // not taken goes to the next.
+    hearsay_code write_request(std::string_view members, std::string_view payload,
+                               hearsay::client::Patience& patience);
+    Written try_to_write(std::string_view members, std::string_view payload,
+                         hearsay::client::Patience& patience);
     // After the write of request `id` has failed. Returns the refusal of that or of the whole
     // connection; "" if there is none.
     std::string take_last_answers(std::uint64_t id);

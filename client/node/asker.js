@@ -60,17 +60,15 @@ class Asker {
   }
 
   /**
-   * Returns nothing if the daemon has gone before the question was sent.
-   * @param {Multiplexer} shared @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   * Returns nothing if the daemon has gone before it took the question.
+   * @param {Multiplexer} shared @param {Line} request @param {Buffer} payload @param {AbortSignal}
+   *     [signal]
    */
   #collect(shared, request, payload, signal) {
     const weight = Math.min(Math.max(payload.length, OPEN_BYTES_MAX / OPEN_MAX), PAYLOAD_MAX);
     return this.#turns.run(weight, () => {
       signal?.throwIfAborted();
-      if (!shared.isOpen) return undefined;
-      const frames = shared.ask(request, payload, signal);
-      // The write fails at once if the daemon has gone while this program was busy.
-      return shared.isOpen ? frames : void frames.catch(() => {});
+      return shared.isOpen ? shared.ask(request, payload, signal) : undefined;
     });
   }
 

@@ -1,9 +1,9 @@
 "use strict";
 
-const net = require("node:net");
-const { setImmediate: endOfTurn, setTimeout: sleep } = require("node:timers/promises");
+const {setTimeout: sleep} = require('node:timers/promises');
 const { Connection, RETRY_PAUSE_MS, encode, onAbort } = require("./connection");
 const { refusalOf } = require("./errors");
+const {TrackingSocket} = require('./tracking-socket');
 
 /** @typedef {import("./connection").Line} Line */
 /**
@@ -14,53 +14,6 @@ const { refusalOf } = require("./errors");
  * @property {(error: unknown) => void} reject
  * @property {number} [giveUpAt] from when a daemon first did not take it
  */
-
-/**
- * A daemon that stops takes no more bytes, but still answers what it has got. A plain socket would be destroyed by the
- * write that fails, with those replies unread. This one stays readable, and remembers what it has written.
- */
-class TrackingSocket extends net.Socket {
-  /** @type {WeakSet<Buffer>} All but those whose write has failed, or has not begun. */
-  written = new WeakSet();
-  /** @type {Buffer | undefined} */
-  #current;
-  #hasFailed = false;
-
-  constructor() {
-    super({ allowHalfOpen: true });
-    Object.assign(this, { _writev: undefined }); // a failure would not tell which of several have been written
-  }
-
-  /** @param {Buffer} bytes @param {BufferEncoding} encoding @param {() => void} done */
-  _write(bytes, encoding, done) {
-    if (this.#hasFailed) return done();
-    this.written.add(this.#current = bytes);
-    super._write(bytes, encoding, (error) => {
-      if (error) this.#noteFailure();
-      done();
-    });
-  }
-
-  /**
-   * Node.js 18 calls this in place of the callback of a write that had to wait.
-   * @param {NodeJS.ErrnoException} [error]
-   */
-  destroy(error) {
-    if (error?.syscall !== "write") return super.destroy(error);
-    this.#noteFailure();
-    return this;
-  }
-
-  async *[Symbol.asyncIterator]() {
-    yield* /** @type {any} */ (this).iterator({ destroyOnReturn: false });
-    await endOfTurn(); // in which a write that is waiting fails
-  }
-
-  #noteFailure() {
-    this.#hasFailed = true;
-    this.written.delete(/** @type {Buffer} */ (this.#current));
-  }
-}
 
 /**
  * A client's connection for publishing, since backpressure stalls a whole one. Requests that a daemon has not got go to

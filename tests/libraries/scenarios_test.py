@@ -340,6 +340,7 @@ class Scenarios(Hosts):
                     self.assertEqual(program.topics(1), [f"t/during{round_number}"])
                 self.assertEqual(self.publish("t/after"), program.topics(1))
 
+    @unittest.skipIf(LANGUAGE == "c", "its driver follows under a name, so the unit tests have this")
     def test_reader_that_resumes_says_when_it_began(self):
         self.start_hosts(2)
         daemon, before = self.old_daemon(CountingDaemon), time.monotonic()
@@ -558,15 +559,25 @@ class Faults(Hosts):
         self.host.start()
         self.assertEqual(program.answer(), "refused no_responders")
 
-    @unittest.skipIf(LANGUAGE in ("c", "node"), "a write that fails is reported")
+    def test_publish_that_a_stopping_daemon_does_not_take_goes_to_the_next(self):
+        self.start_hosts(1)
+        reader = self.subscribed("t/*")
+        closing = self.old_daemon(ClosingDaemon)
+        closing.may_reply.set()
+        self.obeying(closing, "publish t/last 1", "publish t/a 1", "publish t/b 1")
+        self.assertEqual(reader.topics(3), ["t/last", "t/a", "t/b"])
+
     def test_requests_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
         self.start_hosts(1)
         self.obeying(self.host, "answer t/* 8")
         closing = self.old_daemon(ClosingDaemon)
         program = self.obeying(closing, "send t/a 2 30000")
-        self.assertEqual([program("collect t/a"), program("send t/last 1 30000")], ["2 0 0", "ok"])
+        self.assertEqual(program("collect t/a"), "2 0 0")
+        program.tell("send t/last 1 30000")
         self.assertTrue(closing.is_closing.wait(PATIENCE))
-        self.assertEqual(program("send t/b 5 30000"), "ok")
+        if not program.has_answer(0.3 * SLACK):  # C waits for the reply, and the others do not
+            closing.may_reply.set()
+        self.assertEqual([program.answer(), program("send t/b 5 30000")], ["ok", "ok"])
         closing.may_reply.set()
         self.assertEqual([program("collect t/last"), program("collect t/b")], ["1 0 0", "5 0 0"])
 

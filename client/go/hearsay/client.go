@@ -229,11 +229,7 @@ func (c *Client) Call(ctx context.Context, op string, keys map[string]any, reply
 }
 
 func (c *Client) call(ctx context.Context, l lane, r request, payload []byte, reply any) error {
-	m, err := c.muxOf(ctx, l)
-	if err != nil {
-		return c.explain(ctx, err)
-	}
-	f, err := m.call(ctx, r, payload)
+	f, err := c.exchange(ctx, l, r, payload)
 	if err != nil {
 		return c.explain(ctx, err)
 	}
@@ -243,6 +239,23 @@ func (c *Client) call(ctx context.Context, l lane, r request, payload []byte, re
 		}
 	}
 	return c.check(f)
+}
+
+// exchange returns the reply. A request that a stopping daemon has not taken goes to the next.
+func (c *Client) exchange(ctx context.Context, l lane, r request, payload []byte) (*frame, error) {
+	for {
+		m, err := c.muxOf(ctx, l)
+		if err != nil {
+			return nil, err
+		}
+		x, err := m.begin(ctx, r, payload, false)
+		if err != nil {
+			return nil, err
+		}
+		if reply, err := m.reply(ctx, x); !m.isForNextDaemon(x, err) {
+			return reply, err
+		}
+	}
 }
 
 func (c *Client) muxOf(ctx context.Context, l lane) (*mux, error) {

@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import copy
+import dataclasses
 import functools
 import time
 import weakref
@@ -236,31 +237,44 @@ class Worker(Service):
         cast(AsyncJobs, self._feed).set_limit(limit)
 
 
+@dataclasses.dataclass(eq=False)
+class _Call:
+    request: dict[str, Any]
+    payload: bytes
+    outcome: asyncio.Future[Any]  # its reply or an error; None if it has to be sent again, with a new future
+    deadline: float  # until which it waits for a daemon
+    offset: int = 0  # where it begins in the connection, once it is sent
+
+
 class _Lane:
     """One connection after the other for calls, which go out in the order in which they were made, and after the
-    messages of `outbox`."""
+    messages of `outbox`. Those that a stopping daemon has not taken go to the next, ahead of later ones."""
 
     def __init__(self, path: str, outbox: _Outbox | None = None) -> None:
         self._path, self._outbox = path, outbox
         self._is_open = True
         self._connection: _AsyncConnection | None = None
         self._turn: asyncio.Lock | None = None  # Python 3.9 can make one only within its loop
-        self._waiting: set[asyncio.Future[Any]] = set()
+        self._calls: dict[_Call, None] = {}  # those without a reply, in order
+        self._unsent: dict[_Call, None] = {}  # likewise, some of those
 
     async def call(self, request: dict[str, Any], payload: bytes, patience: float) -> dict[str, Any]:
         import asyncio
         self._turn = self._turn or asyncio.Lock()
-        began, reply = time.monotonic(), asyncio.get_running_loop().create_future()
-        async with self._turn:
-            if self._outbox is not None and not self._outbox.is_empty():
-                await self._outbox.wait_async(_ANSWERED)
-            connection = await _when_running(self._connected, patience - (time.monotonic() - began))
-            connection.send(request, payload, functools.partial(_settle, reply))
-        self._waiting.add(reply)
+        call = _Call(request, payload, asyncio.get_running_loop().create_future(), time.monotonic() + patience)
         try:
-            outcome: dict[str, Any] | Error = await reply
+            async with self._turn:
+                if self._outbox is not None and not self._outbox.is_empty():
+                    await self._outbox.wait_async(_ANSWERED)
+                self._send(call, await self._resumed(call.deadline))
+            outcome: dict[str, Any] | Error | None
+            while (outcome := await call.outcome) is None:
+                async with self._turn:
+                    if call in self._unsent:
+                        await self._resumed(call.deadline)
         finally:
-            self._waiting.discard(reply)
+            self._calls.pop(call, None)
+            self._unsent.pop(call, None)
         if isinstance(outcome, Error):
             raise outcome
         return outcome
@@ -271,6 +285,19 @@ class _Lane:
             self._connection.close()
         self._fail_all(Closed("this client has been closed"))
 
+    async def _resumed(self, deadline: float) -> _AsyncConnection:
+        """A connection that has been given what the last one did not take."""
+        connection = await _when_running(self._connected, deadline - time.monotonic())
+        for call in list(self._unsent):
+            self._send(call, connection)
+        return connection
+
+    def _send(self, call: _Call, connection: _AsyncConnection) -> None:
+        call.offset = connection.offset
+        connection.send(call.request, call.payload, functools.partial(_settle, call.outcome))
+        self._calls[call] = None
+        self._unsent.pop(call, None)
+
     def _connected(self) -> _AsyncConnection:
         import asyncio
         if not self._is_open:
@@ -280,5 +307,14 @@ class _Lane:
         return self._connection
 
     def _fail_all(self, error: Error) -> None:
-        for reply in self._waiting:  # each raises an exception of its own
-            _settle(reply, copy.copy(error))
+        # If nothing was written, the daemon may close each connection at once.
+        written = self._connection.written if self._connection and self._is_open and isinstance(error, Closed) else 0
+        for call in self._calls:
+            if call.outcome.done() or call in self._unsent:
+                continue
+            if 0 < written <= call.offset and time.monotonic() < call.deadline:
+                call.outcome.set_result(None)
+                call.outcome = call.outcome.get_loop().create_future()
+                self._unsent[call] = None
+            else:
+                call.outcome.set_result(copy.copy(error))  # each raises an exception of its own

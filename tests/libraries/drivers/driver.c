@@ -158,6 +158,8 @@ static void begin_handler(hearsay_client* client, const hearsay_item* item) {
     snprintf(text, sizeof text, "%.*s", (int)item->payload_size, (const char*)item->payload);
     if (strncmp(text, "sleep ", 6) == 0) {
         handler->wake_ms = now_ms() + strtol(text + 6, NULL, 10);
+    } else if (text[0] == '\0') {
+        handler->wake_ms = now_ms();
     } else if (strncmp(text, "ask ", 4) == 0) {
         hearsay_ask_one(client, NULL, 0, text + 4, "", 0, 0, 0, handler->asked);
     } else if (strcmp(text, "deadline") == 0) {

@@ -177,6 +177,7 @@ TEST_CASE("the child of a fork connects anew, listens on and keeps the number of
                 return;
             }
             again = line;
+            connection.line();  // the same without `began`
             connection.send(message("a/1"));
             const std::string question = connection.line();
             connection.answer(question, R"("ok":true,"version":"9.9","api":1)");
@@ -229,11 +230,14 @@ TEST_CASE("a program that goes into the background keeps its connection") {
 }
 
 TEST_CASE("who wants it goes on behind the last message when the daemon is back") {
+    const bool knows_began = GENERATE(false, true);
+    const std::string accepted = R"("ok":true)";
+    const std::string refused = R"("ok":false,"error":{"code":"bad_request","message":"no"})";
     std::vector<std::string> lines;
     FakeDaemon daemon(
         [&](FakeConnection& connection) {
             lines.push_back(connection.line());
-            connection.answer(lines.back(), R"("ok":true)");
+            connection.answer(lines.back(), lines.size() == 1 || knows_began ? accepted : refused);
             if (lines.size() == 1) {
                 connection.send(
                     R"({"event":"messages","messages":[{"id":"a/7","topic":"t","count":3}],)"
@@ -241,6 +245,8 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
                     "\nxyz");
                 return;
             }
+            lines.push_back(connection.line());
+            connection.answer(lines.back(), knows_began ? refused : accepted);
             connection.send("{\"event\":\"gap\",\"reason\":\"unknown_id\",\"messages\":0}\n");
             connection.send(message("b/0"));
             const std::string question = connection.line();
@@ -250,13 +256,14 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
     Client client;
     client.connect(daemon.path());
     client.set_reconnect();
-    client.subscribe({"t"});
+    client.subscribe({"t"}, {nullptr, 500'000, 0});
     std::string seen;
     for (int i = 0; i < 5; ++i) seen += next_of(client.get()) + " ";
     CHECK(seen == "a/7 a/8 a/9 gap b/0 ");
     CHECK(client.version() == "9.9");
     daemon.finish();
-    CHECK_THAT(lines[1], Catch::Contains(R"("since":"a/9")"));
+    CHECK_THAT(lines[1], Catch::Matches(R"(.*"since":"a/9".*"began":5\d\d\.\d+\}\s*)"));
+    CHECK_THAT(lines[2], Catch::Contains(R"("since":"a/9")") && !Catch::Contains("began"));
 }
 
 TEST_CASE("a request over a connection that has ended leaves what came before it") {
