@@ -61,8 +61,7 @@ class Asker {
 
   /**
    * Returns nothing if the daemon has gone before it took the question.
-   * @param {Multiplexer} shared @param {Line} request @param {Buffer} payload @param {AbortSignal}
-   *     [signal]
+   * @param {Multiplexer} shared @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
    */
   #collect(shared, request, payload, signal) {
     const weight = Math.min(Math.max(payload.length, OPEN_BYTES_MAX / OPEN_MAX), PAYLOAD_MAX);

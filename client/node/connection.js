@@ -5,7 +5,7 @@ const net = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { HearsayError, refusalOf } = require("./errors");
-const {TrackingSocket} = require('./tracking-socket');
+const { TrackingSocket } = require("./tracking-socket");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/reference/API.md. */
 /** @typedef {{line: Line, payload: Buffer, peer?: Line}} Frame A short line has its host in `peer`. */
@@ -59,7 +59,7 @@ class Connection {
     /** @type {Buffer[] | undefined} What waits for the end of this turn. */
     this.gathered = undefined;
     this.writtenAt = 0;
-    this.offset = 0;  // of the next request, in bytes
+    this.offset = 0; // of the next request, in bytes
   }
 
   /** It waits for no reply: both forms are read. */
@@ -75,9 +75,9 @@ class Connection {
 
   /** @param {Line} request @param {Buffer} payload */
   send(request, payload = NO_PAYLOAD) {
-      const line = this.#counted(request, payload);
-      this.gathered?.push(line, payload);
-      this.write(this.gathered?.splice(0) ?? [line, payload]);
+    const line = this.#counted(request, payload);
+    this.gathered?.push(line, payload);
+    this.write(this.gathered?.splice(0) ?? [line, payload]);
   }
 
   /**
@@ -86,8 +86,8 @@ class Connection {
    */
   sendSoon(request, payload) {
     if (this.gathered && performance.now() - this.writtenAt < GATHER_MS) {
-        this.gathered.push(this.#counted(request, payload), payload);
-        return;
+      this.gathered.push(this.#counted(request, payload), payload);
+      return;
     }
     this.send(request, payload);
     this.writtenAt = performance.now();
@@ -103,19 +103,18 @@ class Connection {
 
   /** @param {Line} request @param {Buffer} payload @returns {Buffer} its line */
   #counted(request, payload) {
-      const line = this.encode(request);
-      this.offset += line.length + payload.length;
-      return line;
+    const line = this.encode(request);
+    this.offset += line.length + payload.length;
+    return line;
   }
 
   /**
-   * Once it has ended: whether the daemon has certainly got nothing from there on. That is never so
-   * for the first request, or a daemon that closes each connection would be dialled for ever.
+   * Once it has ended: whether the daemon has certainly got nothing from there on. That is never so for the first
+   * request, or a daemon that closes each connection would be dialled for ever.
    * @param {number} offset
    */
   isUntaken(offset) {
-      return this.socket instanceof TrackingSocket && offset > 0 &&
-          offset >= this.socket.bytesTaken;
+    return this.socket instanceof TrackingSocket && offset > 0 && offset >= this.socket.bytesTaken;
   }
 
   /** @param {Buffer[]} parts */
@@ -243,11 +242,10 @@ class Multiplexer {
   }
 
   /**
-   * Returns the reply to a question and its events. An abort cancels it, once the reply has told
-   * its id. In the short form, a question to one responder has only a reply, and is cancelled by
-   * the id of its request. It returns nothing if a daemon that stops has not taken the request.
-   * @param {Line} request @param {Buffer} payload @param {AbortSignal}
-   *     [signal] @returns {Promise<Frame[] | undefined>}
+   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id. In the short
+   * form, a question to one responder has only a reply, and is cancelled by the id of its request. It returns nothing
+   * if a daemon that stops has not taken the request.
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @returns {Promise<Frame[] | undefined>}
    */
   ask(request, payload, signal) {
     let stopListening = () => {};
@@ -273,13 +271,10 @@ class Multiplexer {
           resolve(frames);
         }
       };
-      const {offset} = this.connection;
+      const { offset } = this.connection;
       const rejectIfTaken = (/** @type {any} */ error) =>
-          error?.code === 'disconnected' && this.connection.isUntaken(offset) ? resolve(undefined) :
-                                                                                reject(error);
-      this.begin(
-          request, {take, reject: rejectIfTaken},
-          (numbered) => this.connection.sendSoon(numbered, payload));
+        error?.code === "disconnected" && this.connection.isUntaken(offset) ? resolve(undefined) : reject(error);
+      this.begin(request, { take, reject: rejectIfTaken }, (numbered) => this.connection.sendSoon(numbered, payload));
       if (signal && request.one && this.connection.peers) cancelOnAbort("ask", request.id);
     });
     return signal ? outcome.finally(() => stopListening()) : outcome;

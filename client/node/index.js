@@ -16,7 +16,7 @@ const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
 const { Stream, check, seconds } = require("./stream");
 const { subscribe } = require("./subscription");
-const {TrackingSocket} = require('./tracking-socket');
+const { TrackingSocket } = require("./tracking-socket");
 const { Worker } = require("./worker");
 
 /** @typedef {import("./index").Client} Api */
@@ -263,8 +263,7 @@ class Client {
   async #open(lane) {
     const { socket, name, restartWaitMs, closed } = this.#context;
     const Socket = lane === this.#lanes.asking ? TrackingSocket : undefined;
-    lane.open =
-        new Multiplexer((await Connection.open(socket, restartWaitMs, closed, Socket)).named(name));
+    lane.open = new Multiplexer((await Connection.open(socket, restartWaitMs, closed, Socket)).named(name));
     if (closed.aborted) lane.open.close(closed.reason);
     return lane.open;
   }

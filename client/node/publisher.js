@@ -1,9 +1,9 @@
 "use strict";
 
-const {setTimeout: sleep} = require('node:timers/promises');
+const { setTimeout: sleep } = require("node:timers/promises");
 const { Connection, RETRY_PAUSE_MS, encode, onAbort } = require("./connection");
 const { refusalOf } = require("./errors");
-const {TrackingSocket} = require('./tracking-socket');
+const { TrackingSocket } = require("./tracking-socket");
 
 /** @typedef {import("./connection").Line} Line */
 /**

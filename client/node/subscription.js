@@ -89,7 +89,7 @@ async function subscribe(context, topics, options, confirm, onClosed) {
   /** @type {number | undefined} When the first request was made. */
   let began;
   const beganByWall = Date.now();
-  const stream = new Stream(context, request, options.signal, 'began');
+  const stream = new Stream(context, request, options.signal, "began");
   const frames = stream.frames(await stream.start());
 
   function request() {
@@ -97,10 +97,10 @@ async function subscribe(context, topics, options, confirm, onClosed) {
     // Until a message has come, it resumes from the time of the first request.
     const ageMs = began === undefined ? sinceMs : (sinceMs ?? 0) + performance.now() - began;
     began ??= performance.now();
-    const keys = {op: 'subscribe', topics, name, ordered, since: after ?? (ageMs && ageMs / 1000)};
+    const keys = { op: "subscribe", topics, name, ordered, since: after ?? (ageMs && ageMs / 1000) };
     if (after === undefined || options.after !== undefined) return keys;
     // The monotonic clock stands still while the host sleeps.
-    return {...keys, began: Math.max(ageMs ?? 0, (sinceMs ?? 0) + Date.now() - beganByWall) / 1000};
+    return { ...keys, began: Math.max(ageMs ?? 0, (sinceMs ?? 0) + Date.now() - beganByWall) / 1000 };
   }
 
   /** @param {import("./index").Gap} gap */

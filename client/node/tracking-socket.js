@@ -1,64 +1,59 @@
-'use strict';
+"use strict";
 
-const net = require('node:net');
-const {setImmediate: endOfTurn} = require('node:timers/promises');
+const net = require("node:net");
+const { setImmediate: endOfTurn } = require("node:timers/promises");
 
-const WHOLE_WRITE_MAX =
-    32 << 10;  // Linux takes a write of this size whole or not at all (unix_stream_sendmsg)
+const WHOLE_WRITE_MAX = 32 << 10; // Linux takes a write of this size whole or not at all (unix_stream_sendmsg)
 
 /**
- * A daemon that stops takes no more bytes, but still answers what it has got. A plain socket would
- * be destroyed by the write that fails, with those replies unread. This one stays readable, and
- * remembers what it has written.
+ * A daemon that stops takes no more bytes, but still answers what it has got. A plain socket would be destroyed by the
+ * write that fails, with those replies unread. This one stays readable, and remembers what it has written.
  */
 class TrackingSocket extends net.Socket {
-    /** @type {WeakSet<Buffer>} All but those whose write has failed, or has not begun. */
-    written = new WeakSet();
-    /** The daemon has got at most so many. */
-    bytesTaken = 0;
-    /** @type {Buffer | undefined} */
-    #current;
-    #hasFailed = false;
+  /** @type {WeakSet<Buffer>} All but those whose write has failed, or has not begun. */
+  written = new WeakSet();
+  /** The daemon has got at most so many. */
+  bytesTaken = 0;
+  /** @type {Buffer | undefined} */
+  #current;
+  #hasFailed = false;
 
-    constructor() {
-        super({allowHalfOpen: true});
-        Object.assign(
-            this,
-            {_writev: undefined});  // a failure would not tell which of several have been written
-    }
+  constructor() {
+    super({ allowHalfOpen: true });
+    Object.assign(this, { _writev: undefined }); // a failure would not tell which of several have been written
+  }
 
-    /** @param {Buffer} bytes @param {BufferEncoding} encoding @param {() => void} done */
-    _write(bytes, encoding, done) {
-        if (this.#hasFailed) return done();
-        this.written.add(this.#current = bytes);
-        this.bytesTaken += bytes.length;
-        super._write(bytes, encoding, (error) => {
-            if (error) this.#noteFailure();
-            done();
-        });
-    }
+  /** @param {Buffer} bytes @param {BufferEncoding} encoding @param {() => void} done */
+  _write(bytes, encoding, done) {
+    if (this.#hasFailed) return done();
+    this.written.add(this.#current = bytes);
+    this.bytesTaken += bytes.length;
+    super._write(bytes, encoding, (error) => {
+      if (error) this.#noteFailure();
+      done();
+    });
+  }
 
-    /**
-     * Node.js 18 calls this in place of the callback of a write that had to wait.
-     * @param {NodeJS.ErrnoException} [error]
-     */
-    destroy(error) {
-        if (error?.syscall !== 'write') return super.destroy(error);
-        this.#noteFailure();
-        return this;
-    }
+  /**
+   * Node.js 18 calls this in place of the callback of a write that had to wait.
+   * @param {NodeJS.ErrnoException} [error]
+   */
+  destroy(error) {
+    if (error?.syscall !== "write") return super.destroy(error);
+    this.#noteFailure();
+    return this;
+  }
 
-    async * [Symbol.asyncIterator]() {
-        yield* /** @type {any} */ (this).iterator({destroyOnReturn: false});
-        await endOfTurn();  // in which a write that is waiting fails
-    }
+  async *[Symbol.asyncIterator]() {
+    yield* /** @type {any} */ (this).iterator({ destroyOnReturn: false });
+    await endOfTurn(); // in which a write that is waiting fails
+  }
 
-    #noteFailure() {
-        const failed = /** @type {Buffer} */ (this.#current);
-        this.#hasFailed = true;
-        if (this.written.delete(failed) && failed.length <= WHOLE_WRITE_MAX)
-            this.bytesTaken -= failed.length;
-    }
+  #noteFailure() {
+    const failed = /** @type {Buffer} */ (this.#current);
+    this.#hasFailed = true;
+    if (this.written.delete(failed) && failed.length <= WHOLE_WRITE_MAX) this.bytesTaken -= failed.length;
+  }
 }
 
-module.exports = {TrackingSocket};
+module.exports = { TrackingSocket };
