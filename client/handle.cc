@@ -168,7 +168,9 @@ hearsay_client::Written hearsay_client::try_to_write(std::string_view members,
     connection.close();
     if (!why.empty()) return {fail_refused(reply = std::move(why))};
     const bool is_whole = rest == "\n" && payload.empty();  // the last line needs no newline
-    return {fail(std::move(failure)), has_ended && !is_whole};
+    // The messages of a batch are published one by one, as they arrive.
+    const bool is_begun = rest.size() <= payload.size() && members.find(R"("sizes":)") != rest.npos;
+    return {fail(std::move(failure)), has_ended && !is_whole && !is_begun};
 }
 
 // A daemon that stops takes no more bytes, but still answers what it has got.

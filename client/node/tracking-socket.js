@@ -28,10 +28,12 @@ class TrackingSocket extends net.Socket {
     if (this.#hasFailed) return done();
     this.written.add(this.#current = bytes);
     this.bytesTaken += bytes.length;
+    let hasWaited = false;
     super._write(bytes, encoding, (error) => {
-      if (error) this.#noteFailure();
+      if (error) this.#noteFailure(hasWaited);
       done();
     });
+    hasWaited = true;
   }
 
   /**
@@ -40,7 +42,7 @@ class TrackingSocket extends net.Socket {
    */
   destroy(error) {
     if (error?.syscall !== "write") return super.destroy(error);
-    this.#noteFailure();
+    this.#noteFailure(true);
     return this;
   }
 
@@ -49,10 +51,12 @@ class TrackingSocket extends net.Socket {
     await endOfTurn(); // in which a write that is waiting fails
   }
 
-  #noteFailure() {
+  /** @param {boolean} hasWaited a write that fails at once has written nothing */
+  #noteFailure(hasWaited) {
     const failed = /** @type {Buffer} */ (this.#current);
     this.#hasFailed = true;
-    if (this.written.delete(failed) && failed.length <= WHOLE_WRITE_MAX) this.bytesTaken -= failed.length;
+    const isUnwritten = !hasWaited || failed.length <= WHOLE_WRITE_MAX;
+    if (this.written.delete(failed) && isUnwritten) this.bytesTaken -= failed.length;
   }
 }
 

@@ -83,7 +83,7 @@ withHosts("a question waits for a daemon that has gone while the program was bus
   const stopped = alpha.stop();
   const hasEnded = () => /State:\s+Z.*Threads:\s+1\n/s.test(readFileSync(`/proc/${pid}/status`, "utf8"));
   while (!hasEnded());
-  const [{ answers }] = await Promise.all([client.ask("q"), stopped.then(() => alpha.start())]);
+  const [{ answers }] = await Promise.all([client.ask("q", Buffer.alloc(64 << 10)), stopped.then(() => alpha.start())]);
   assert.equal(answers[0].status, "nobody");
 });
 

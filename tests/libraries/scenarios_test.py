@@ -567,6 +567,13 @@ class Faults(Hosts):
         self.obeying(closing, "publish t/last 1", "publish t/a 1", "publish t/b 1")
         self.assertEqual(reader.topics(3), ["t/last", "t/a", "t/b"])
 
+    def test_publish_that_a_stop_cuts_off_goes_to_the_next_daemon(self):
+        self.start_hosts(1)
+        reader = self.subscribed("t/*")
+        topics = [f"t/{number}" for number in range(4)]
+        self.obeying(self.old_daemon(CuttingDaemon), *(f"publish {topic} 950000" for topic in topics))
+        self.assertEqual(reader.topics(4), topics)
+
     def test_requests_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
         self.start_hosts(1)
         self.obeying(self.host, "answer t/* 8")

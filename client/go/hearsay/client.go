@@ -252,7 +252,12 @@ func (c *Client) exchange(ctx context.Context, l lane, r request, payload []byte
 		if err != nil {
 			return nil, err
 		}
-		if reply, err := m.reply(ctx, x); !m.isForNextDaemon(x, err) {
+		reply, err := m.reply(ctx, x)
+		if err == nil && len(payload) > 0 && isCutOff(reply) {
+			if err := m.awaitEnd(ctx); err != nil {
+				return nil, err
+			}
+		} else if !m.isForNextDaemon(x, err) {
 			return reply, err
 		}
 	}

@@ -138,6 +138,20 @@ func (m *mux) isForNextDaemon(x *exchange, err error) bool {
 	return x.offset > 0 && x.offset >= m.written
 }
 
+// isCutOff reports whether the daemon has stopped in the middle of the request's payload.
+func isCutOff(reply *frame) bool {
+	return reply.Error != nil && reply.Error.Code == "bad_size"
+}
+
+func (m *mux) awaitEnd(ctx context.Context) error {
+	select {
+	case <-m.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // forget reports whether the exchange was still open.
 func (m *mux) forget(x *exchange) bool {
 	m.mutex.Lock()

@@ -205,7 +205,8 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 				return batches[i:]
 			}
 		}
-		if err == nil && b.isCutOff(reply) {
+		// Of several messages, those before the cut would be published twice.
+		if err == nil && len(b.sizes) == 1 && isCutOff(reply) {
 			<-m.done
 			return batches[i:]
 		}
@@ -218,12 +219,6 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 		c.noteAnswer(len(b.sizes), failed, err)
 	}
 	return nil
-}
-
-// isCutOff reports whether the daemon has stopped in the middle of the payload of a single message.
-// Of several, those before the cut would be published twice.
-func (b *batch) isCutOff(reply *frame) bool {
-	return len(b.sizes) == 1 && reply.Error != nil && reply.Error.Code == "bad_size"
 }
 
 func (b *batch) begin(ctx context.Context, m *mux) (*exchange, error) {

@@ -6,6 +6,7 @@ import contextvars
 import copy
 import dataclasses
 import functools
+import math
 import time
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
@@ -21,7 +22,7 @@ from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _check_retry_delay, jobs_async
 from ._operations import _Operations
 from ._outbox import _ANSWERED, _Outbox
 from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained,
-                        _request_of, _tell_warnings, _words)
+                        _has_cut_off, _request_of, _tell_warnings, _words)
 from ._records import Answer
 from ._responder import Question, _AsyncQuestions
 from ._subscriptions import AsyncEvents, AsyncSubscription
@@ -243,7 +244,13 @@ class _Call:
     payload: bytes
     outcome: asyncio.Future[Any]  # its reply or an error; None if it has to be sent again, with a new future
     deadline: float  # until which it waits for a daemon
-    offset: int = 0  # where it begins in the connection, once it is sent
+    offset: float = 0  # where it begins in the connection; infinite if the daemon has dropped it
+
+    def take_reply(self, reply: dict[str, Any]) -> None:
+        if _has_cut_off(reply, self.request, self.payload):
+            self.offset = math.inf  # the connection ends next
+        else:
+            _settle(self.outcome, reply)
 
 
 class _Lane:
@@ -294,7 +301,7 @@ class _Lane:
 
     def _send(self, call: _Call, connection: _AsyncConnection) -> None:
         call.offset = connection.offset
-        connection.send(call.request, call.payload, functools.partial(_settle, call.outcome))
+        connection.send(call.request, call.payload, call.take_reply)
         self._calls[call] = None
         self._unsent.pop(call, None)
 

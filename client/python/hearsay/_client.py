@@ -9,8 +9,8 @@ from ._connection import _connect_within, _Connection, _holds_back, _socket_path
 from ._errors import Closed, NoAnswer, NotRunning, PostFailed, Refused
 from ._operations import _blocking, _Operations
 from ._outbox import _ANSWERED, _Outbox
-from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _bytes_of, _checked, _explained, _line_of, _request_of,
-                        _tell_warnings)
+from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _bytes_of, _checked, _explained, _has_cut_off, _line_of,
+                        _request_of, _tell_warnings)
 
 
 class Client:
@@ -125,6 +125,9 @@ class Client:
                 connection.end()
                 return self._ask(request, payload)
             reply: dict[str, Any] | None = connection.receive(self._timeout)
+            if reply and _has_cut_off(reply, request, payload) and self._reconnect is not False:
+                connection.end()
+                return self._ask(request, payload)
             was_held = False
             while reply is None and self._is_held(request):
                 was_held = True

@@ -130,6 +130,11 @@ def _object_in(line: bytes) -> dict[str, Any]:
     return head
 
 
+def _has_cut_off(reply: Mapping[str, Any], request: Mapping[str, Any], payload: bytes) -> bool:
+    """Whether a daemon has stopped within a single payload. Of several, those before the cut have been published."""
+    return bool(payload) and request.get("size") == len(payload) and reply.get("error", {}).get("code") == "bad_size"
+
+
 def _is_transient(reply: dict[str, Any]) -> bool:
     error = reply.get("error", {})
     return bool(error.get("retryable", error.get("code") in _TRANSIENT))

@@ -266,6 +266,33 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
     CHECK_THAT(lines[2], Catch::Contains(R"("since":"a/9")") && !Catch::Contains("began"));
 }
 
+TEST_CASE("a message that a stop cuts off goes to the next daemon, but a batch does not") {
+    const bool is_batch = GENERATE(false, true);
+    const std::string payload(900'000, 'x');  // more than a socket holds
+    std::vector<std::string> lines;
+    FakeDaemon daemon(
+        [&](FakeConnection& connection) {
+            lines.push_back(connection.line());
+            if (lines.size() == 1) return;
+            if (!is_batch) connection.bytes(payload.size());
+            connection.answer(lines.back(), R"("ok":true,"message":"a/0")");
+        },
+        2);
+    const Handle client(daemon.path());
+    hearsay_set_reconnect(client.handle, 1);
+    if (is_batch) {
+        const hearsay_bytes payloads[] = {{"x", 1}, {payload.data(), payload.size()}};
+        CHECK(hearsay_publish_many(client.handle, "t", payloads, 2, nullptr, nullptr) ==
+              HEARSAY_CLOSED);
+        CHECK(hearsay_request(client.handle, R"({"op":"ping"})", nullptr) == HEARSAY_OK);
+    } else {
+        CHECK(hearsay_publish(client.handle, "t", payload.data(), payload.size(), nullptr,
+                              nullptr) == HEARSAY_OK);
+    }
+    daemon.finish();
+    CHECK_THAT(lines.at(1), Catch::Contains(is_batch ? "ping" : "publish"));
+}
+
 TEST_CASE("a request over a connection that has ended leaves what came before it") {
     FakeDaemon daemon([](FakeConnection& connection) {
         connection.answer(connection.line(), R"("ok":true)");
