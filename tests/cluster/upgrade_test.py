@@ -13,7 +13,7 @@ import time
 
 from support.host import BUILD, DAEMON, end_with_parent
 from support.lab import Lab, main_of
-from support.waiting import eventually
+from support.waiting import WaitTimeout, eventually
 
 HANDLERS = pathlib.Path(os.environ.get("HEARSAY_HANDLERS", BUILD / "handlers/hearsay-handlers"))
 RATE = 200
@@ -89,7 +89,11 @@ def numbers(path):
 
 
 def check_once(path, count, what):
-    eventually(lambda: set(range(count)) <= set(numbers(path)), f"{what}: all {count}", 90)
+    try:
+        eventually(lambda: set(range(count)) <= set(numbers(path)), f"{what}: all {count}", 90)
+    except WaitTimeout:
+        print("missing:", sorted(set(range(count)) - set(numbers(path))))
+        raise
     time.sleep(1)  # for what comes twice
     twice = [number for number, times in collections.Counter(numbers(path)).items() if times > 1]
     assert not twice, f"{what} twice: {twice[:20]}"
@@ -102,6 +106,8 @@ def upgrade(lab):
         follower = subprocess.Popen(
             upgraded.inside([BUILD / "client/hearsay", "--socket", upgraded.socket, "subscribe", "t",
                              "--raw", "--follow"]), stdout=out, preexec_fn=end_with_parent)
+    # One after the other, since hearsay-handlers has two subscriptions for a moment.
+    eventually(lambda: upgraded.ask(op="status")["api"]["subscribers"] == 1, "the command to subscribe", 10)
     handlers = start_handlers(upgraded)
     eventually(lambda: upgraded.ask(op="status")["api"]["subscribers"] == 2, "both subscribe", 10)
     publisher = Publisher(publishing)
