@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/requests.h"
+#include "os/clock.h"
 
 namespace hearsay::client {
 namespace {
@@ -18,7 +19,8 @@ void Listening::subscribe(const char* const* topics, std::size_t count,
         since_ms_ = options == nullptr ? 0 : options->since_ms;
         is_ordered_ = options != nullptr && options->ordered != 0;
         began_ = Clock::now();
-        began_by_wall_ = std::chrono::system_clock::now();
+        began_uptime_ms_ =
+            os::monotonic_now().time_since_epoch() / std::chrono::milliseconds(1) - since_ms_;
         last_id_.clear();
     }
     topics_.insert(topics_.end(), topics, topics + count);
@@ -61,13 +63,8 @@ std::string Listening::request_after(const std::string& id) const {
 }
 
 std::string Listening::beginning_for(const std::string& id) const {
-    if (id.empty() || !since_id_.empty()) return "";
-    // The steady clock stands still while the host sleeps.
-    const auto elapsed =
-        std::chrono::ceil<std::chrono::milliseconds>(std::max<std::chrono::nanoseconds>(
-            Clock::now() - began_, std::chrono::system_clock::now() - began_by_wall_));
-    const std::int64_t ms = elapsed.count() + since_ms_;
-    return ms > UINT32_MAX ? "" : R"(,"began":)" + seconds_text(static_cast<std::uint32_t>(ms));
+    if (id.empty() || !since_id_.empty() || began_uptime_ms_ < 0) return "";
+    return R"(,"began":)" + seconds_text(static_cast<std::uint64_t>(began_uptime_ms_));
 }
 
 }  // namespace hearsay::client

@@ -47,7 +47,7 @@ private:
     bool is_ordered_ = false;
     bool has_events_ = false;
     Clock::time_point began_{};
-    std::chrono::system_clock::time_point began_by_wall_{};
+    std::int64_t began_uptime_ms_ = 0;  // less since_ms_, so it can be negative
     std::string last_id_;
     std::map<std::string, std::string> repeated_;
 };

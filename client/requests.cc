@@ -24,7 +24,7 @@ bool is_unknown_key(std::string_view reply) {
     return message.find("\" is not a key") != std::string::npos;
 }
 
-std::string seconds_text(std::uint32_t milliseconds) {
+std::string seconds_text(std::uint64_t milliseconds) {
     const std::string ms = std::to_string(milliseconds % 1000);
     std::string text = std::to_string(milliseconds / 1000);
     if (ms != "0") text += "." + std::string(3 - ms.size(), '0') + ms;

@@ -1,5 +1,6 @@
 "use strict";
 
+const { uptime } = require("node:os");
 const { abortable } = require("./connection");
 const { HearsayError } = require("./errors");
 const { checkOptions } = require("./options");
@@ -88,7 +89,7 @@ async function subscribe(context, topics, options, confirm, onClosed) {
   let after = options.after;
   /** @type {number | undefined} When the first request was made. */
   let began;
-  const beganByWall = Date.now();
+  let beganUptime = 0; // from when on it wants messages, in seconds since the boot
   const stream = new Stream(context, request, options.signal, "began");
   const frames = stream.frames(await stream.start());
 
@@ -97,10 +98,9 @@ async function subscribe(context, topics, options, confirm, onClosed) {
     // Until a message has come, it resumes from the time of the first request.
     const ageMs = began === undefined ? sinceMs : (sinceMs ?? 0) + performance.now() - began;
     began ??= performance.now();
+    if (options.after === undefined) beganUptime ||= uptime() - (sinceMs ?? 0) / 1000;
     const keys = { op: "subscribe", topics, name, ordered, since: after ?? (ageMs && ageMs / 1000) };
-    if (after === undefined || options.after !== undefined) return keys;
-    // The monotonic clock stands still while the host sleeps.
-    return { ...keys, began: Math.max(ageMs ?? 0, (sinceMs ?? 0) + Date.now() - beganByWall) / 1000 };
+    return after !== undefined && beganUptime > 0 ? { ...keys, began: beganUptime } : keys;
   }
 
   /** @param {import("./index").Gap} gap */

@@ -120,16 +120,16 @@ class Routes(JobsCase):
     def test_a_reader_that_says_when_it_began_resumes_without_older_history(self):
         self.start()
         earlier, (host, _) = self.publish_routed("t/a", copies=3, lifetime=600)
-        time.sleep(2.5)  # a reader that resumes may get what was published just before it came
-        began = time.monotonic()
+        time.sleep(1.5)  # a subscriber may get what was published just before it came
+        began = time.clock_gettime(time.CLOCK_BOOTTIME)
         first = self.subscribe(host, "t/a")
         host.call("publish", b"first", topic="t/a")
         last = next_message(first)[0]["id"]
         self.assert_replayed(host, "t/a", [*earlier, b"first"])
         host.call("publish", b"end", topic="t/a")
-        time.sleep(1.5)
-        self.assertEqual(read(self.subscribe(host, "t/a", since=last, began=time.monotonic() - began), 1), [b"end"])
-        for options in {}, {"began": 600}, {"began": 0}:  # the last cannot be true, as that message is older
+        self.assertEqual(read(self.subscribe(host, "t/a", since=last, began=began), 1), [b"end"])
+        now = time.clock_gettime(time.CLOCK_BOOTTIME)
+        for options in {}, {"began": 0}, {"began": now}, {"began": now + 600}:  # that message precedes the last two
             self.assertCountEqual(read(self.subscribe(host, "t/a", since=last, **options), 6), [*earlier, b"end"])
         for options in {"since": 5}, {"since": last, "name": "n"}, {"group": "g"}, {"since": last, "began": -1}:
             with self.assertRaisesRegex(Refused, "began"):

@@ -343,15 +343,13 @@ class Scenarios(Hosts):
     @unittest.skipIf(LANGUAGE == "c", "its driver follows under a name, so the unit tests have this")
     def test_reader_that_resumes_says_when_it_began(self):
         self.start_hosts(2)
-        daemon, before = self.old_daemon(CountingDaemon), time.monotonic()
-        program, after = self.obeying(daemon, "subscribe t/*"), time.monotonic()
+        daemon, before = self.old_daemon(CountingDaemon), time.clock_gettime(time.CLOCK_BOOTTIME)
+        program, after = self.obeying(daemon, "subscribe t/*"), time.clock_gettime(time.CLOCK_BOOTTIME)
         self.assertEqual(self.publish("t/before"), program.topics(1))
-        time.sleep(0.5)
-        at_least = time.monotonic() - after
         self.restart_unnoticed(program, self.host.stop, "t/during")
         self.assertEqual(program.topics(1), ["t/during"])
-        age = float(re.findall(rb'"began": ?([\d.]+)', daemon.requests)[-1])
-        self.assertTrue(at_least <= age <= time.monotonic() - before, age)
+        began = float(re.findall(rb'"began": ?([\d.]+)', daemon.requests)[-1])
+        self.assertTrue(before - 0.01 <= began <= after, (before, began, after))  # /proc/uptime has two decimals
         self.assertEqual(self.publish("t/after"), program.topics(1))
 
     def test_reader_resumes_on_a_daemon_that_refuses_its_beginning(self):

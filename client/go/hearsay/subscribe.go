@@ -2,6 +2,8 @@ package hearsay
 
 import (
 	"context"
+	"os"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -62,6 +64,7 @@ type Subscription struct {
 	items    chan any // *Message or Gap
 	receipts *receipts
 	began    time.Time // of the first request; zero until it is made
+	uptime   float64   // of the host at that time, in seconds; 0 if it is unknown
 	accepted bool
 	lastID   string // of the last message; it stays empty with a name
 }
@@ -140,27 +143,26 @@ func (s *Subscription) request() request {
 	switch {
 	case s.lastID != "":
 		r["since"] = s.lastID
-		if s.options.After == "" {
-			r.setSeconds("began", s.options.Since+longestSince(s.began))
+		if began := s.uptime - s.options.Since.Seconds(); began > 0 {
+			r["began"] = began
 		}
 	case s.options.After != "":
 		r["since"] = s.options.After
 	case s.accepted: // nothing has come yet, so resume from the time of the first request
 		r.setSeconds("since", s.options.Since+time.Since(s.began))
 	default:
-		s.began = time.Now()
+		s.began, s.uptime = time.Now(), uptime()
 		r.setSeconds("since", s.options.Since)
 	}
 	return r
 }
 
-// longestSince also asks the wall clock, because the monotonic one stands still while the host sleeps.
-func longestSince(then time.Time) time.Duration {
-	monotonic, wall := time.Since(then), time.Since(then.Round(0))
-	if wall > monotonic {
-		return wall
-	}
-	return monotonic
+// uptime returns the seconds since the host has booted, or 0 if it does not tell.
+func uptime() float64 {
+	text, _ := os.ReadFile("/proc/uptime")
+	first, _, _ := strings.Cut(string(text), " ")
+	seconds, _ := strconv.ParseFloat(first, 64)
+	return seconds
 }
 
 func (s *Subscription) handle(_ *conn, f *frame) error {

@@ -77,7 +77,7 @@ class _Feed(Generic[_Item]):
         self._is_open = True
         self._lost = ""  # how the daemon ended it
         self._began: float | None = None  # when the daemon first said yes
-        self._began_by_wall = time.time()
+        self._uptime = time.clock_gettime(time.CLOCK_BOOTTIME)  # of the host, before the first request
         self._omits_began = False  # for the next request, as the daemon has refused that key
         self._last_id: str | None = None
         self._has_overflowed = False  # then it reads from the daemon's store
@@ -331,12 +331,11 @@ class _Feed(Generic[_Item]):
         since: Any = self._request.get("since", 0.0)
         if isinstance(since, str):
             return {**self._request, "since": self._last_id or since}
-        elapsed = time.monotonic() - self._began
-        request = {**self._request, "since": self._last_id or min(since + elapsed, _LIFETIME_MAX)}
-        if self._last_id and not self._omits_began:
-            # The monotonic clock stands still while the host sleeps.
-            request["began"] = since + max(elapsed, time.time() - self._began_by_wall)
-        return request
+        if self._last_id is None:
+            return {**self._request, "since": min(since + time.monotonic() - self._began, _LIFETIME_MAX)}
+        if self._omits_began or since > self._uptime:
+            return {**self._request, "since": self._last_id}
+        return {**self._request, "since": self._last_id, "began": self._uptime - since}
 
     def _pause(self, deadline: float | None) -> float:
         """How long to wait while there is no connection."""

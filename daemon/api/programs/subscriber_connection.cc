@@ -38,9 +38,9 @@ void SubscriberConnection::subscribe(const SubscribeRequest& request) {
         return output().reply_error(
             request,
             {"bad_request",
-             R"("began" is a number of seconds, and needs an id as "since" and no "name")"});
-    const FollowOptions options{
-        {after, request.since, request.ordered}, request.name, request.keep, request.began};
+             R"("began" is an uptime in seconds, and needs an id as "since" and no "name")"});
+    FollowOptions options{{after, request.since, request.ordered}, request.name, request.keep};
+    if (request.began) options.began = Instant(*request.began);  // both count from the boot
     if (const auto error = subscriber_.subscribe(request.topics, options))
         return output().reply_error(request, *error);
     uncovered_by_.reset();

@@ -13,8 +13,6 @@ namespace {
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
 constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
-// For so long a request may have waited in the socket, while the age in it stood still. A guess.
-constexpr Duration kRequestDelayMax = std::chrono::seconds(1);
 
 Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
@@ -156,11 +154,11 @@ Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& 
 // A message's id says nothing of when its reader began, so the reader may say it. A wrong beginning
 // would hide messages, so it counts only if that message is known to have come after it.
 Instant Follower::stated_beginning(const FollowOptions& options) const {
-    if (!options.began) return Instant::min();
-    const Duration age = *options.began + kRequestDelayMax;
-    const gossip::Cursor then =
-        feed_.node().begin_replay({.since = age, .in_order = options.start.in_order});
-    return then.position() < cursor_->position() ? feed_.now().monotonic - age : Instant::min();
+    const Instant now = feed_.now().monotonic;
+    if (!options.began || *options.began > now) return Instant::min();
+    const gossip::Cursor then = feed_.node().begin_replay(
+        {.since = now - *options.began, .in_order = options.start.in_order});
+    return then.position() < cursor_->position() ? *options.began : Instant::min();
 }
 
 // The patterns that a name has had before were wanted all along.

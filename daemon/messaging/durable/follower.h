@@ -16,8 +16,8 @@ struct FollowOptions {
     gossip::ReplayStart start{};
     std::optional<std::string> name{};
     std::optional<Duration> keep{};  // how long the place of that name outlasts its reader
-    // Of a reader that resumes by id: for how long it has wanted its topics.
-    std::optional<Duration> began{};
+    // Of a reader that resumes by id: from when on it has wanted its topics.
+    std::optional<Instant> began{};
 };
 
 // A subscriber that asked for what came before, or for order, reads messages from the node's chunk

@@ -73,7 +73,8 @@ void ReadingProgram::subscribe(Connection& connection) {
         if (reader_.since > 0s) options.start.since = reader_.since;
     } else if (last_) {
         options.start.after = last_;
-        options.began = reader_.since + (now - reader_.began.value());
+        const Duration age = reader_.since + (now - reader_.began.value());
+        options.began = connection.daemon().now().monotonic - age;
     } else if (reader_.kind == ReaderHistory::Kind::resuming) {
         options.start.since = reader_.since + (now - reader_.began.value_or(now));
         if (reader_.began) reader_.resumed_by_age = now;

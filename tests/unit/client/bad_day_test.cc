@@ -6,7 +6,9 @@
 #include <csignal>
 #include <filesystem>
 
+#include "api/json/reader.h"
 #include "client/hearsay.hpp"
+#include "os/clock.h"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
 
@@ -256,13 +258,20 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
     Client client;
     client.connect(daemon.path());
     client.set_reconnect();
-    client.subscribe({"t"}, {nullptr, 500'000, 0});
+    const auto uptime = [] {
+        return os::monotonic_now().time_since_epoch() / std::chrono::duration<double>(1);
+    };
+    const double before = uptime();
+    client.subscribe({"t"}, {nullptr, 2000, 0});
+    const double after = uptime();
     std::string seen;
     for (int i = 0; i < 5; ++i) seen += next_of(client.get()) + " ";
     CHECK(seen == "a/7 a/8 a/9 gap b/0 ");
     CHECK(client.version() == "9.9");
     daemon.finish();
-    CHECK_THAT(lines[1], Catch::Matches(R"(.*"since":"a/9".*"began":5\d\d\.\d+\}\s*)"));
+    CHECK_THAT(lines[1], Catch::Contains(R"("since":"a/9")"));
+    const double began = std::stod(std::string(json_member(lines[1], "began"))) + 2;
+    CHECK((before - 0.001 <= began && began <= after));
     CHECK_THAT(lines[2], Catch::Contains(R"("since":"a/9")") && !Catch::Contains("began"));
 }
 
