@@ -1,14 +1,20 @@
 #include "client/listening.h"
 
 #include <algorithm>
+#include <ctime>
 
 #include "client/requests.h"
-#include "os/clock.h"
 
 namespace hearsay::client {
 namespace {
 
 constexpr std::int64_t kLifetimeMaxMs = 3'600'000;  // no message lives longer
+
+std::int64_t uptime_ms() {
+    timespec time{};  // stays 0 after a failure
+    clock_gettime(CLOCK_BOOTTIME, &time);
+    return std::int64_t{time.tv_sec} * 1000 + time.tv_nsec / 1'000'000;
+}
 
 }  // namespace
 
@@ -19,8 +25,7 @@ void Listening::subscribe(const char* const* topics, std::size_t count,
         since_ms_ = options == nullptr ? 0 : options->since_ms;
         is_ordered_ = options != nullptr && options->ordered != 0;
         began_ = Clock::now();
-        began_uptime_ms_ =
-            os::monotonic_now().time_since_epoch() / std::chrono::milliseconds(1) - since_ms_;
+        began_uptime_ms_ = uptime_ms() - since_ms_;
         last_id_.clear();
     }
     topics_.insert(topics_.end(), topics, topics + count);
