@@ -170,7 +170,8 @@ class Requests(unittest.IsolatedAsyncioTestCase):
         questions = self.questions(limit=2)
         running = self.threads.submit(questions.run, lambda question: question.payload)
         payloads = [os.urandom(1 << 20) for _ in range(6)]
-        answers = await asyncio.gather(*(hearsay.ask_one_async("work", one, path=self.path) for one in payloads))
+        answers = await asyncio.gather(*(hearsay.ask_one_async("work", one, path=self.path, timeout=PATIENCE)
+                                         for one in payloads))
         self.assertTrue([answer.payload for answer in answers] == payloads)
         questions.drain()
         running.result(PATIENCE)
