@@ -100,8 +100,10 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
         const std::chrono::milliseconds earlier_by(began_.ms - job.created.ms);
         // A durable message outlasts even a crash, so this one was not here when the group began.
         const bool is_new_here = job.kept_number != 0 && restored_at_ && step.batch >= restored_at_;
-        return earlier_by > (is_new_here ? node_.config().flood.clock_skew_max
-                                         : clock_lag_of(job.publisher, *hosts));
+        // A run never begins before an earlier one, so this shows a clock that has gone back.
+        const bool is_misdated = job.created.ms < wire::run_of(job.epoch);
+        return earlier_by > (is_new_here || is_misdated ? node_.config().flood.clock_skew_max
+                                                        : clock_lag_of(job.publisher, *hosts));
     };
     gossip::Gap gap;
     for (std::size_t looks = kReadPerTurn; looks > 0 && !gap && has_more();) {
