@@ -76,9 +76,9 @@ void hearsay_close(hearsay_client* handle);
 
 /* `on` not 0: from now on a daemon that went away is waited for. hearsay_next() then never returns
  * HEARSAY_CLOSED but goes on behind the last message, with HEARSAY_GAP where something may be
- * missing; other calls, hearsay_connect() too, connect first, for as long as the timeout. So
- * does a call that a stopping daemon has not taken. What was subscribed with hearsay_request() is
- * not remembered. */
+ * missing; other calls, hearsay_connect() too, connect first, for as long as the timeout. A call
+ * that a stopping daemon has not taken goes to the next. What was subscribed with
+ * hearsay_request() is not remembered. */
 void hearsay_set_reconnect(hearsay_client* handle, int on);
 
 /* Names the program in `hearsay clients` and the web console, on this connection and all later

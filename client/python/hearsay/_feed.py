@@ -77,7 +77,8 @@ class _Feed(Generic[_Item]):
         self._is_open = True
         self._lost = ""  # how the daemon ended it
         self._began: float | None = None  # when the daemon first said yes
-        self._uptime = time.clock_gettime(time.CLOCK_BOOTTIME)  # of the host, before the first request
+        # Of the host, before the first request. Only Linux has that clock.
+        self._uptime = time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else -math.inf
         self._omits_began = False  # for the next request, as the daemon has refused that key
         self._last_id: str | None = None
         self._has_overflowed = False  # then it reads from the daemon's store
