@@ -256,13 +256,13 @@ class Client {
   async #multiplexer(kind) {
     const lane = this.#lanes[kind];
     if (lane.open?.isOpen && !lane.opening) return lane.open;
-    return lane.opening ??= this.#open(lane).finally(() => (lane.opening = undefined));
+    const Socket = kind === "asking" ? TrackingSocket : undefined;
+    return lane.opening ??= this.#open(lane, Socket).finally(() => (lane.opening = undefined));
   }
 
-  /** @param {{open?: Multiplexer}} lane */
-  async #open(lane) {
+  /** @param {{open?: Multiplexer}} lane @param {typeof TrackingSocket} [Socket] */
+  async #open(lane, Socket) {
     const { socket, name, restartWaitMs, closed } = this.#context;
-    const Socket = lane === this.#lanes.asking ? TrackingSocket : undefined;
     lane.open = new Multiplexer((await Connection.open(socket, restartWaitMs, closed, Socket)).named(name));
     if (closed.aborted) lane.open.close(closed.reason);
     return lane.open;
