@@ -122,9 +122,8 @@ class Routes(JobsCase):
         earlier, (host, _) = self.publish_routed("t/a", copies=3, lifetime=600)
         time.sleep(1.5)  # a subscriber may get what was published just before it came
         began = time.clock_gettime(time.CLOCK_BOOTTIME)
-        first = self.subscribe(host, "t/a")
-        host.call("publish", b"first", topic="t/a")
-        last = next_message(first)[0]["id"]
+        # Nobody reads it here, since a reader would make the host fetch the earlier ones, perhaps ahead of it.
+        last = host.call("publish", b"first", topic="t/a")["message"]
         self.assert_replayed(host, "t/a", [*earlier, b"first"])
         host.call("publish", b"end", topic="t/a")
         self.assertEqual(read(self.subscribe(host, "t/a", since=last, began=began), 1), [b"end"])
