@@ -32,12 +32,6 @@ gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns,
     return {any_pattern(glob_matches), any_pattern(globs_overlap)};
 }
 
-// By this host's clock, or by its neighbours' if those are ahead.
-std::uint64_t network_ms(const gossip::Snapshot& hosts, Now now) {
-    const std::int64_t ahead_ms = std::max<std::int64_t>(hosts.clock_offset_ms.value_or(0), 0);
-    return now.wall.ms + static_cast<std::uint64_t>(ahead_ms);
-}
-
 }  // namespace
 
 // What counts is when a message arrived here, which no publisher's clock can falsify. But all that
@@ -106,11 +100,12 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
         const std::chrono::milliseconds earlier_by(began_.ms - job.created.ms);
         // A durable message outlasts even a crash, so this one was not here when the group began.
         const bool is_new_here = job.kept_number != 0 && restored_at_ && step.batch >= restored_at_;
-        // An epoch never goes back, so a date before it shows a clock that has. But an epoch in the
-        // future is itself from a wrong clock.
-        const std::uint64_t epoch_ms = wire::run_of(job.epoch);
-        const bool is_misdated = job.created.ms < epoch_ms && epoch_ms <= network_ms(*hosts, now);
+        // An epoch never goes back, so a date before it shows a clock that has. But an epoch far in
+        // the future is itself from a wrong clock.
         const Duration skew_max = node_.config().flood.clock_skew_max;
+        const std::uint64_t epoch_ms = wire::run_of(job.epoch);
+        const bool is_misdated =
+            job.created.ms < epoch_ms && epoch_ms <= now.wall.ms + whole_ms(skew_max);
         const Duration lag = is_new_here ? skew_max : clock_lag_of(job.publisher, *hosts);
         return earlier_by > (is_misdated ? std::max(lag, skew_max) : lag);
     };

@@ -584,7 +584,13 @@ TEST_CASE("after a crash, a group does the job of a host that has booted with it
     network.set_clock_offset(1, -60'000);
     network.restart(1);
     publish_evenly(hosts, {1, "t", 1h}, 1, 10s);
-    network.set_clock_offset(1, 0);
+    if (GENERATE(false, true)) {
+        // No clock that the worker's host can see is right.
+        network.kill(0, Stop::power_cut);
+        network.set_clock_offset(kBehind, -60'000);
+    } else {
+        network.set_clock_offset(1, 0);
+    }
     network.run_for(10s);
     network.restart(kBehind);
     network.run_for(30s);
