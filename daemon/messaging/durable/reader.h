@@ -59,6 +59,7 @@ public:
     struct StreamName {
         crypto::NodeId publisher;
         std::uint64_t epoch = 0;
+        // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
         auto operator<=>(const StreamName&) const = default;
     };
     struct Stream {
