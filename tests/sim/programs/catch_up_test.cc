@@ -597,6 +597,42 @@ TEST_CASE("after a crash, a group does the job of a host that has booted with it
     CHECK(hosts.history().job(0).confirmed.has_value());
 }
 
+TEST_CASE("a publisher whose clock was once far ahead gives a group no older job",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.stop_and_wait(kBehind);
+    network.stop_and_wait(1);
+    network.set_clock_offset(1, 86'400'000);
+    network.restart(1);
+    network.set_clock_offset(1, 0);
+    network.run_for(10s);
+    publish_evenly(hosts, {1, "t", 1h}, 1, 10s);
+    network.restart(kBehind);
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(10s);
+    publish_evenly(hosts, {1, "t", 1h}, 1, 10s);
+    CHECK(hosts.history().job(0).starts == 0);
+    CHECK(hosts.history().job(1).starts == 1);
+}
+
+TEST_CASE("after a crash, a group does the job of a neighbour that is more than the skew behind",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(5s);
+    network.kill(kBehind, Stop::power_cut);
+    network.kill(0, Stop::power_cut);
+    network.kill(1, Stop::power_cut);
+    network.set_clock_offset(1, -480'000);
+    network.restart(1);
+    publish_evenly(hosts, {1, "t", 1h}, 1, 10s);
+    network.restart(kBehind);
+    network.run_for(30s);
+    CHECK(hosts.history().job(0).confirmed.has_value());
+}
+
 TEST_CASE("after a crash a durable reader gets nothing older than itself, whatever the clock",
           "[sim][programs][catch_up]") {
     const std::int64_t ahead_ms = GENERATE(-60'000, 60'000);
