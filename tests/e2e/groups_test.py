@@ -478,11 +478,11 @@ class SeveralHosts(Groups):
         eventually(lambda: listed(b)["waiting"] == 0, "the wait to end", 2 * PATIENCE)
         self.assertGreater(listed(b)["recently_lost"], 100)
 
-    def restart_without(self, daemon, neighbour):
-        """Afterwards the daemon's store waits for a message that nobody brings back."""
+    def restart_without(self, daemon, neighbour, topic="jobs/a"):
+        """Afterwards the readers of that topic wait for a message that nobody brings back."""
         with daemon.api() as reader:
-            reader.call("subscribe", topics=["other"])
-            publish(neighbour, [0], topic="other")
+            reader.call("subscribe", topics=[topic])
+            publish(neighbour, [0], topic=topic, lifetime=DAY)
             reader.next_event("message")
         daemon.stop()
         neighbour.stop()
@@ -492,10 +492,10 @@ class SeveralHosts(Groups):
         a, b = self.network_of("alpha", "beta")
         self.worker(b).leave()
         self.restart_without(b, a)
-        publish(b, [1])  # behind the message that nobody brings back
+        publish(b, [1], lifetime=DAY)  # behind the message that nobody brings back
         self.restart(b)
         worker = self.worker(b)
-        eventually(lambda: worker.done or {"gap", "job_expired"} & {one.get("event") for one in worker.events},
+        eventually(lambda: worker.done or "gap" in {one.get("event") for one in worker.events},
                    "the job to be done or reported")
 
     def test_a_host_that_has_read_every_job_has_no_gap_after_two_restarts_without_its_neighbour(self):
@@ -514,7 +514,7 @@ class SeveralHosts(Groups):
     def test_a_job_that_a_new_group_has_not_read_when_its_host_stops_again_is_a_gap(self):
         a, b = self.network_of("alpha", "beta")
         self.restart_without(b, a)
-        publish(b, [1])
+        publish(b, [1], lifetime=DAY)
         first = self.worker(b, since=60)
         first.leave()
         self.restart(b)
@@ -544,7 +544,7 @@ class SeveralHosts(Groups):
     def test_a_group_that_is_younger_than_a_waiting_store_repeats_no_job(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         c.stop()
-        self.restart_without(b, a)
+        self.restart_without(b, a, "other")
         c.start().call("connect", address=b.address())
         eventually(lambda: "gamma" in alive(b) and "beta" in alive(c), "the link")
         first = self.worker(c)
