@@ -105,9 +105,19 @@ void Workload::note_crash(std::size_t node) {
     hosts_[node].highest.clear();
 }
 
+// A partition keeps a message on its way for longer than kJudgedWithin. Other hosts lack it too.
+bool Workload::is_on_its_way(const Message& message, std::size_t node) const {
+    if (network_.time() - message.accepted_at < kJudgedWithin) return true;
+    for (std::size_t other = 0; other < hosts_.size(); ++other)
+        if (other != node && is_owed(other, message) && !is_reported(other, message) &&
+            network_.ledger().deliveries(message.id, other) == 0)
+            return true;
+    return false;
+}
+
 void Workload::note_changed(std::size_t node) {
     for (Message& message : messages_)
-        if (is_wanted_by(message, node) && network_.time() - message.accepted_at < kJudgedWithin)
+        if (is_wanted_by(message, node) && is_on_its_way(message, node))
             message.is_wanted[node] = wants(node, sources_[message.flow]);
 }
 

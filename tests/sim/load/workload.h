@@ -142,6 +142,7 @@ private:
     bool is_known(const Message& message) const;
     bool is_owed(std::size_t node, const Message& message) const;
     bool is_reported(std::size_t node, const Message& message) const;
+    bool is_on_its_way(const Message& message, std::size_t node) const;
     Exemption excuse_loss(std::size_t node, const Message& message, bool must_arrive) const;
     std::string describe(std::size_t node, const Message& message) const;
 
