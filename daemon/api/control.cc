@@ -400,6 +400,8 @@ void Control::Parts::end_turn() {
             places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
             std::erase(dirty, connection);  // writing and ending can wake it again
+            // The backlog may have waited for this descriptor.
+            if (listening && retry_timer.due()) listening->watch(true, false);
             continue;
         }
         connection->settle();

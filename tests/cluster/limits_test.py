@@ -78,7 +78,8 @@ def test_few_descriptors(lab):
             opened.append(os.readlink(entry))
     assert not any("inotify" in each for each in opened), opened
     with host.api() as first:
-        others = [connect(host.socket, 5) for _ in range(100)]
+        # A daemon that took a few of these only once a second would need half a minute.
+        others = [connect(host.socket, 5) for _ in range(600)]
         eventually(lambda: "Too many open files" in host.log_tail(), "the log says what is short", 5)
         before = processor_time(host.process)
         time.sleep(1)
