@@ -32,6 +32,11 @@ find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # With paths relative to the clone, a clone in another directory finds the same cache entries.
   set(CMAKE_CXX_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 "${CCACHE}")
+  if(HEARSAY_PACKAGE)
+    # INSIST records file names. Debian's flags make them begin with "./", and so must those paths,
+    # or a package would differ from one that was built without the cache.
+    add_compile_options(-fmacro-prefix-map=../=./)
+  endif()
 endif()
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   set(HEARSAY_QUICK OFF)
