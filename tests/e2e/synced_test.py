@@ -288,9 +288,13 @@ class Synced(RunCase):
         keep(a, b"begins the pause between two syncs", "other")
         with a.api() as reader, self.trace(a.process) as disk:
             reader.call("subscribe", topics=["t"], name="worker")
-            with self.promise(disk, "confirm", "alpha/state/readers", "alpha/state/kept"):
-                keep(b, b"job")
-                a.call("confirm", message=reader.next_event("message")[0]["id"], name="worker")
+            keep(b, b"job")
+            job = reader.next_event("message")[0]["id"]
+            # A receipt may be appended during the sync, so the file as a whole need not be safe.
+            delivered_at = disk.read().data.get(str(a.state / "kept"), 0)
+            with self.promise(disk, "confirm", "alpha/state/readers"):
+                a.call("confirm", message=job, name="worker")
+            self.assertGreaterEqual(disk.synced_until.get(str(a.state / "kept"), -1), delivered_at)
 
     def test_runs_and_handlers_are_on_disk_on_both_hosts(self):
         b, c = self.hosts("beta", "gamma")

@@ -40,6 +40,7 @@ class Disk:
         self.changed = set()
         self.saved = set()  # those of them that have been safe since; they may have changed again
         self.syncs = []  # (thread, path)
+        self.synced_until = {}  # path: when its latest finished sync began
 
     def read(self):
         text = self.log.read_bytes()[self.offset:]
@@ -54,6 +55,7 @@ class Disk:
         opened = "".join(re.findall(r"^\d+<([^>]*)>", arguments))
         if name in SYNCS.split(","):
             self.syncs.append((thread, opened))
+            self.synced_until[opened] = began
             for dirty, owner in ((self.data, str), (self.entries, os.path.dirname)):
                 for path, when in list(dirty.items()):
                     if when <= began and (name == "syncfs" or owner(path) == opened):
