@@ -29,7 +29,10 @@ if(NOT HEARSAY_CLIENT_ONLY)
 endif()
 
 find_program(CCACHE ccache)
-if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND HEARSAY_PACKAGE AND CMAKE_CXX_FLAGS MATCHES "(^| )-g( |$)")
+  # Debug information would record the relative paths below, and differ from that of a build without the cache.
+  set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE}")
+elseif(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # With paths relative to the clone, a clone in another directory finds the same cache entries.
   set(CMAKE_CXX_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 "${CCACHE}")
   if(HEARSAY_PACKAGE)
