@@ -12,6 +12,9 @@ foreach(SOURCE ${BENCH_SOURCES})
   target_link_libraries(${NAME} PRIVATE
     hearsay_host hearsay_client hearsay_options benchmark::benchmark
     benchmark::benchmark_main Threads::Threads)
+  # Nothing is timed here: ./dev test --long notices a benchmark that no longer runs to its end.
+  add_test(NAME ${NAME} COMMAND ${NAME} --benchmark_min_time=0.001)
+  set_tests_properties(${NAME} PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endforeach()
 target_link_libraries(codec_bench PRIVATE hearsay_protobuf)
 

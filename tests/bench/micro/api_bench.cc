@@ -39,7 +39,7 @@ struct Bench {
 
     Willing target;
     Now now{Instant(std::chrono::hours(1)), WallTime{1'769'850'902'125}};
-    ApiHub hub{target, {[this] { return now; }, 0, {}}};
+    ApiHub hub{target, {[this] { return now; }, 0, AccountNames::of_system()}};
     Conversation conversation{hub, Peer{0, 0, {}}};
 };
 
