@@ -291,10 +291,12 @@ class Synced(RunCase):
             keep(b, b"job")
             job = reader.next_event("message")[0]["id"]
             # A receipt may be appended during the sync, so the file as a whole need not be safe.
-            delivered_at = disk.read().data.get(str(a.state / "kept"), 0)
+            file = str(a.state / "kept")
+            self.assertIn(file, disk.read().changed)
+            delivered_at = disk.data.get(file, 0)
             with self.promise(disk, "confirm", "alpha/state/readers"):
                 a.call("confirm", message=job, name="worker")
-            self.assertGreaterEqual(disk.synced_until.get(str(a.state / "kept"), -1), delivered_at)
+            self.assertGreaterEqual(disk.synced_until.get(file, -1), delivered_at)
 
     def test_runs_and_handlers_are_on_disk_on_both_hosts(self):
         b, c = self.hosts("beta", "gamma")
