@@ -10,6 +10,7 @@ import subprocess
 import time
 
 from support.host import BUILD, end_with_parent
+from support.waiting import eventually
 
 RATE = 20
 MESSAGES = 1000
@@ -32,6 +33,11 @@ def start_handlers(host, text=None):
     return process
 
 
+def run_times(host):
+    printed = (host.folder / "printed").read_text()
+    return [int(moment) for moment in re.findall(r"^clock\.toml: (\d+)$", printed, re.M)]
+
+
 def run(lab, namespace):
     host = lab.add_host("handler", namespace, discovery={"beacon": False})
     host.start()
@@ -40,6 +46,9 @@ def run(lab, namespace):
     published = []
     try:
         with host.api() as api:
+            # A service that has just started on a host without neighbours holds its first message for a second.
+            api.publish("t", b"x")
+            eventually(lambda: run_times(host), "the first run")
             for number in range(MESSAGES):
                 published.append(time.time_ns())
                 api.publish("t", b"x")
@@ -48,8 +57,7 @@ def run(lab, namespace):
     finally:
         process.terminate()
         process.wait(20)
-    printed = (host.folder / "printed").read_text()
-    ran = [int(moment) for moment in re.findall(r"^clock\.toml: (\d+)$", printed, re.M)]
+    ran = run_times(host)[1:]
     lab.remove_host(host)
     took = sorted((end - begin) / 1e6 for begin, end in zip(published, ran))
     return [{"name": "handler_start", "messages": MESSAGES, "ran": len(ran),
