@@ -366,6 +366,7 @@ void ChurnPlan::cut_off(const std::vector<std::size_t>& nodes, Duration duration
     for (const std::size_t node : nodes) {
         text_ << "  node" << node << " is cut off for " << duration / 1ms << " ms;";
         audit_->note_fault(node);
+        workload_.note_cut_off(node, duration);
         network_.fabric().set_group(node, last_number_);
         network_.at(duration, [this, node] {
             network_.fabric().set_group(node, 0);

@@ -105,9 +105,17 @@ void Workload::note_crash(std::size_t node) {
     hosts_[node].highest.clear();
 }
 
-// A partition keeps a message on its way for longer than kJudgedWithin. Other hosts lack it too.
+void Workload::note_cut_off(std::size_t node, Duration duration) {
+    hosts_.resize(network_.size());
+    if (node < hosts_.size()) hosts_[node].cut_off_until = network_.time() + duration;
+}
+
+// A publisher that was cut off keeps its message on the way for longer than kJudgedWithin. Then
+// other hosts lack it too.
 bool Workload::is_on_its_way(const Message& message, std::size_t node) const {
-    if (network_.time() - message.accepted_at < kJudgedWithin) return true;
+    const Instant recently = network_.time() - kJudgedWithin;
+    if (message.accepted_at > recently) return true;
+    if (hosts_[flow_of(message).publisher].cut_off_until <= recently) return false;
     for (std::size_t other = 0; other < hosts_.size(); ++other)
         if (other != node && is_owed(other, message) && !is_reported(other, message) &&
             network_.ledger().deliveries(message.id, other) == 0)

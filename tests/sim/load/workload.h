@@ -48,7 +48,7 @@ std::ostream& operator<<(std::ostream& out, const Figures& figures);
 // Publishes flows into a network and audits their delivery. (The ledger sees to "at most once".)
 //
 // A running host is owed each accepted message that its settings wanted then, unless
-//  - they have changed within kJudgedWithin so that they no longer want it,
+//  - they have changed so that they no longer want it, while it was on its way: is_on_its_way(),
 //  - it was accepted before the host's first link after its first start or its latest crash, or
 //  - its publisher has crashed since, and had told nobody: see is_known().
 // What it misses within a second of that first link it need not report.
@@ -84,6 +84,8 @@ public:
     void kill(std::size_t node, Stop stop);
     // Also for a host that has stopped without ever reaching another, which is as good as a crash.
     void note_crash(std::size_t node);
+    // From now on. A host that has not been added yet has no messages, and is ignored.
+    void note_cut_off(std::size_t node, Duration duration);
     // Its tags or its filter have changed.
     void note_changed(std::size_t node);
     // In place of Network::set_readers(). What no reader is left for is no longer owed.
@@ -128,6 +130,7 @@ private:
     struct Host {
         Instant joined_at = Instant::max();
         Instant crashed_at = Instant::min();
+        Instant cut_off_until = Instant::min();
         std::map<StreamId, std::vector<gossip::MissedBatches>> gaps;
         std::map<StreamId, std::uint64_t> highest;  // delivered or reported since the last crash
         std::vector<std::string> roles;
