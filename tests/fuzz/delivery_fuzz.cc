@@ -137,7 +137,9 @@ private:
             stage_.gaps.handle_checkpoint(from, *read);
             StreamTopics().merge(read->topics);  // the id seldom fits an inquiry
         }
-        const CheckpointRequest request{{stream_, 1, {any_id(), any_number()}}, 1ms * any_amount()};
+        const CheckpointRequest request{{stream_, 1, {any_id(), any_number()}},
+                                        1ms * any_amount(),
+                                        microseconds(now) - any_number()};
         if (const auto read =
                 decode_checkpoint_request(damaged(encode_checkpoint_request(request))))
             stage_.inventory.handle_checkpoint_request(from, *read, now);

@@ -180,7 +180,7 @@ class RequestNumbers(unittest.TestCase):
 class Checkpoints(unittest.TestCase):
     def test_each_is_made_again(self):
         vectors, stream = vector_file.read("checkpoints.txt"), (s(0, 32), 1000)
-        self.assertEqual(checkpoints.request(2_000_000, stream, 5, (7, 300)), vectors["request"])
+        self.assertEqual(checkpoints.request(2_000_000, 5_000_000, stream, 5, (7, 300)), vectors["request"])
         self.assertEqual(checkpoints.checkpoint(stream, 5, 9, [(7, 300)], {b"logs/*": [(8, 299)]}),
                          vectors["checkpoint"])
         self.assertEqual(checkpoints.start_reply(stream, 7, (s(32, 32), 2000), 5, 2_000_000, [3, 63]),

@@ -168,6 +168,7 @@ Bytes encode_checkpoint_request(const CheckpointRequest& request) {
     Bytes bytes;
     ByteWriter writer(bytes);
     write_age(writer, request.joined_ago);
+    writer.u64(request.asked_us);
     writer.bytes(encode_inquiry(request.inquiry));
     return bytes;
 }
@@ -175,9 +176,10 @@ Bytes encode_checkpoint_request(const CheckpointRequest& request) {
 std::optional<CheckpointRequest> decode_checkpoint_request(ByteView bytes) {
     ByteReader reader(bytes);
     const Duration joined_ago = read_age(reader);
+    const std::uint64_t asked_us = reader.u64();
     const auto inquiry = decode_inquiry(reader.rest());
     if (!inquiry) return std::nullopt;
-    return CheckpointRequest{*inquiry, joined_ago};
+    return CheckpointRequest{*inquiry, joined_ago, asked_us};
 }
 
 Bytes encode_checkpoint(const Checkpoint& checkpoint) {

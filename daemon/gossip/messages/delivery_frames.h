@@ -68,6 +68,9 @@ std::optional<RequestNumbers> decode_request_numbers(ByteView bytes);
 struct CheckpointRequest {
     Inquiry inquiry;
     Duration joined_ago{};
+    // When that was measured, at the earliest, on the clock of the receiver's heartbeats. So the
+    // join does not seem later if the request is slow.
+    std::uint64_t asked_us = 0;
 };
 Bytes encode_checkpoint_request(const CheckpointRequest& request);
 std::optional<CheckpointRequest> decode_checkpoint_request(ByteView bytes);

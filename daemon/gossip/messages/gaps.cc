@@ -100,8 +100,9 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     if (core_.is_leaf())
         old = now - hurried_at_ < kInquireAfter ? entry.head
                                                 : std::max(entry.excused_to, entry.offline_to);
-    // Ordered readers wait for these numbers until they are dated.
-    if (entry.is_owed(entry.probably_old_to)) old = std::max(old, entry.probably_old_to);
+    // Ordered readers wait for these numbers until they are dated. And neighbours know the dates
+    // exactly only while they store the batches.
+    old = std::max(old, progress_.undated_to(entry));
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
     auto page = next_page(entry, search.owed, {entry.first_owed(), last}, now);
     const bool is_excused = !page;
@@ -126,10 +127,15 @@ void Gaps::ask(Link& link, const StreamKey& key, Round& round, Instant now) {
             round.is_incomplete = true;
     };
     const Inquiry inquiry{key, round.id, round.page};
-    if (!round.is_excused && link.reads(wire::Extra::checkpoint_request))
-        send(wire::Extra::checkpoint_request,
-             encode_checkpoint_request({inquiry, now - progress_.joined_at().value_or(now)}),
-             round.awaited_checkpoints);
+    if (!round.is_excused && link.reads(wire::Extra::checkpoint_request)) {
+        const Duration joined_ago = now - progress_.joined_at().value_or(now);
+        if (const auto asked_us = link.least_peer_clock_us(now))
+            send(wire::Extra::checkpoint_request,
+                 encode_checkpoint_request({inquiry, joined_ago, *asked_us}),
+                 round.awaited_checkpoints);
+        else
+            round.is_incomplete = true;
+    }
     send(wire::Extra::inquiry, encode_inquiry(inquiry), round.awaited);
 }
 

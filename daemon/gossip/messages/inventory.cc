@@ -140,10 +140,13 @@ void Inventory::handle_checkpoint_request(Link& from, const CheckpointRequest& r
     const std::optional<Instant> greeted_at = peers_[from.slot()].greeted_at;
     Checkpoint checkpoint{key, id};
     if (entry != nullptr && greeted_at && budget_.take(from, now)) {
-        // A request that was slow makes the join seem later. It was no later than the moment at
-        // which the two hosts had told each other of streams.
-        const Instant joined_at = std::min(
-            now - request.joined_ago, std::max(*greeted_at, progress.joined_at().value_or(now)));
+        // In doubt the join is dated too early, since a date that is too late would hide a loss.
+        // If the greeting was slow, the neighbour is also owed what was published on its way.
+        const Instant asked_at(
+            std::chrono::microseconds(std::min(request.asked_us, microseconds(now))));
+        const Instant joined_at =
+            std::min(asked_at - request.joined_ago,
+                     std::max(*greeted_at, progress.joined_at().value_or(now)));
         checkpoint.old_to = entry->last_before(joined_at + Duration(1)).number;
         if (const Stream* const stream = parts_.streams.find(key))
             checkpoint.old_to =

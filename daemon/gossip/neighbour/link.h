@@ -202,6 +202,12 @@ public:
     // The part of it that packets spend in queues on the way.
     Duration queueing_delay() const { return round_trip_.smoothed() - round_trip_.least(); }
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
+    // The clock of the neighbour's heartbeats shows at least this, since the last one took some
+    // time to arrive. Empty: none has come yet.
+    std::optional<std::uint64_t> least_peer_clock_us(Instant now) const {
+        if (!last_heartbeat_) return std::nullopt;
+        return last_heartbeat_->sent_us + (microseconds(now) - microseconds(last_heartbeat_at_));
+    }
     // By the neighbour's own clock, at its last heartbeat: an epoch is the time of a start.
     bool has_peer_run_for(Duration time) const {
         const auto ms = static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));

@@ -10,8 +10,8 @@ def _ranges(ranges):
     return bytes([len(ranges)]) + b"".join(struct.pack("<QQ", *each) for each in ranges)
 
 
-def request(joined_ago_us, stream, inquiry, numbers):
-    return struct.pack("<Q", joined_ago_us) + _stream(stream) + struct.pack("<IQQ", inquiry, *numbers)
+def request(joined_ago_us, asked_us, stream, inquiry, numbers):
+    return struct.pack("<QQ", joined_ago_us, asked_us) + _stream(stream) + struct.pack("<IQQ", inquiry, *numbers)
 
 
 def checkpoint(stream, inquiry, old_to, described, classes):

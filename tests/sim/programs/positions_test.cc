@@ -20,6 +20,7 @@ struct Outage {
     static constexpr std::size_t kRelay = 0;
     static constexpr std::size_t kSender = 1;
     static constexpr std::size_t kSubject = 2;
+    static constexpr std::size_t kCompanion = 3;
 
     static Options options_for(Attachment attachment, std::size_t count) {
         Options options = ethernet(count, base_seed());
@@ -50,6 +51,16 @@ struct Outage {
     }
     void await_link() {
         REQUIRE(network.run_until([&] { return !network.neighbours(kSubject).empty(); }, 20s));
+    }
+    // The subject starts anew, and joins another new host that is cut off with it.
+    void join_apart() {
+        for (const std::size_t host : {kSubject, kCompanion}) {
+            network.fabric().set_group(host, 1);
+            network.kill(host, Stop::power_cut);
+            network.restart(host);
+        }
+        network.connect(kSubject, network.node(kCompanion).at);
+        await_link();
     }
     void ask_all(std::size_t count) {
         for (std::size_t i = 0; i < count; ++i) {
@@ -229,6 +240,49 @@ TEST_CASE("a host reports what it loses just after it has joined, and nothing ol
     outage.plug_in();
     outage.network.run_for(20s);
     CHECK(outage.missed() == 3);
+}
+
+TEST_CASE("a host reports what it has lost since it joined, however slow its way to the others",
+          "[sim][programs][positions]") {
+    const Duration up = GENERATE(0ms, 200ms, 600ms);
+    const Duration down = GENERATE(0ms, 200ms, 600ms);
+    CAPTURE(up / 1ms, down / 1ms);
+    Outage outage(Attachment::neighbour);
+    const auto publish = [&] {
+        for (int i = 0; i < 3; ++i) {
+            outage.network.run_for(50ms);
+            outage.hosts.publish({Outage::kSender, "logs", 1s});
+        }
+    };
+    publish();
+    outage.network.run_for(3s);
+    outage.join_apart();
+    publish();
+    outage.network.run_for(12s);
+    outage.network.bottlenecks().set_access(Outage::kSubject, {kMbit, up}, {kMbit, down});
+    outage.plug_in();
+    outage.network.run_for(30s);
+    CHECK(outage.missed() == 3);
+}
+
+TEST_CASE("a host that finds the network just in time reports no loss",
+          "[sim][programs][positions]") {
+    const Duration to_spare = GENERATE(300ms, 400ms, 500ms, 700ms, 900ms);
+    CAPTURE(to_spare / 1ms);
+    Outage outage(Attachment::neighbour);
+    constexpr Duration kLifetime = 10s;
+    const auto publish_for = [&](Duration duration) {
+        for (auto left = duration / 20ms; left > 0; --left) {
+            outage.hosts.publish({Outage::kSender, "logs", kLifetime});
+            outage.network.run_for(20ms);
+        }
+    };
+    publish_for(15s);
+    outage.join_apart();
+    publish_for(kLifetime - to_spare);
+    outage.plug_in();
+    publish_for(15s);
+    CHECK(outage.missed() == 0);
 }
 
 TEST_CASE("a host that joins amid short-lived messages reports no loss",

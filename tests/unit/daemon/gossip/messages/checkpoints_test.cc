@@ -46,8 +46,9 @@ TEST_CASE("a checkpoint names the head at the join, however late it is asked for
     host.inventory.handle_link_up(joiner, kStart + 1s);
     host.inventory.handle_timeout(kStart + 1s);
     progress.note_claim(key, 8, kStart + 2s, kStart + 2s);
-    // The request has been on its way for two seconds.
-    host.inventory.handle_checkpoint_request(joiner, {{key, 1, {1, 8}}, 1s}, kStart + 4s);
+    // The greeting has been on its way for two seconds.
+    host.inventory.handle_checkpoint_request(
+        joiner, {{key, 1, {1, 8}}, 1s, microseconds(kStart + 4s)}, kStart + 4s);
     host.flush_to(2, after(4s));
     CHECK(decode_checkpoint(host.far.at(2).extras().back().second).value().old_to == 7);
 }

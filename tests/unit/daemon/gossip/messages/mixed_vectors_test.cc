@@ -82,7 +82,7 @@ TEST_CASE("golden: checkpoints and start queries") {
     const StreamKey stream{crypto::NodeId::from(counting_from(0)), 1000};
     const std::chrono::seconds age(2);
     Bytes bytes = mixed_vector("request", "checkpoints.txt");
-    CHECK(encode_checkpoint_request({{stream, 5, {7, 300}}, age}) == bytes);
+    CHECK(encode_checkpoint_request({{stream, 5, {7, 300}}, age, 5'000'000}) == bytes);
     CHECK(encode_checkpoint_request(decode_checkpoint_request(bytes).value()) == bytes);
 
     Checkpoint checkpoint{stream, 5, 9, {{}, {{"logs/*"}}}};
