@@ -567,11 +567,16 @@ void Deliveries::handle_timeout(Instant now) {
         tick_at_.reset();
         ++changes_;
     }
-    if (!awaits_any() || awaited_until_ > now) return;
+}
+
+Deliveries::Numbers Deliveries::give_up_expired(Instant now) {
+    if (!awaits_any() || awaited_until_ > now) return {};
+    Numbers numbers = awaited();
     refetch_.clear();
     ++late_batches_;
     arrived_.give_up_awaited();
     ordered_.give_up_awaited();
+    return numbers;
 }
 
 void Deliveries::check_invariants() const {
@@ -727,8 +732,8 @@ void Deliveries::await(const PastDeliveries& past, const std::vector<DeliveryLog
     }
 }
 
-std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
-    std::map<StreamKey, std::vector<std::uint64_t>> numbers;
+Deliveries::Numbers Deliveries::awaited() const {
+    Numbers numbers;
     for (const auto& [uid, awaited] : refetch_.batches())
         numbers[awaited.stream].push_back(awaited.seq);
     for (auto& [stream, of_stream] : numbers) std::sort(of_stream.begin(), of_stream.end());

@@ -75,8 +75,11 @@ public:
     // What save() returned before a clean stop. Without neighbours to ask nothing is awaited.
     void restore(const PastDeliveries& past, bool has_neighbours, Now now);
     PastDeliveries save(Now now) const;
-    // Numbers that are to be asked for though they have been delivered, ascending.
-    std::map<StreamKey, std::vector<std::uint64_t>> awaited() const;
+    using Numbers = std::map<StreamKey, std::vector<std::uint64_t>>;  // ascending
+    // Numbers that are to be asked for though they have been delivered.
+    Numbers awaited() const;
+    // Ends the wait once all of those have expired, and returns them. The caller must settle them.
+    [[nodiscard]] Numbers give_up_expired(Instant now);
     // For each stream, when the first of those expires.
     std::map<StreamKey, Instant> first_ends_of_awaited() const;
     bool awaits_any() const { return !refetch_.batches().empty(); }

@@ -828,6 +828,25 @@ void Intake::note_removed(const std::vector<RemovedBatch>& removed) {
     }
 }
 
+// What was delivered before a restart stays unsettled while it is fetched again. When that ends, a
+// copy may still be on its way or half here, and must not count as new.
+void Intake::settle_unfetched(Instant now) {
+    Deliveries& history = deliverer_.history();
+    for (const auto& [key, numbers] : history.give_up_expired(now)) {
+        Stream& stream = parts_.streams.get(key, now);
+        removed_.clear();
+        for (const std::uint64_t seq : numbers) {
+            if (const auto begun = stream.slots.find(seq); begun != stream.slots.end())
+                parts_.store.give_up(parts_.store.at(begun->second), removed_);
+            parts_.streams.settle(stream, {seq, seq});
+            parts_.streams.progress().account(key, {seq, seq});
+        }
+        for (RemovedBatch& batch : removed_) batch.is_expired = true;  // the store is not full
+        note_removed(removed_);
+        history.note_skipped();
+    }
+}
+
 void Intake::handle_timeout(Instant now) {
     removed_.clear();
     parts_.store.expire(now, removed_);
@@ -836,6 +855,7 @@ void Intake::handle_timeout(Instant now) {
     core_.count(Counter::dedup_evicted, dedup_.evicted_live() - dedup_evicted_);
     dedup_evicted_ = dedup_.evicted_live();
     deliverer_.history().handle_timeout(now);
+    settle_unfetched(now);
     parts_.streams.expire(now);
 }
 

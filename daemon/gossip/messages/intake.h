@@ -152,6 +152,7 @@ private:
     void settle(StoredBatch& batch, Now now);
     void make_room(const StoredBatch& batch);
     void note_removed(const std::vector<RemovedBatch>& removed);
+    void settle_unfetched(Instant now);
     void note_equivocation(const crypto::NodeId& publisher, std::uint64_t seq);
     StoredBatch& sign_and_store(const wire::BatchHeader& header, const BuiltBatch& built,
                                 Instant deadline);

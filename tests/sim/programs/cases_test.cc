@@ -128,6 +128,27 @@ TEST_CASE("requests that a host made while it was banned are no gap afterwards",
     for (const ReaderHistory* const reader : readers) CHECK(reader->gaps.empty());
 }
 
+TEST_CASE("a message that expires while a restarted host fetches it is not delivered again",
+          "[sim][programs]") {
+    constexpr Duration kLifetime = 10s;
+    const std::size_t size = GENERATE(200U, 200'000U);
+    const Duration left = 40ms * GENERATE(range(1, 50));
+    CAPTURE(size, left / 1ms);
+    Hosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    network.bottlenecks().set_access(1, {10 * kMbit, 50ms, 400ms});
+    const Instant ends = network.time() + kLifetime;
+    hosts.publish({0, "orders", kLifetime, 1, {}, size});
+    network.run_for(3s);
+    REQUIRE(network.engine(1).counters()[gossip::Counter::messages_delivered] == 1);
+    network.stop_and_wait(1);
+    network.run_for(ends - left - network.time());
+    network.restart(1);
+    network.run_for(15s);
+    CHECK(network.engine(1).counters()[gossip::Counter::messages_delivered] == 0);
+    CHECK(network.engine(1).counters()[gossip::Counter::batches_missed] == 0);
+}
+
 TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
