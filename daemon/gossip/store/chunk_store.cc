@@ -165,8 +165,12 @@ void ChunkStore::forget_gone() {
 
 RemovedBatch ChunkStore::removal_of(const StoredBatch& batch, bool is_expired) {
     const wire::BatchHeader& header = batch.header;
+    // The age of a flooded batch is estimated from wall clocks. If one of them has been set, the
+    // date would be too early, and a neighbour would take a loss for history.
+    const Instant published_by =
+        wire::route_of(header.epoch) == 0 ? batch.stored_at : batch.published_by();
     return {header.publisher, header.epoch, header.seq,     header.kind,
-            batch.is_whole(), is_expired,   batch.deadline, batch.published_by()};
+            batch.is_whole(), is_expired,   batch.deadline, published_by};
 }
 
 void ChunkStore::give_up(StoredBatch& batch, std::vector<RemovedBatch>& removed) {

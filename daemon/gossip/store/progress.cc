@@ -149,6 +149,15 @@ void Progress::note_before_join(const StreamKey& key, std::uint64_t last) {
     note_milestone(key, {last, *joined_at_});  // for hosts that join through this one
 }
 
+// Such a hole adjoins the old numbers. The first head does not bound it, since that may have come
+// from a neighbour that was cut off too.
+std::uint64_t Progress::undated_to(const Entry& entry) const {
+    if (has_history_) return 0;
+    const auto hole = entry.first_owed_hole();
+    const std::uint64_t adjoining = hole && hole->first == entry.first_owed() ? hole->last : 0;
+    return std::max(adjoining, entry.is_owed(entry.probably_old_to) ? entry.probably_old_to : 0);
+}
+
 bool Progress::excuse_probably_old() {
     bool has_excused = false;
     for (const StreamKey& key : with_holes_) {

@@ -75,8 +75,8 @@ public:
         StreamTopics topics{};
         // The head as it was at each of the last calls of note_greeting(), ascending.
         std::vector<Milestone> greeted_heads{};
-        // The numbers up to here were heard of within kJoinTime. That excuses them only beside
-        // older hosts: see older_hosts.h.
+        // The numbers up to here were heard of within kJoinTime. That is a reason to ask for their
+        // date at once. It excuses them only beside older hosts: see older_hosts.h.
         std::uint64_t probably_old_to = 0;
 
         // The loss of a number that is owed is a gap.
@@ -114,11 +114,8 @@ public:
     void note_greeting(Instant now) { greeted_at_ = now; }
     // A neighbour says that the numbers up to `last` were published before this host joined.
     void note_before_join(const StreamKey& key, std::uint64_t last);
-    // The numbers up to here are owed so far, but may be older than the join. 0: there are none.
-    std::uint64_t undated_to(const Entry& entry) const {
-        const std::uint64_t last = has_history_ ? 0 : entry.first_head.value_or(0);
-        return entry.is_owed(last) ? last : 0;
-    }
+    // Holes up to here are owed so far, but may be older than the join. 0: there are none.
+    std::uint64_t undated_to(const Entry& entry) const;
     // Returns whether fewer numbers are owed than before.
     bool excuse_probably_old();
     // A neighbour has told all heads that it knows, so a stream that it left out is younger.

@@ -52,10 +52,11 @@ struct Outage {
     void await_link() {
         REQUIRE(network.run_until([&] { return !network.neighbours(kSubject).empty(); }, 20s));
     }
-    // The subject starts anew, and joins another new host that is cut off with it.
-    void join_apart() {
+    // The subject starts anew, and joins a host that is cut off with it.
+    void join_apart(bool is_companion_new = true) {
         for (const std::size_t host : {kSubject, kCompanion}) {
             network.fabric().set_group(host, 1);
+            if (host == kCompanion && !is_companion_new) continue;
             network.kill(host, Stop::power_cut);
             network.restart(host);
         }
@@ -265,10 +266,38 @@ TEST_CASE("a host reports what it has lost since it joined, however slow its way
     CHECK(outage.missed() == 3);
 }
 
+TEST_CASE("a host reports what it has lost since it joined, although the publisher's clock was set",
+          "[sim][programs][positions]") {
+    const std::int64_t ahead_ms = GENERATE(-20'000, 20'000);
+    CAPTURE(ahead_ms);
+    Outage outage(Attachment::neighbour);
+    Network& network = outage.network;
+    outage.hosts.publish({Outage::kSender, "logs", 1s});
+    network.run_for(30s);
+    outage.join_apart();
+    // The relay gets these by repair, and is the only host left that can date them.
+    network.fabric().set_group(Outage::kSender, 2);
+    network.run_for(3s);
+    network.set_clock_offset(Outage::kSender, ahead_ms);
+    for (int i = 0; i < 3; ++i) {
+        outage.hosts.publish({Outage::kSender, "logs", 4s});
+        network.run_for(50ms);
+    }
+    network.fabric().set_group(Outage::kSender, 0);
+    network.connect(Outage::kSender, network.node(Outage::kRelay).at);
+    network.run_for(3s);
+    network.kill(Outage::kSender);
+    network.run_for(10s);
+    outage.plug_in();
+    network.run_for(20s);
+    CHECK(outage.missed() == 3);
+}
+
 TEST_CASE("a host that finds the network just in time reports no loss",
           "[sim][programs][positions]") {
     const Duration to_spare = GENERATE(300ms, 400ms, 500ms, 700ms, 900ms);
-    CAPTURE(to_spare / 1ms);
+    const bool is_companion_new = GENERATE(true, false);
+    CAPTURE(to_spare / 1ms, is_companion_new);
     Outage outage(Attachment::neighbour);
     constexpr Duration kLifetime = 10s;
     const auto publish_for = [&](Duration duration) {
@@ -277,8 +306,10 @@ TEST_CASE("a host that finds the network just in time reports no loss",
             outage.network.run_for(20ms);
         }
     };
-    publish_for(15s);
-    outage.join_apart();
+    publish_for(12s);
+    outage.network.fabric().set_group(Outage::kCompanion, 1);  // its head goes stale
+    publish_for(3s);
+    outage.join_apart(is_companion_new);
     publish_for(kLifetime - to_spare);
     outage.plug_in();
     publish_for(15s);
