@@ -99,9 +99,8 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->board.begin(values, now);
     parts_->kept.begin(std::move(kept_before), now);
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
-    parts_->previous_run.restore(saved, deliveries, questions, last_epoch, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
-    parts_->previous_run.account_restored(now.monotonic);
+    parts_->previous_run.restore(saved, deliveries, questions, last_epoch, is_first_start, now);
     if (remembered.empty())
         for (const Whereabouts& member : parts_->overlay.remembered())
             remembered.emplace(member.id, false);

@@ -27,21 +27,28 @@ bool has_others(const PastDeliveries& past, const SavedState& state, const crypt
            });
 }
 
-// A held batch may wait for a hole of another stream, behind which numbers were only skipped.
+// Numbers behind a hole may only have been skipped, as letters for others are. Order goes on
+// waiting for such a hole if it is owed, or if a batch of that publisher is held.
 void reopen_waits(const PastDeliveries& past, const SavedState& state, Streams& streams) {
     std::set<crypto::NodeId> waiting;
     for (const PastDeliveries::Held& held : past.held) waiting.insert(held.stream.publisher);
-    if (waiting.empty()) return;
     std::map<StreamKey, std::uint64_t> passed;
     for (const std::uint32_t place :
          std::span(past.ordered).first(past.ordered.size() - past.held.size())) {
         const PastDeliveries::Batch& batch = past.arrived[place];
         passed[batch.stream] = std::max(passed[batch.stream], batch.seq);
     }
-    for (const SavedState::SettledStream& settled : state.streams)
-        if (Stream* const stream = streams.find(settled.key);
-            stream != nullptr && waiting.contains(settled.key.publisher))
-            stream->passed = std::min(stream->passed, std::max(settled.floor, passed[settled.key]));
+    for (const SavedState::SettledStream& settled : state.streams) {
+        Stream* const stream = streams.find(settled.key);
+        if (stream == nullptr) continue;
+        std::uint64_t last = std::max(settled.floor, passed[settled.key]);
+        if (!waiting.contains(settled.key.publisher)) {
+            const Progress::Entry* const progress = streams.progress().find(settled.key);
+            if (progress == nullptr || !progress->is_owed(settled.highest())) continue;
+            last = std::max(last, progress->excused_to);
+        }
+        stream->passed = std::min(stream->passed, last);
+    }
 }
 
 }  // namespace
@@ -53,7 +60,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     const auto state = decode_state(saved);
     auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
     if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
-    if (past) route_topics_ = std::move(past->route_topics);
+    if (past) restore_route_topics(streams_.progress(), past->route_topics);
     deliverer_.history().restore_kept(past.value_or(PastDeliveries{}), now);
     if (past)
         deliverer_.history().restore(*past, has_others(*past, *state, core_.self_id), now);
@@ -74,6 +81,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     if (past) saved_epoch_ = past->epoch;
     restore_streams(*state, now.monotonic);
     if (past) reopen_waits(*past, *state, streams_);
+    account_restored(now.monotonic);
 }
 
 // After a clean stop. A crash of this run loses the saved streams, so the record of questions
@@ -119,7 +127,6 @@ void PreviousRun::watch_for_rollback(std::uint64_t known_epoch, Now now) {
 
 // A leaf's filter may have changed meanwhile. Letters that were for others stay so.
 void PreviousRun::account_restored(Instant now) {
-    restore_route_topics(streams_.progress(), std::exchange(route_topics_, {}));
     streams_.reopen(now);
     if (!core_.is_leaf()) return;
     auto awaited = deliverer_.history().awaited();

@@ -18,17 +18,16 @@ public:
           overlay_(overlay),
           first_epoch_(core.epoch) {}
 
-    // The arguments are those of EngineSetup.
+    // The arguments are those of EngineSetup. Precondition: the streams' progress is restored.
     void restore(ByteView saved, const Engine::SavedDeliveries& deliveries, ByteView questions,
                  std::uint64_t last_epoch, bool is_first_start, Now now);
-    // To be called once the progress of the streams has been restored too.
-    void account_restored(Instant now);
     void watch_for_rollback(std::uint64_t known_epoch, Now now);
 
 private:
     void begin_questions(const SavedState& state, ByteView saved, Now now);
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
+    void account_restored(Instant now);
 
     Core& core_;
     Streams& streams_;
@@ -36,7 +35,6 @@ private:
     Overlay& overlay_;
     std::uint64_t first_epoch_;
     std::optional<std::uint64_t> saved_epoch_;  // of the run whose state this one began with
-    Bytes route_topics_;                        // until account_restored()
 };
 
 }  // namespace hearsay::gossip

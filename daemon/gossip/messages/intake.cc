@@ -834,15 +834,16 @@ void Intake::settle_unfetched(Instant now) {
     Deliveries& history = deliverer_.history();
     for (const auto& [key, numbers] : history.give_up_expired(now)) {
         Stream& stream = parts_.streams.get(key, now);
-        removed_.clear();
         for (const std::uint64_t seq : numbers) {
-            if (const auto begun = stream.slots.find(seq); begun != stream.slots.end())
-                parts_.store.give_up(parts_.store.at(begun->second), removed_);
             parts_.streams.settle(stream, {seq, seq});
             parts_.streams.progress().account(key, {seq, seq});
+            const auto begun = stream.slots.find(seq);
+            if (begun == stream.slots.end()) continue;
+            removed_.clear();
+            parts_.store.give_up(parts_.store.at(begun->second), removed_);
+            removed_.back().is_expired = true;  // it does not leave for lack of room
+            note_removed(removed_);
         }
-        for (RemovedBatch& batch : removed_) batch.is_expired = true;  // the store is not full
-        note_removed(removed_);
         history.note_skipped();
     }
 }

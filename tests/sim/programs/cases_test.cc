@@ -149,6 +149,49 @@ TEST_CASE("a message that expires while a restarted host fetches it is not deliv
     CHECK(network.engine(1).counters()[gossip::Counter::batches_missed] == 0);
 }
 
+TEST_CASE("a restarted host reports what it has lost, and not what it could not fetch again",
+          "[sim][programs]") {
+    Hosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    network.run_for(1s);
+    network.fabric().set_group(1, 1);
+    hosts.publish({0, "orders", 1s});
+    network.run_for(3s);
+    network.heal();
+    network.connect(1, network.node(0).at);
+    hosts.publish({0, "orders", 5s});
+    network.run_for(2s);
+    REQUIRE(network.engine(1).counters()[gossip::Counter::messages_delivered] == 1);
+    network.stop_and_wait(1);
+    network.fabric().set_group(1, 1);
+    network.restart(1);
+    network.run_for(10s);
+    network.heal();
+    network.connect(1, network.node(0).at);
+    network.run_for(15s);
+    CHECK(network.engine(1).counters()[gossip::Counter::batches_missed] == 1);
+}
+
+TEST_CASE("after a stop, order waits for a letter that a letter for others had overtaken",
+          "[sim][programs]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}, true}).reader();
+    network.run_for(3s);
+    network.bottlenecks().set_access(1, {10 * kMbit, 20ms});
+    hosts.publish({0, "orders", 1h, 1, 1, 1'000'000});
+    hosts.publish({0, "orders", 1h, 1, 2});
+    network.run_for(150ms);
+    network.stop_and_wait(1);
+    REQUIRE(reader.seen.empty());
+    hosts.publish({0, "orders", 1h});
+    network.restart(1);
+    network.run_for(15s);
+    REQUIRE(reader.seen.size() == 2);
+    CHECK(reader.seen.at(0).place == 0);
+}
+
 TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
