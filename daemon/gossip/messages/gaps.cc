@@ -102,7 +102,7 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
                                                 : std::max(entry.excused_to, entry.offline_to);
     // Ordered readers wait for these numbers until they are dated. And neighbours know the dates
     // exactly only while they store the batches.
-    old = std::max(old, progress_.undated_to(entry));
+    old = std::max(old, progress_.undated_to(key));
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
     auto page = next_page(entry, search.owed, {entry.first_owed(), last}, now);
     const bool is_excused = !page;

@@ -150,12 +150,13 @@ void Progress::note_before_join(const StreamKey& key, std::uint64_t last) {
 }
 
 // Such a hole adjoins the old numbers. The first head does not bound it, since that may have come
-// from a neighbour that was cut off too.
-std::uint64_t Progress::undated_to(const Entry& entry) const {
-    if (has_history_) return 0;
+// from a neighbour that was cut off too. A route's numbers are dated by its members.
+std::uint64_t Progress::undated_to(const StreamKey& key) const {
+    const Entry& entry = entries_.at(key);
+    const std::uint64_t early = entry.is_owed(entry.probably_old_to) ? entry.probably_old_to : 0;
+    if (has_history_ || wire::route_of(key.epoch) != 0) return early;
     const auto hole = entry.first_owed_hole();
-    const std::uint64_t adjoining = hole && hole->first == entry.first_owed() ? hole->last : 0;
-    return std::max(adjoining, entry.is_owed(entry.probably_old_to) ? entry.probably_old_to : 0);
+    return hole && hole->first == entry.first_owed() ? std::max(early, hole->last) : early;
 }
 
 bool Progress::excuse_probably_old() {

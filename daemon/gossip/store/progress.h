@@ -115,7 +115,7 @@ public:
     // A neighbour says that the numbers up to `last` were published before this host joined.
     void note_before_join(const StreamKey& key, std::uint64_t last);
     // Holes up to here are owed so far, but may be older than the join. 0: there are none.
-    std::uint64_t undated_to(const Entry& entry) const;
+    std::uint64_t undated_to(const StreamKey& key) const;
     // Returns whether fewer numbers are owed than before.
     bool excuse_probably_old();
     // A neighbour has told all heads that it knows, so a stream that it left out is younger.
