@@ -86,7 +86,8 @@ class Keeping(JobsCase):
             self.await_holders([b], 2)
             jobs = b.call("queue.jobs", queue="work", limit=1000)["jobs"]
             with contextlib.suppress(Refused):  # reading a payload finds damage within it
-                b.call("queue.jobs", queue="work", message=jobs[250]["id"])
+                for job in (jobs[0], jobs[250]):  # the two batches may have come in either order
+                    b.call("queue.jobs", queue="work", message=job["id"])
             eventually(lambda: "damaged" in str(queue_on(a)["holders"]), "a to hear of it")
             eventually(database.with_suffix(".db.damaged").exists, "the file to be set aside")
             self.await_count([b], waiting=500)
