@@ -156,7 +156,9 @@ std::uint64_t Progress::undated_to(const StreamKey& key) const {
     const std::uint64_t early = entry.is_owed(entry.probably_old_to) ? entry.probably_old_to : 0;
     if (has_history_ || wire::route_of(key.epoch) != 0) return early;
     const auto hole = entry.first_owed_hole();
-    return hole && hole->first == entry.first_owed() ? std::max(early, hole->last) : early;
+    if (!hole || hole->first != entry.first_owed()) return early;
+    const bool is_arriving = hole->first == entry.verified_to;  // a large batch, in pieces
+    return is_arriving ? early : std::max(early, hole->last);
 }
 
 bool Progress::excuse_probably_old() {
