@@ -47,7 +47,7 @@ def pages():
 # ---- the checks: each yields sentences about what is wrong
 
 def check_counters():
-    counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/told/counters.cc"))
+    counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/types/counters.cc"))
     if len(counters) < 20:
         yield "counters.cc: its table cannot be read any more; mend this test"
     table = read("docs/reference/COUNTERS.md")

@@ -23,12 +23,21 @@ def parts(names):
     return LIBRARIES | {GOSSIP + name for name in names.split()}
 
 
+def statements(names: str) -> set[str]:
+    return parts("types core store neighbour statements") | {f"{GOSSIP}statements/{name}" for name in names.split()}
+
+
+def messages(names: str) -> set[str]:
+    below = statements("membership access values durable sync") | parts("direct")
+    return below | {f"{GOSSIP}messages/{name}" for name in names.split()}
+
+
 def rooms(names):
     return LIBRARIES | {"api", "os"} | {"daemon/" + name for name in names.split()}
 
 
 def messaging(names):
-    return parts("told") | {"api"} | {MESSAGING + name for name in names.split()}
+    return parts("types") | {"api"} | {MESSAGING + name for name in names.split()}
 
 
 def with_messaging(names):
@@ -52,22 +61,32 @@ MAY_INCLUDE = {
     "config/settings": {"base", "api", "crypto"},
     "config/text": {"base", "crypto", "config/settings"},
     "config": {"base", "api", "crypto", "config/text", "config/settings"},
-    "daemon/gossip/told": LIBRARIES,
-    "daemon/gossip/core": parts("told"),
-    "daemon/gossip/store": parts("told core"),
-    "daemon/gossip/neighbour": parts("told core store"),
-    "daemon/gossip/direct": parts("told core store neighbour"),
-    "daemon/gossip/statements": parts("told core store neighbour"),
-    "daemon/gossip/messages": parts("told core store neighbour direct statements"),
-    "daemon/gossip/routes": parts("told core store neighbour direct statements messages"),
-    "daemon/gossip/overlay": parts("told core neighbour statements"),
-    "daemon/gossip/engine": parts("told core store neighbour direct statements messages routes overlay"),
+    "daemon/gossip/types": LIBRARIES,
+    "daemon/gossip/core": parts("types"),
+    "daemon/gossip/store": parts("types core"),
+    "daemon/gossip/neighbour": parts("types core store"),
+    "daemon/gossip/direct": parts("types core store neighbour"),
+    "daemon/gossip/statements": parts("types core store neighbour"),
+    "daemon/gossip/statements/membership": statements(""),
+    "daemon/gossip/statements/access": statements("membership"),
+    "daemon/gossip/statements/values": statements("membership access"),
+    "daemon/gossip/statements/durable": statements("membership access"),
+    "daemon/gossip/statements/sync": statements("membership access values durable"),
+    "daemon/gossip/messages/batch": messages(""),
+    "daemon/gossip/messages/flow": messages("batch"),
+    "daemon/gossip/messages/delivery": messages("batch"),
+    "daemon/gossip/messages/publish": messages("batch flow delivery"),
+    "daemon/gossip/messages/flood": messages("batch flow delivery publish"),
+    "daemon/gossip/messages/repair": messages("batch flow delivery publish flood"),
+    "daemon/gossip/routes": messages("batch flow delivery publish flood repair"),
+    "daemon/gossip/overlay": parts("types core neighbour statements statements/membership"),
+    "daemon/gossip/engine": messages("batch flow delivery publish flood repair") | parts("routes overlay"),
     "os": {"base", "config", "config/text", "config/settings"},
     "os/process": {"base", "config/text", "os"},
     "daemon/loop": rooms(""),
     "daemon/state": rooms("loop"),
     "daemon/net/udp": rooms("loop"),
-    "daemon/net": rooms("net/udp loop gossip/told"),
+    "daemon/net": rooms("net/udp loop gossip/types"),
     "daemon/messaging/port": messaging(""),
     "daemon/messaging/hosts": messaging("port"),
     "daemon/messaging/durable": messaging("port"),

@@ -21,7 +21,7 @@
 // The segments of Extra::routed_segment make up one batch of a route, which its publisher has
 // signed:
 //
-//     batch:   age_ms u32 | as daemon/gossip/told/portable_batch.h has it
+//     batch:   age_ms u32 | as daemon/gossip/types/portable_batch.h has it
 namespace hearsay::wire {
 
 inline constexpr std::size_t kSegmentHeaderSize = 10;

@@ -37,7 +37,7 @@ enum class Extra : std::uint8_t {
     kept_offers = 27,  // gossip::Courier
     kept_wants = 28,
     kept_piece = 29,
-    // For neighbours that set kFlagTracksStreams (daemon/gossip/messages/delivery_frames.h):
+    // For neighbours that set kFlagTracksStreams (daemon/gossip/messages/batch/delivery_frames.h):
     heads = 32,
     inquiry = 33,
     listing = 34,

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "daemon/gossip/told/kept.h"
+#include "daemon/gossip/types/kept.h"
 #include "daemon/messaging/port/unset_clock.h"
 
 namespace hearsay::host {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/types/inputs.h"
 #include "daemon/net/interfaces.h"
 #include "daemon/net/udp/socket.h"
 

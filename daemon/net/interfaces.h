@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "config/settings/config.h"
-#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/types/inputs.h"
 #include "daemon/loop/loop.h"
 #include "os/file_descriptor.h"
 

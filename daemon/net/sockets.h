@@ -7,8 +7,8 @@
 
 #include "config/settings/config.h"
 #include "crypto/short_hash.h"
-#include "daemon/gossip/told/inputs.h"
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/inputs.h"
+#include "daemon/gossip/types/outputs.h"
 #include "daemon/net/groups.h"
 #include "daemon/net/udp/socket.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 #include "daemon/node/findings.h"
 
 // Lost messages, slow hosts and leaves, in words for the operator.

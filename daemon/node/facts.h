@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/discovery_snapshot.h"
-#include "daemon/gossip/told/inputs.h"
-#include "daemon/gossip/told/keeping.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/discovery_snapshot.h"
+#include "daemon/gossip/types/inputs.h"
+#include "daemon/gossip/types/keeping.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "daemon/messaging/port/node_port.h"
 #include "daemon/net/seeds.h"
 #include "daemon/net/udp/socket.h"

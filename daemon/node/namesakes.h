@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "daemon/gossip/told/keeping.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/keeping.h"
+#include "daemon/gossip/types/snapshot.h"
 
 namespace hearsay::host {
 

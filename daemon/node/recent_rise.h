@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 namespace hearsay::host {
 

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/bytes.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/sealed.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "base/result.h"
-#include "daemon/gossip/told/letter.h"
-#include "daemon/gossip/told/refusal.h"
+#include "daemon/gossip/types/letter.h"
+#include "daemon/gossip/types/refusal.h"
 
-// Seals a message for its recipients (daemon/gossip/told/sealed.h). It is outside the engine
+// Seals a message for its recipients (daemon/gossip/types/sealed.h). It is outside the engine
 // because it needs entropy and takes about 0.1 ms for each recipient, too long for the event loop.
 namespace hearsay::host {
 

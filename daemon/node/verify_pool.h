@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "crypto/signing.h"
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 #include "daemon/loop/loop.h"
 
 namespace hearsay::host {

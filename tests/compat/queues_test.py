@@ -12,7 +12,7 @@ from support.waiting import eventually
 
 
 def streams_in(record):
-    """The publisher, epoch and highest number of each entry: daemon/gossip/messages/delivered_questions.h."""
+    """The publisher, epoch and highest number of each entry: daemon/gossip/messages/delivery/delivered_questions.h."""
     return {entry[:3] for entry in struct.iter_unpack("<5Q", record[32:])}
 
 

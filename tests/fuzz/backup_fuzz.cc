@@ -5,7 +5,7 @@
 
 #include "base/insist.h"
 #include "cli/backup/archive.h"
-#include "daemon/gossip/messages/opening.h"
+#include "daemon/gossip/messages/batch/opening.h"
 #include "os/file_descriptor.h"
 #include "tests/fuzz/program.h"
 

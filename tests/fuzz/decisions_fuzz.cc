@@ -1,7 +1,7 @@
 #include <cstdlib>
 
 #include "crypto/keeping.h"
-#include "daemon/gossip/statements/decisions.h"
+#include "daemon/gossip/statements/access/decisions.h"
 
 // Decisions, admissions among them, and tokens that strangers made. The signature is not looked at:
 // whoever has the keeper key may sign nonsense too.

@@ -1,7 +1,7 @@
 #include <set>
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/backpressure.h"
+#include "daemon/gossip/messages/flow/backpressure.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/party.h"

@@ -1,7 +1,7 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "crypto/hash.h"
-#include "daemon/gossip/statements/shelf.h"
+#include "daemon/gossip/statements/durable/shelf.h"
 #include "tests/fuzz/program.h"
 
 // Kept messages, withdrawals, receipts and marks, each behind its size in one byte (255: the rest).

@@ -1,10 +1,10 @@
 #include <cstdlib>
 
 #include "crypto/ids.h"
-#include "daemon/gossip/messages/draft.h"
-#include "daemon/gossip/statements/value_table.h"
-#include "daemon/gossip/told/headers.h"
-#include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/messages/batch/draft.h"
+#include "daemon/gossip/statements/values/value_table.h"
+#include "daemon/gossip/types/headers.h"
+#include "daemon/gossip/types/letter.h"
 
 // What members write beside plain messages: letters, values, and mixed bodies. Their signature is
 // not looked at: whoever has a key may sign nonsense.

@@ -1,6 +1,6 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
-#include "daemon/gossip/messages/portable.h"
+#include "daemon/gossip/messages/batch/portable.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/daemon/gossip/routes/route_stage.h"
 

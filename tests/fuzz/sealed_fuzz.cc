@@ -4,8 +4,8 @@
 #include "base/byte_io.h"
 #include "crypto/ed25519.h"
 #include "crypto/random.h"
-#include "daemon/gossip/told/headers.h"
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/headers.h"
+#include "daemon/gossip/types/sealed.h"
 
 // A sealed message that a member has signed:  topic_size u8 | topic | letter_size u16 | letter |
 // payload. The corpus holds those of tests/vectors/sealed.txt, whose keys are used here.

@@ -7,7 +7,7 @@
 #include "config/text/typed.h"
 #include "daemon/api/lines/message.h"
 #include "daemon/api/lines/sync.h"
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 #include "daemon/messaging/hosts/addressing.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/messaging/hosts/members.h"

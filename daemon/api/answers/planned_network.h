@@ -5,7 +5,7 @@
 #include <string>
 
 #include "daemon/api/lines/typed_request.h"
-#include "daemon/gossip/told/keeping.h"
+#include "daemon/gossip/types/keeping.h"
 #include "daemon/messaging/port/error.h"
 
 namespace hearsay::host {

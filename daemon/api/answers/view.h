@@ -7,7 +7,7 @@
 #include "api/links.h"
 #include "api/members.h"
 #include "api/status.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "daemon/node/commands.h"
 #include "daemon/node/findings.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "daemon/api/lines/shared_text.h"
-#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/types/replay.h"
 
 namespace hearsay::host {
 

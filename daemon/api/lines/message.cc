@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "api/json/writer.h"
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 
 namespace hearsay::host {
 namespace {

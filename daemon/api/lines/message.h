@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 
 namespace hearsay::host {
 

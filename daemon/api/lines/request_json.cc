@@ -7,7 +7,7 @@
 #include "api/json/writer.h"
 #include "config/text/suggest.h"
 #include "daemon/api/lines/request.h"
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 
 namespace hearsay::host {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "api/sync.h"
-#include "daemon/gossip/told/sync.h"
+#include "daemon/gossip/types/sync.h"
 
 namespace hearsay::host {
 

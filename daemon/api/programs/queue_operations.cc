@@ -5,7 +5,7 @@
 
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 #include "daemon/messaging/hosts/known_hosts.h"
 
 namespace hearsay::host {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 
 namespace hearsay::host {
 namespace {

@@ -5,7 +5,7 @@
 #include "api/names.h"
 #include "api/run.h"
 #include "daemon/api/lines/message.h"
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/sealed.h"
 
 namespace hearsay::host {
 

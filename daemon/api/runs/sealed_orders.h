@@ -3,7 +3,7 @@
 #include <deque>
 #include <string>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 
 namespace hearsay::host {
 

@@ -11,9 +11,9 @@
 #include "crypto/short_hash.h"
 #include "crypto/signing.h"
 #include "daemon/gossip/core/outbox.h"
-#include "daemon/gossip/told/counters.h"
-#include "daemon/gossip/told/inputs.h"
-#include "daemon/gossip/told/sync.h"
+#include "daemon/gossip/types/counters.h"
+#include "daemon/gossip/types/inputs.h"
+#include "daemon/gossip/types/sync.h"
 #include "wire/codec.h"
 
 namespace hearsay::gossip {

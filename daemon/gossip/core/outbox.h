@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 #include "wire/limits.h"
 
 namespace hearsay::gossip {

@@ -1,6 +1,6 @@
 #include "daemon/gossip/engine/departure.h"
 
-#include "daemon/gossip/messages/batch_content.h"
+#include "daemon/gossip/messages/batch/batch_content.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "daemon/gossip/messages/direct_letters.h"
-#include "daemon/gossip/messages/inventory.h"
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/publish/direct_letters.h"
+#include "daemon/gossip/messages/publish/publishing.h"
+#include "daemon/gossip/messages/repair/inventory.h"
 #include "daemon/gossip/overlay/overlay.h"
 #include "daemon/gossip/routes/carrier.h"
-#include "daemon/gossip/statements/kept.h"
+#include "daemon/gossip/statements/durable/kept.h"
 
 namespace hearsay::gossip {
 

@@ -5,7 +5,7 @@
 #include "daemon/gossip/engine/parts.h"
 #include "daemon/gossip/engine/saved_progress.h"
 #include "daemon/gossip/overlay/ways.h"
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/sealed.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {

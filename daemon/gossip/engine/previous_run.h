@@ -2,7 +2,7 @@
 
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_state.h"
-#include "daemon/gossip/messages/deliverer.h"
+#include "daemon/gossip/messages/delivery/deliverer.h"
 #include "daemon/gossip/overlay/overlay.h"
 
 namespace hearsay::gossip {

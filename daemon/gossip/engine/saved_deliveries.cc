@@ -2,7 +2,7 @@
 
 #include "base/byte_io.h"
 #include "crypto/hash.h"
-#include "daemon/gossip/messages/delivery_frames.h"
+#include "daemon/gossip/messages/batch/delivery_frames.h"
 
 namespace hearsay::gossip {
 namespace {

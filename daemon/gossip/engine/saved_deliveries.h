@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "daemon/gossip/messages/past_deliveries.h"
+#include "daemon/gossip/messages/delivery/past_deliveries.h"
 
 namespace hearsay::gossip {
 

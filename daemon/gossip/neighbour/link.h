@@ -12,7 +12,7 @@
 #include "daemon/gossip/neighbour/path_size.h"
 #include "daemon/gossip/neighbour/send_queue.h"
 #include "daemon/gossip/store/chunk_store.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "wire/plaintext.h"
 
 namespace hearsay::gossip {

@@ -5,7 +5,7 @@
 
 #include "daemon/gossip/core/core.h"
 #include "daemon/gossip/core/rate_limit.h"
-#include "daemon/gossip/told/discovery_snapshot.h"
+#include "daemon/gossip/types/discovery_snapshot.h"
 #include "wire/packet.h"
 
 namespace hearsay::gossip {

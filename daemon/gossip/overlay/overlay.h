@@ -8,7 +8,7 @@
 #include "daemon/gossip/overlay/beacons.h"
 #include "daemon/gossip/overlay/lost_places.h"
 #include "daemon/gossip/overlay/sites.h"
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 
 namespace hearsay::gossip {
 

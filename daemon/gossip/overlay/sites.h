@@ -3,7 +3,7 @@
 #include <set>
 
 #include "daemon/gossip/neighbour/links.h"
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 
 namespace hearsay::gossip {
 

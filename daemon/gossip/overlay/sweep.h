@@ -5,7 +5,7 @@
 #include "daemon/gossip/neighbour/handshakes.h"
 #include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/overlay/ways.h"
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 
 namespace hearsay::gossip {
 

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 
 namespace hearsay::gossip {
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/gossip/messages/draft.h"
+#include "daemon/gossip/messages/batch/draft.h"
 #include "daemon/gossip/routes/table.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 namespace hearsay::gossip {
 

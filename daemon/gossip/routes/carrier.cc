@@ -1,7 +1,7 @@
 #include "daemon/gossip/routes/carrier.h"
 
 #include "base/byte_io.h"
-#include "daemon/gossip/messages/portable.h"
+#include "daemon/gossip/messages/batch/portable.h"
 #include "daemon/gossip/statements/clock.h"
 #include "wire/signed_bytes.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/gossip/messages/direct_letters.h"
-#include "daemon/gossip/messages/intake.h"
+#include "daemon/gossip/messages/flood/intake.h"
+#include "daemon/gossip/messages/publish/direct_letters.h"
 #include "daemon/gossip/routes/table.h"
 
 namespace hearsay::gossip {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/gossip/messages/gaps.h"
+#include "daemon/gossip/messages/repair/gaps.h"
 #include "daemon/gossip/routes/carrier.h"
 
 namespace hearsay::gossip {

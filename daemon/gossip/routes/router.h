@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/gossip/messages/inventory.h"
-#include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/messages/publish/mixing.h"
+#include "daemon/gossip/messages/repair/inventory.h"
 #include "daemon/gossip/routes/advisor.h"
 #include "daemon/gossip/routes/server.h"
 

@@ -2,7 +2,7 @@
 
 #include "daemon/gossip/routes/formats.h"
 #include "daemon/gossip/routes/wants.h"
-#include "daemon/gossip/statements/board.h"
+#include "daemon/gossip/statements/values/board.h"
 
 namespace hearsay::gossip {
 

@@ -8,7 +8,7 @@
 
 #include "base/time.h"
 #include "daemon/gossip/core/rate_limit.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 namespace hearsay::gossip {
 

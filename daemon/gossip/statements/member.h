@@ -6,7 +6,7 @@
 #include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/statements/records.h"
 #include "daemon/gossip/statements/sums.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 namespace hearsay::gossip {
 

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/types/replay.h"
 
 namespace hearsay::host {
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/gossip/told/outputs.h"
-#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/types/outputs.h"
+#include "daemon/gossip/types/replay.h"
 
 namespace hearsay::host {
 

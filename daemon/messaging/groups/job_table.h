@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/time.h"
-#include "daemon/gossip/told/portable_batch.h"
-#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/types/portable_batch.h"
+#include "daemon/gossip/types/replay.h"
 #include "daemon/messaging/groups/finished_jobs.h"
 #include "daemon/messaging/port/memory_budget.h"
 

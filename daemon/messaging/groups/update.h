@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/byte_io.h"
-#include "daemon/gossip/told/message_id.h"
+#include "daemon/gossip/types/message_id.h"
 
 // What the hosts of a queue group tell each other. PROTOCOL.md, 29, has the byte layout.
 namespace hearsay::host {

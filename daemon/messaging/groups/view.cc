@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crypto/hash.h"
-#include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/types/letter.h"
 
 namespace hearsay::host {
 namespace {

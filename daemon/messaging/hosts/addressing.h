@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/types/letter.h"
 #include "daemon/messaging/hosts/selection.h"
 #include "daemon/messaging/port/program.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 // A host says by a tag that it is draining (docs/decisions/services.md#draining).
 namespace hearsay::host {

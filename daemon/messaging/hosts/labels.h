@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 
 // How members are named to people. A name is what its owner says it is; the key is what counts.
 namespace hearsay::host {

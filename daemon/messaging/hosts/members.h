@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "daemon/messaging/port/error.h"
 
 namespace hearsay::host {

@@ -9,7 +9,7 @@
 #include "config/text/near_miss.h"
 #include "config/text/typed.h"
 #include "config/validate.h"
-#include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/types/letter.h"
 #include "daemon/messaging/hosts/members.h"
 
 namespace hearsay::host {

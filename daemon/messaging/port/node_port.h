@@ -10,14 +10,14 @@
 
 #include "config/settings/config.h"
 #include "crypto/ids.h"
-#include "daemon/gossip/told/inputs.h"
-#include "daemon/gossip/told/keeping.h"
-#include "daemon/gossip/told/outputs.h"
-#include "daemon/gossip/told/portable_batch.h"
-#include "daemon/gossip/told/replay.h"
-#include "daemon/gossip/told/snapshot.h"
-#include "daemon/gossip/told/sync.h"
-#include "daemon/gossip/told/value.h"
+#include "daemon/gossip/types/inputs.h"
+#include "daemon/gossip/types/keeping.h"
+#include "daemon/gossip/types/outputs.h"
+#include "daemon/gossip/types/portable_batch.h"
+#include "daemon/gossip/types/replay.h"
+#include "daemon/gossip/types/snapshot.h"
+#include "daemon/gossip/types/sync.h"
+#include "daemon/gossip/types/value.h"
 
 namespace hearsay::host {
 

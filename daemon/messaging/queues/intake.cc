@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/told/kept.h"
+#include "daemon/gossip/types/kept.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/queues/job_batch.h"
 

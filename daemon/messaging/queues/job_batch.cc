@@ -4,8 +4,8 @@
 
 #include "api/names.h"
 #include "crypto/hash.h"
-#include "daemon/gossip/told/headers.h"
-#include "daemon/gossip/told/kept.h"
+#include "daemon/gossip/types/headers.h"
+#include "daemon/gossip/types/kept.h"
 
 namespace hearsay::host {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/gossip/told/portable_batch.h"
+#include "daemon/gossip/types/portable_batch.h"
 #include "daemon/messaging/queues/job_store.h"
 
 namespace hearsay::host {

@@ -46,7 +46,7 @@ struct StoredJob {
 // A signed batch, and those of its jobs that are not done.
 struct JobBatch {
     BatchHead head;
-    Bytes bytes;  // daemon/gossip/told/portable_batch.h
+    Bytes bytes;  // daemon/gossip/types/portable_batch.h
     std::vector<StoredJob> jobs;
 
     // These follow from the bytes.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/told/portable_batch.h"
+#include "daemon/gossip/types/portable_batch.h"
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {

@@ -2,7 +2,7 @@
 #include <benchmark/benchmark.h>
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/statements/topic_rules.h"
+#include "daemon/gossip/statements/access/topic_rules.h"
 
 namespace hearsay::gossip {
 namespace {

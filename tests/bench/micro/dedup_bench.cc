@@ -11,7 +11,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "daemon/gossip/messages/dedup_cache.h"
+#include "daemon/gossip/messages/flood/dedup_cache.h"
 
 namespace hearsay::gossip {
 namespace {

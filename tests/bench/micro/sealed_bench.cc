@@ -3,7 +3,7 @@
 
 #include "crypto/ed25519.h"
 #include "crypto/random.h"
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/sealed.h"
 #include "daemon/node/sealing.h"
 
 using namespace hearsay;

@@ -1,6 +1,6 @@
 #include "tests/bench/relay/traffic.h"
 
-#include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/batch/batch_body.h"
 #include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/store/chunk_store.h"
 #include "daemon/loop/loop.h"

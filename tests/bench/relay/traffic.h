@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 #include "tests/bench/relay/peer.h"
 
 namespace hearsay::relay {

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/auto_leaf.h"
+#include "daemon/gossip/messages/repair/auto_leaf.h"
 
 #include "tests/sim/bandwidth/scenario.h"
 

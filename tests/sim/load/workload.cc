@@ -10,7 +10,7 @@
 #include "config/text/glob.h"
 #include "crypto/hash.h"
 #include "crypto/labels.h"
-#include "daemon/gossip/messages/auto_leaf.h"
+#include "daemon/gossip/messages/repair/auto_leaf.h"
 
 namespace hearsay::sim {
 

@@ -1,6 +1,6 @@
 // Single situations, with the right values. Those that need no slow link also run with real
 // daemons, in tests/e2e/readers_test.py.
-#include "daemon/gossip/messages/deliveries.h"
+#include "daemon/gossip/messages/delivery/deliveries.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/types/replay.h"
 
 // What has happened in a story, as an observer outside hearsay knows it.
 namespace hearsay::sim {

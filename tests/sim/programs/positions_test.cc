@@ -1,5 +1,5 @@
 // What a host is owed, and which requests are new to it, depends on numbers and not on clocks.
-#include "daemon/gossip/messages/start_queries.h"
+#include "daemon/gossip/messages/repair/start_queries.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"

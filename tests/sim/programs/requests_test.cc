@@ -1,5 +1,5 @@
 // Requests under load and faults, and single situations with their right values.
-#include "daemon/gossip/messages/delivery_frames.h"
+#include "daemon/gossip/messages/batch/delivery_frames.h"
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
 #include "tests/sim/load/check_shares.h"

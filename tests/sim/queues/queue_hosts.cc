@@ -4,7 +4,7 @@
 
 #include "api/names.h"
 #include "base/insist.h"
-#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/types/headers.h"
 #include "tests/sim/load/workload.h"
 
 namespace hearsay::sim {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/batch/batch_body.h"
 
 namespace hearsay::sim {
 

@@ -7,7 +7,7 @@
 #include "base/endpoint.h"
 #include "base/insist.h"
 #include "base/time.h"
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 
 namespace hearsay::sim {
 

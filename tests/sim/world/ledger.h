@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/types/outputs.h"
 
 namespace hearsay::sim {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/statements/decision.h"
+#include "daemon/gossip/statements/access/decision.h"
 #include "daemon/gossip/statements/presence.h"
-#include "daemon/gossip/statements/value_table.h"
+#include "daemon/gossip/statements/values/value_table.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::sim {

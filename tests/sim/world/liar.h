@@ -7,8 +7,8 @@
 #include "crypto/network.h"
 #include "crypto/session.h"
 #include "crypto/signing.h"
-#include "daemon/gossip/messages/batch_body.h"
-#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/messages/batch/batch_body.h"
+#include "daemon/gossip/types/snapshot.h"
 #include "wire/packet.h"
 #include "wire/plaintext.h"
 

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <set>
 
-#include "daemon/gossip/messages/delivery_log.h"
+#include "daemon/gossip/messages/delivery/delivery_log.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
 #include "tests/unit/daemon/api/real_store.h"

@@ -4,7 +4,7 @@
 
 #include "crypto/session.h"
 #include "daemon/gossip/core/core.h"
-#include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/batch/batch_body.h"
 #include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/statements/presence.h"
 #include "tests/sim/world/cheap_crypto.h"

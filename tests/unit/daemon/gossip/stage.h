@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/gossip/messages/gaps.h"
-#include "daemon/gossip/messages/inventory.h"
+#include "daemon/gossip/messages/repair/gaps.h"
+#include "daemon/gossip/messages/repair/inventory.h"
 #include "tests/unit/daemon/gossip/ground.h"
 
 namespace hearsay::gossip::ground {

@@ -1,7 +1,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "daemon/gossip/messages/opening.h"
+#include "daemon/gossip/messages/batch/opening.h"
 #include "daemon/job_store/job_files.h"
 #include "daemon/messaging/queues/job_batch.h"
 #include "tests/catch.h"

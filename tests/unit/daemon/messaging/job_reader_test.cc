@@ -1,7 +1,7 @@
 // A queue group's reader on the store of a whole engine.
 #include "daemon/messaging/groups/job_reader.h"
 
-#include "daemon/gossip/messages/deliveries.h"
+#include "daemon/gossip/messages/delivery/deliveries.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/real_store.h"
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "daemon/gossip/core/outbox.h"
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/publish/publishing.h"
 #include "daemon/gossip/neighbour/loss_recovery.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/backpressure.h"
+#include "daemon/gossip/messages/flow/backpressure.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/batch/batch_body.h"
 
 #include <random>
 

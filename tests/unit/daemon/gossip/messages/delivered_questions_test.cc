@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/delivered_questions.h"
+#include "daemon/gossip/messages/delivery/delivered_questions.h"
 
 #include <map>
 

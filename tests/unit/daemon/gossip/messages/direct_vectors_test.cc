@@ -1,7 +1,7 @@
 #include <fstream>
 #include <numeric>
 
-#include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/types/letter.h"
 #include "tests/catch.h"
 #include "tests/support/paths.h"
 #include "wire/direct.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/dedup_cache.h"
+#include "daemon/gossip/messages/flood/dedup_cache.h"
 
 #include <algorithm>
 #include <map>

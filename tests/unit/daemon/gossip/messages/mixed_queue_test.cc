@@ -1,6 +1,6 @@
 #include <random>
 
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/publish/publishing.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"
 

@@ -2,10 +2,10 @@
 #include <numeric>
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/messages/publish/mixing.h"
 #include "daemon/gossip/statements/catalog_exchange.h"
-#include "daemon/gossip/told/headers.h"
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/headers.h"
+#include "daemon/gossip/types/sealed.h"
 #include "tests/catch.h"
 #include "tests/support/paths.h"
 #include "wire/signed_bytes.h"

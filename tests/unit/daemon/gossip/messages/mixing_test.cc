@@ -1,7 +1,7 @@
-#include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/messages/publish/mixing.h"
 
 #include "crypto/keeping.h"
-#include "daemon/gossip/messages/uncopied.h"
+#include "daemon/gossip/messages/publish/uncopied.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/stage.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/pending_batches.h"
+#include "daemon/gossip/messages/flood/pending_batches.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"

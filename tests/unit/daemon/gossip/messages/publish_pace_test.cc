@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/publish/publishing.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"

@@ -1,5 +1,5 @@
 // Each publisher's messages in the order it published them, for those who ask.
-#include "daemon/gossip/messages/deliveries.h"
+#include "daemon/gossip/messages/delivery/deliveries.h"
 
 #include <algorithm>
 #include <random>

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/rates.h"
+#include "daemon/gossip/messages/flood/rates.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

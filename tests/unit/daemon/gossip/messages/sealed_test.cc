@@ -1,7 +1,7 @@
-#include "daemon/gossip/told/sealed.h"
+#include "daemon/gossip/types/sealed.h"
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/told/user_name.h"
+#include "daemon/gossip/types/user_name.h"
 #include "daemon/node/sealing.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/throttle.h"
+#include "daemon/gossip/messages/flow/throttle.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

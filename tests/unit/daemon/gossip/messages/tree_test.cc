@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/tree.h"
+#include "daemon/gossip/messages/flow/tree.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/direct_letters.h"
+#include "daemon/gossip/messages/publish/direct_letters.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"
 

@@ -2,7 +2,7 @@
 #include <numeric>
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/messages/portable.h"
+#include "daemon/gossip/messages/batch/portable.h"
 #include "tests/catch.h"
 #include "tests/support/paths.h"
 #include "tests/unit/daemon/gossip/routes/route_stage.h"

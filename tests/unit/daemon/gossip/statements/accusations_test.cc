@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"
 

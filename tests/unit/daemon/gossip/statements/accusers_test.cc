@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/accusations.h"
+#include "daemon/gossip/statements/membership/accusations.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"

@@ -1,5 +1,5 @@
-#include "daemon/gossip/statements/board.h"
 #include "base/byte_io.h"
+#include "daemon/gossip/statements/values/board.h"
 
 #include <random>
 

@@ -1,10 +1,10 @@
-#include "daemon/gossip/statements/deciding.h"
+#include "daemon/gossip/statements/access/deciding.h"
 
 #include <random>
 #include <set>
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/statements/topic_rules.h"
+#include "daemon/gossip/statements/access/topic_rules.h"
 #include "tests/catch.h"
 #include "tests/sim/world/cheap_crypto.h"
 

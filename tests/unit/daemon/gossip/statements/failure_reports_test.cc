@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/failure_reports.h"
+#include "daemon/gossip/statements/membership/failure_reports.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

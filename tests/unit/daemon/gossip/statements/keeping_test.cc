@@ -3,7 +3,7 @@
 #include <random>
 
 #include "base/byte_io.h"
-#include "daemon/gossip/statements/decisions.h"
+#include "daemon/gossip/statements/access/decisions.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
 

@@ -1,8 +1,8 @@
-#include "daemon/gossip/statements/kept_summary.h"
+#include "daemon/gossip/statements/durable/kept_summary.h"
 
 #include <random>
 
-#include "daemon/gossip/statements/kept.h"
+#include "daemon/gossip/statements/durable/kept.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
 

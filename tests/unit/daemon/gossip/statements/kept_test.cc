@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/kept.h"
+#include "daemon/gossip/statements/durable/kept.h"
 
 #include <random>
 

@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 
 #include <map>
 #include <random>

@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/past_records.h"
+#include "daemon/gossip/statements/membership/past_records.h"
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/stage.h"

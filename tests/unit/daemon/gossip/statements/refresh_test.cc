@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/membership/membership.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/ground.h"
 

@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/sync_state.h"
+#include "daemon/gossip/statements/sync/sync_state.h"
 
 #include <random>
 

@@ -1,0 +1,368 @@
+#include "daemon/gossip/messages/delivery/deliverer.h"
+
+#include <algorithm>
+
+#include "base/insist.h"
+#include "daemon/gossip/messages/batch/opening.h"
+#include "daemon/gossip/messages/batch/portable.h"
+#include "daemon/gossip/statements/older_hosts.h"
+#include "daemon/gossip/types/sealed.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+bool is_beyond_words(const Letter* letter) {
+    return letter != nullptr && (!letter->more_hosts.empty() || !letter->named.empty());
+}
+
+bool unseal_in(const crypto::NetworkId& network, const Core& core, Delivery& delivery, Bytes& text,
+               Letter& letter) {
+    Bytes headers;
+    auto opened = open_sealed({network, delivery.publisher, delivery.topic, *delivery.letter},
+                              delivery.payload, *core.signer, &headers);
+    if (!opened) return false;
+    text = std::move(*opened);
+    letter = *delivery.letter;
+    letter.headers = std::move(headers);
+    letter.recipients = {first_bytes_of(core.self_id)};
+    if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core.self_id)};
+    delivery.payload = text;
+    delivery.letter = &letter;
+    return true;
+}
+
+}  // namespace
+
+void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
+    if (deliveries_.find_again(batch, now)) return;
+    if (batch.is_copy()) return deliveries_.note_skipped();
+    if (!content_.read(batch, core_.outbox.lend())) {
+        core_.count(Counter::refused_bad_body);
+        deliveries_.note_skipped();
+        return;
+    }
+    const std::optional<Letter>& letter = content_.letter;
+    if (note_arrival && !batch.is_history && batch.header.publisher != core_.self_id)
+        note_arrival(batch.topic, batch.byte_count, now);
+    if (letter && !is_for_us(*letter)) return deliveries_.note_skipped();
+    Delivery first = delivery_of(batch);
+    if (letter) first.letter = &core_.outbox.hold(*letter);
+    if (letter && letter->kind == Letter::Kind::question && !judge_question(batch, first, now))
+        return deliveries_.note_skipped();
+    if (letter && letter->kind == Letter::Kind::reminder && question_gate != nullptr &&
+        question_gate->hold_reminder(batch))
+        return deliveries_.note_skipped();
+    // Intake has checked only the topic in the header.
+    const bool has_delivered = put_out_sections(first, batch.is_mixed());
+    // Nobody reads later what was asked, or answers it.
+    if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
+        return deliveries_.note_skipped();
+    deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
+}
+
+void Deliverer::deliver_held(const StoredBatch& batch, bool may_repeat, Instant now) {
+    INSIST(content_.read(batch, core_.outbox.lend()));  // or it would not have been held
+    Delivery first = delivery_of(batch);
+    first.letter = &core_.outbox.hold(*content_.letter);
+    first.may_repeat = may_repeat;
+    if (first.letter->kind == Letter::Kind::question)
+        questions_.note({first.publisher, first.epoch}, first.seq, now);
+    put_out_sections(first, true);  // rights may have changed meanwhile
+}
+
+// Of the batch that was read last. Returns whether any message was delivered.
+bool Deliverer::put_out_sections(const Delivery& first, bool checks_rights) {
+    bool has_delivered = false;
+    for (const Section& section : content_.sections) {
+        const auto refused =
+            checks_rights ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
+        if (refused) {
+            core_.count(*refused);
+            continue;
+        }
+        for_each_message(content_, first, section,
+                         [&](const Delivery& one) { has_delivered |= put_out(one); });
+    }
+    return has_delivered;
+}
+
+// A question that may repeat is refused, so the mark is as narrow as it can be.
+bool Deliverer::judge_question(const StoredBatch& batch, Delivery& question, Instant now) {
+    const Letter& letter = *question.letter;
+    if (letter.resent) {
+        const auto copy = direct_.judge(question.publisher, *letter.resent, now);
+        question.id.uid = wire::direct_uid(question.publisher, letter.resent->nonce);
+        question.may_repeat = copy == DirectLinks::Copy::unknown;
+        return copy != DirectLinks::Copy::repeat;
+    }
+    const StreamKey stream{question.publisher, question.epoch};
+    const std::optional<bool> may_repeat = questions_.was_reached_before(stream, question.seq)
+                                               ? true
+                                               : judge_unrecorded(batch, letter, now);
+    if (!may_repeat.has_value()) return false;
+    question.may_repeat = *may_repeat;
+    questions_.note(stream, question.seq, now);
+    return true;
+}
+
+// Returns whether it may have run at a time that the record of questions does not cover, as before
+// a power cut, or nullopt if it is held until that is known.
+std::optional<bool> Deliverer::judge_unrecorded(const StoredBatch& batch, const Letter& letter,
+                                                Instant now) {
+    const Instant since = questions_.complete_since();
+    if (repeats_until_ms_ == 0 || since == Instant::min()) return false;
+    const wire::BatchHeader& header = batch.header;
+    const bool is_own =
+        header.publisher == core_.self_id && wire::run_of(header.epoch) == core_.epoch;
+    // An asker that names this run of the host has asked after its start.
+    if (is_own || letter.epoch == core_.epoch) return false;
+
+    const Duration covered = std::max(questions_restored_at_.value_or(since) - since, Duration{});
+    const auto covered_ms = std::min(repeats_until_ms_, static_cast<std::uint64_t>(covered / 1ms));
+    const bool estimate = older_hosts::may_have_run(
+        core_, batch, letter,
+        {repeats_until_ms_, repeats_until_ms_ - covered_ms, deliveries_.has_just_restarted(now)});
+    // Intake accepts no copy of a batch for longer than this.
+    const Duration accepted_for =
+        std::chrono::milliseconds(header.lifetime_ms) + 2 * core_.config.flood.clock_skew_max;
+    // Groups, queues and hearsay's services recognise repeats by themselves, and must not wait.
+    if (question_gate == nullptr || now - since > accepted_for ||
+        TopicSummary::covers(config::kInternalTopics, batch.topic))
+        return estimate;
+    return question_gate->judge(batch, estimate, now);
+}
+
+bool Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {
+    if (!questions_.restore(saved, last_epoch)) return false;
+    questions_restored_at_ = start;
+    return true;
+}
+
+void Deliverer::deliver_direct(const Delivery& delivery) {
+    if (is_for_us(*delivery.letter)) put_out(delivery);
+}
+
+std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
+    if (!content_.read(batch, core_.outbox.lend()) || !content_.letter) {
+        core_.count(Counter::refused_bad_body);
+        return std::nullopt;
+    }
+    if (content_.letter->is_about_routes() && is_for_us(*content_.letter))
+        take_route_letter(batch.header.publisher, content_.payloads.front());
+    if (content_.letter->asker != core_.self_id) return content_.letter->question;
+    Delivery delivery = delivery_of(batch);
+    delivery.letter = &core_.outbox.hold(*content_.letter);
+    delivery.payload = content_.payloads.front();
+    put_out(delivery);
+    return std::nullopt;
+}
+
+void Deliverer::deliver_kept(Now now) {
+    for (const KeptMessage* message : kept_.take_due(now)) {
+        if (put_out(delivery_of(*message))) deliveries_.add_kept(*message, now);
+    }
+}
+
+// False: it is sealed and does not open.
+bool Deliverer::put_out(Delivery delivery) {
+    if (delivery.letter != nullptr && delivery.letter->is_about_routes()) {
+        take_route_letter(delivery.publisher, delivery.payload);
+        return true;
+    }
+    if (delivery.letter != nullptr && delivery.letter->is_sealed) {
+        Letter opened;
+        if (!unseal(delivery, core_.outbox.lend(), opened)) {
+            core_.count(Counter::refused_sealed);
+            return false;
+        }
+        delivery.letter = &core_.outbox.hold(std::move(opened));
+    }
+    if (is_beyond_words(delivery.letter))
+        delivery.letter = &core_.outbox.hold(for_this_host(*delivery.letter));
+    core_.outbox.deliver(delivery);
+    core_.count(Counter::messages_delivered);
+    return true;
+}
+
+// Programs see only the words, so the tail's hosts join them: this one with its whole key.
+Letter Deliverer::for_this_host(Letter letter) const {
+    const auto& roles = keeping_.decisions().roles_of(core_.self_id);
+    const std::uint64_t self = first_bytes_of(core_.self_id);
+    if (std::ranges::binary_search(letter.more_hosts, self) ||
+        !is_meant({core_.self_id, membership_.own().says().tags, roles}, letter.to))
+        letter.to.push_back(crypto::to_text(core_.self_id));
+    for (const std::uint64_t host : letter.more_hosts)
+        if (host != self) letter.to.push_back(key_prefix_text(host));
+    letter.more_hosts.clear();
+    letter.named.clear();
+    return letter;
+}
+
+// Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
+bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
+    return unseal_in(core_.network.id, core_, delivery, text, letter);
+}
+
+// Into replayed_. Rights are those of this moment, as they may have changed since the delivery.
+void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
+                     const ReplayFilter& filter) {
+    const auto wants_topic = [&](std::string_view topic) {
+        return !filter.wants_topic || filter.wants_topic(topic);
+    };
+    const auto take = [&](const Delivery& one) {
+        if (one.id.index >= from && (!filter.wants_message || filter.wants_message(one)))
+            replayed_.push_back(one);
+    };
+    if (entry.is_kept) {
+        const KeptMessage& message = *kept_.find_delivered(entry.uid);
+        Delivery kept = delivery_of(message);
+        kept.may_repeat |= entry.is_displaced;
+        if (wants_topic(kept.topic) && kept_.is_allowed(message)) take(kept);
+        return;
+    }
+    const StoredBatch& batch = *deliveries_.batch_of(entry);
+    if (!batch.is_mixed() && !wants_topic(batch.topic)) return;
+    INSIST(content_.read(batch, replayed_body_));  // or it would not have been delivered
+    const Delivery first = delivery_of(batch);
+    for (const Section& section : content_.sections)
+        if (section.end > from && wants_topic(section.topic) &&
+            !keeping_.refusal(first.publisher, section.topic))
+            for_each_message(content_, first, section, take);
+}
+
+// False: it was sealed for an identity that this host no longer has.
+bool Deliverer::open_replayed() {
+    const Letter* const letter = replayed_.empty() ? nullptr : replayed_.front().letter;
+    if (letter != nullptr && letter->is_sealed &&
+        !unseal(replayed_.front(), replayed_text_, replayed_letter_)) {
+        core_.count(Counter::refused_sealed);
+        return false;
+    }
+    if (is_beyond_words(letter)) {
+        replayed_letter_ = for_this_host(*letter);
+        for (Delivery& delivery : replayed_) delivery.letter = &replayed_letter_;
+    }
+    return true;
+}
+
+ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks) {
+    const auto yields = [&](const DeliveryLog::Entry& entry, const ReplayBatch& batch,
+                            std::uint32_t from) {
+        replayed_.clear();
+        if (!filter.has_finished || !filter.has_finished(batch)) {
+            load(entry, from, filter);
+            // Reading a mixed batch counts against `looks`, of which one stays for the batch.
+            if ((batch.header.flags & wire::kFlagMixed) != 0)
+                looks -= std::min(looks - 1, content_.sections.size());
+        }
+        if (replayed_.empty() && filter.note_skipped) filter.note_skipped(batch);
+        return !replayed_.empty();
+    };
+    ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
+    for (Delivery& delivery : replayed_) delivery.may_repeat |= step.may_repeat;
+    if (step.batch && open_replayed())
+        step.messages = replayed_;
+    else if (step.batch)
+        step.gap = {ReplayGap::dropped, 1};
+    return step;
+}
+
+std::optional<std::span<const Delivery>> Deliverer::replay_batch(const Position& position) {
+    const DeliveryLog::Entry* const entry = deliveries_.entry_at(position);
+    if (entry == nullptr) return std::nullopt;
+    replayed_.clear();
+    load(*entry, 0, {});
+    if (!open_replayed()) return std::nullopt;
+    return replayed_;
+}
+
+std::optional<Bytes> Deliverer::export_batch(const crypto::Uid& uid) const {
+    if (const StoredBatch* const batch = store_.find(uid); batch != nullptr && batch->is_whole())
+        return to_portable(*batch);
+    const KeptStatement* const kept = kept_.shelf().find(uid);
+    return kept != nullptr && kept->is_message() ? std::optional(to_portable(*kept)) : std::nullopt;
+}
+
+std::unique_ptr<const OpenedBatch> Deliverer::open_batch(Bytes bytes,
+                                                         const crypto::Verifier* verifier) const {
+    auto batch = open_portable(std::move(bytes), core_.network.id, verifier);
+    if (batch == nullptr) return nullptr;
+    for (Delivery& message : batch->messages)
+        message.hops = message.publisher == core_.self_id ? 0 : 1;
+    Letter& letter = batch->letter;
+    batch->is_readable = batch->messages.front().letter == nullptr || is_for_us(letter);
+    if (batch->is_readable && letter.is_sealed) {
+        Letter opened;
+        batch->is_readable = unseal_in(former_network_of(batch->bytes).value_or(core_.network.id),
+                                       core_, batch->messages.front(), batch->text, opened);
+        if (batch->is_readable) letter = std::move(opened);
+        batch->messages.front().letter = &letter;
+    }
+    if (batch->is_readable && is_beyond_words(&letter)) letter = for_this_host(letter);
+    return batch;
+}
+
+void Deliverer::follow_clock(Now now) {
+    if (!started_after_crash_) return;
+    const auto elapsed = (now.monotonic - started_after_crash_->monotonic) / 1ms;
+    const std::uint64_t expected =
+        started_after_crash_->wall.ms + static_cast<std::uint64_t>(elapsed);
+    if (now.wall.ms <= expected) return;
+    repeats_until_ms_ += now.wall.ms - expected;
+    started_after_crash_ = now;
+}
+
+bool Deliverer::is_for_us(const Letter& letter) const {
+    std::span<const std::string> roles;
+    if (!letter.to.empty()) roles = keeping_.decisions().roles_of(core_.self_id);
+    return is_for({core_.self_id, membership_.own().says().tags, roles}, letter);
+}
+
+// Its first message, without the payload.
+Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
+    Delivery delivery;
+    delivery.id.uid = batch.uid;
+    delivery.publisher = batch.header.publisher;
+    delivery.epoch = batch.header.epoch;
+    delivery.seq = batch.header.seq;
+    delivery.topic = content_.sections.front().topic;
+    delivery.created = {batch.header.created_ms};
+    delivery.lifetime_ms = batch.header.lifetime_ms;
+    delivery.letter = content_.letter ? &*content_.letter : nullptr;
+    delivery.hops = batch.hops;
+    delivery.spared_at = batch.spared_at;
+    delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;
+    return delivery;
+}
+
+Delivery Deliverer::delivery_of(const KeptMessage& message) const {
+    const Shelf::Mark& mark = *kept_.shelf().mark_of(message.uid);
+    return {.id = {message.uid, 0},
+            .publisher = message.publisher,
+            .epoch = message.epoch,
+            .seq = message.seq,
+            .topic = message.topic,
+            .payload = message.payload,
+            .created = {message.created_ms},
+            .lifetime_ms = message.lifetime_ms,
+            .letter = &message.letter,
+            .hops = static_cast<std::uint8_t>(message.publisher == core_.self_id ? 0 : 1),
+            .may_repeat = message.created_ms < kept_repeats_until_.ms,
+            .publisher_name = message.name,
+            .kept_epoch = mark.epoch,
+            .kept_number = mark.number};
+}
+
+// Whether it may have been delivered before a crash: it is older than the start, or comes with what
+// the neighbours bring then and its publisher's clock may be ahead.
+bool Deliverer::is_displaced(const StoredBatch& batch, Instant now) const {
+    const std::uint64_t created = batch.header.created_ms;
+    const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
+    return created <= repeats_until_ms_ &&
+           (created + static_cast<std::uint64_t>(skew) <= repeats_until_ms_ ||
+            deliveries_.has_just_restarted(now));
+}
+
+}  // namespace hearsay::gossip

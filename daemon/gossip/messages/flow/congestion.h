@@ -1,0 +1,81 @@
+#pragma once
+
+#include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/messages/flow/leaf_filters.h"
+#include "daemon/gossip/messages/flow/throttle.h"
+#include "daemon/gossip/messages/flow/tree.h"
+
+namespace hearsay::gossip {
+
+// Tells of queues that stand before narrow links (DrainMeter), for as long as they stand:
+//   - The neighbour behind the link learns that there is a backlog for it, so that it does not ask
+//     others for the same (Repair, Fetch). It answers with the rate at which it receives.
+//   - Each publisher whose chunks wait longer than kWaitMax gets a notice, for its Throttle. Relays
+//     pass it on at once and keep nothing, so notices cannot hold each other up in a circle.
+// Nobody is slowed down for a configured leaf, for what a neighbour catches up on after it was
+// offline, or for that neighbour while it begins to (Link::is_catching_up).
+//
+// Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues;
+// kHopsMax hops; kForwardRate notices a second are passed on.
+class Congestion {
+public:
+    static constexpr Duration kWaitMax = DrainMeter::kLongQueue;
+    static constexpr Duration kInterval = std::chrono::milliseconds(250);
+    static constexpr Duration kBacklogInterval = std::chrono::milliseconds(500);
+    static constexpr Duration kBacklogBelievedFor = 3 * kBacklogInterval;
+    static constexpr std::size_t kNoticesMax = 16;
+    static constexpr std::uint8_t kHopsMax = 16;
+    static constexpr double kForwardRate = 500;
+
+    Congestion(Core& core, Links& links, ChunkStore& store, Tree& tree, LeafFilters& filters,
+               Throttle& throttle)
+        : core_(core),
+          links_(links),
+          store_(store),
+          tree_(tree),
+          filters_(filters),
+          throttle_(throttle) {}
+
+    void handle_backlog(Link& from, bool is_long, Instant now);
+    void handle_receive_rate(const Link& from, std::uint32_t rate);
+    void handle_notice(const Link& from, CongestionNotice notice, Instant now);
+    void handle_link_down(std::size_t slot) { peers_[slot] = {}; }
+    // Before links are flushed. While a queue drains, acks cause that often enough.
+    void update(Instant now);
+
+    // Publishers are still slowed by a notice that blames this neighbour.
+    bool is_paced_for(const Link& link, Instant now) const {
+        return now < peers_[link.slot()].paced_until;
+    }
+    // For how long neighbours have had a long queue for this host; zero: none has.
+    Duration congested_for(Instant now) const;
+
+private:
+    struct Peer {
+        Instant backlog_at{};  // it is told again
+        Instant notice_at{};   // publishers are told again
+        Instant paced_until{};
+        std::uint32_t receive_rate = 0;
+    };
+
+    void tell_publishers(const Link& link, Peer& peer, Instant now);
+    // False: the bottleneck is this host's uplink.
+    bool tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice, Instant now);
+    void send(const CongestionNotice& notice);
+
+    Core& core_;
+    Links& links_;
+    ChunkStore& store_;
+    Tree& tree_;
+    LeafFilters& filters_;
+    Throttle& throttle_;
+    std::array<Peer, kLinksMax> peers_;
+    TokenBucket forwards_{kForwardRate, kForwardRate};
+    Instant congested_since_{};
+    Instant congested_until_{};
+    Instant measured_at_{};
+    std::uint64_t measured_bytes_ = 0;
+    std::uint32_t receive_rate_ = 0;
+};
+
+}  // namespace hearsay::gossip

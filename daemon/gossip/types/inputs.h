@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "base/time.h"
+#include "config/settings/config.h"
+#include "daemon/gossip/types/letter.h"
+#include "daemon/gossip/types/refusal.h"
+
+// What the engine is told: by its host, and through it by operators and applications.
+namespace hearsay::gossip {
+
+// An address this host can be reached at, with its range: beacons are sent on, and believed
+// from, these, and presence tells them to everybody. The host gives every unicast address its
+// sockets serve: those it is bound to, or all of its interfaces' but loopback when bound to "::".
+struct Interface {
+    std::uint32_t index = 0;
+    std::string name;
+    Endpoint address;              // port 0
+    std::uint8_t prefix_size = 0;  // bits; of 32 for IPv4
+    bool is_multicast = false;     // up, not loopback unless chosen by name: beacons go here
+};
+
+enum class LearntFrom : std::uint8_t { seed, operator_, beacon, remembered, presence, close, scan };
+
+// How this node presents itself.
+struct Self {
+    std::string name;
+    std::vector<config::Tag> tags;
+    std::string software;    // "hearsay 0.1.0"
+    std::uint16_t port = 0;  // the UDP port it is bound to
+    bool knows_routes = true;  // false: it stands in for a release before 0.4.0 in the simulator
+};
+
+struct PublishOptions {
+    std::optional<Duration> lifetime;  // default: [flood] lifetime
+    std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
+    static constexpr std::size_t kPrograms = 64;
+    // Tells apart those that publish here: they take turns, and each but 0 keeps its order.
+    std::uint8_t program = 0;
+    // Encoded. Not for a sealed or kept message, a question or an answer: see Letter::headers.
+    ByteView headers{};
+    // Of a question, an answer or a reminder: all hosts that it is for, if the letter names each.
+    // It may then go to them alone: see DirectLetters.
+    std::span<const crypto::NodeId> recipients{};
+    // A durable queue will store it, so its accepted event brings the signed batch.
+    bool is_job = false;
+    // Of a job: those with the same number have the same queues, so their topics may be mixed.
+    std::uint64_t job_group = 0;
+};
+
+}  // namespace hearsay::gossip
