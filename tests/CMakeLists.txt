@@ -126,10 +126,11 @@ function(hearsay_script NAME LABELS)
     PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
-# hearsay_scripts(LABEL): every NAME_test.py beside the caller is the test FOLDER_NAME.
+# hearsay_scripts(LABEL): every NAME_test.py beside the caller, or one folder below it, is the test FOLDER_NAME,
+# where FOLDER is the caller's.
 function(hearsay_scripts LABEL)
   get_filename_component(FOLDER "${CMAKE_CURRENT_SOURCE_DIR}" NAME)
-  file(GLOB SCRIPTS CONFIGURE_DEPENDS *_test.py)
+  file(GLOB SCRIPTS CONFIGURE_DEPENDS *_test.py */*_test.py)
   foreach(SCRIPT ${SCRIPTS})
     string(REGEX REPLACE ".*/(.*)_test\\.py$" "${FOLDER}_\\1" NAME "${SCRIPT}")
     hearsay_script(${NAME} ${LABEL} "${SCRIPT}")

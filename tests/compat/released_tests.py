@@ -87,7 +87,7 @@ def tests_of(old: Build, new: Build) -> list[Job]:
 
     tests = []
     for test in known_tests(listing):
-        if not any(pathlib.Path(test.folder) == old.source / "tests" / suite for suite in SUITES):
+        if not any(pathlib.Path(test.folder).is_relative_to(old.source / "tests" / suite) for suite in SUITES):
             continue
         if "libraries" not in test.labels:
             tests += in_parts(placed(test, "", upgraded, new, new))
@@ -101,7 +101,7 @@ def tests_of(old: Build, new: Build) -> list[Job]:
 def routed_tests_of(old: Build, new: Build) -> list[Job]:
     """The end-to-end tests of messaging, on daemons that route every topic."""
     tests = [test for test in tests_of(old, new) if any(is_within(test.name, name) for name in all_routed.MESSAGING)]
-    support = pathlib.Path(tests[0].folder).with_name("support")
+    support = pathlib.Path(tests[0].folder, "support").resolve()
     shutil.copy(all_routed.__file__, support)
     with open(support / "harness.py", "a") as harness:
         harness.write("\nimport sys\nfrom support import all_routed\nall_routed.route_all(sys.modules[__name__])\n")

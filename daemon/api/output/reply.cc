@@ -10,7 +10,7 @@ namespace hearsay::host {
 namespace {
 
 // After these nothing was done, and the same request may succeed after a pause.
-// tests/e2e/error_codes_test.py fails until API.md has a new code in one of its two tables.
+// tests/e2e/api/error_codes_test.py fails until API.md has a new code in one of its two tables.
 constexpr auto kRetryableCodes = std::to_array<std::string_view>(
     {"busy", "clock_skewed", "leaving", "no_network", "no_responders", "too_many_clients"});
 

@@ -1,5 +1,5 @@
 // Single situations, with the right values. Those that need no slow link also run with real
-// daemons, in tests/e2e/readers_test.py.
+// daemons, in tests/e2e/messages/readers_test.py.
 #include "daemon/gossip/messages/delivery/deliveries.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"

@@ -1,5 +1,6 @@
 // The replies that several programs read, for one fixed state in which every list has an entry.
-// tests/e2e/replies_test.py serves the same file to the command. HEARSAY_RECORD=1 writes it anew.
+// tests/e2e/command/replies_test.py serves the same file to the command.
+// HEARSAY_RECORD=1 writes it anew.
 #include <fstream>
 #include <sstream>
 

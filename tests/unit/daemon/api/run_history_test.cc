@@ -3,7 +3,7 @@
 #include "daemon/api/runs/history.h"
 #include "tests/catch.h"
 
-// tests/e2e/run_records_test.py has the API, the disk and real reports.
+// tests/e2e/run/run_records_test.py has the API, the disk and real reports.
 namespace hearsay::host {
 namespace {
 

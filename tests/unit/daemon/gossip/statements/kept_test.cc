@@ -7,7 +7,7 @@
 #include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
-// Kept messages between whole engines; tests/e2e/kept_*.py has disks, clocks and programs.
+// Kept messages between whole engines; tests/e2e/messages/kept_*.py has disks, clocks and programs.
 namespace hearsay::gossip {
 namespace {
 

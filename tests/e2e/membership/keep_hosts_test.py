@@ -11,7 +11,7 @@ import unittest.mock
 from support.harness import Case, alive
 from support.waiting import PATIENCE, eventually
 
-PYTHON = pathlib.Path(__file__).resolve().parents[2] / "client/python"
+PYTHON = pathlib.Path(__file__).resolve().parents[3] / "client/python"
 sys.path.insert(0, str(PYTHON))
 
 from keep_hosts import MARK, lines_of, with_lines, write

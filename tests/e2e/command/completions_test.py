@@ -9,7 +9,7 @@ import unittest
 from support.harness import HEARSAY, Case
 from support.waiting import PATIENCE
 
-COMPLETIONS = pathlib.Path(__file__).resolve().parents[2] / "packaging/completions"
+COMPLETIONS = pathlib.Path(__file__).resolve().parents[3] / "packaging/completions"
 VERB = r"^  ([a-z][a-z-]*)  +[A-Z]"
 # Each prints, for each of its arguments, what is offered and a line of dashes.
 FISH = f"source '{COMPLETIONS}/hearsay.fish'; for l in $argv; complete -C $l | string split -f1 \\t; echo ---; end"

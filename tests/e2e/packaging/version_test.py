@@ -9,7 +9,7 @@ import unittest
 from support.harness import Case
 from support.host import BUILD
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 VERSION = (ROOT / "config/version.txt").read_text().strip()
 
 

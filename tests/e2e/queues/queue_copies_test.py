@@ -11,7 +11,7 @@ from support.bad_days import set_clock
 from support.jobs import JobsCase, publish, queue_on
 from support.waiting import eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 class Copies(JobsCase):

@@ -10,7 +10,7 @@ from support.handlers import HandlersCase
 from support.waiting import PATIENCE, eventually
 
 GOOD = '[[on]]\ntopic = "t"\nfrom = ["ci"]\nrun = ["/bin/true"]\nuser = "root"\n'
-UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging/debian/hearsay.hearsay-handlers.service"
+UNIT = pathlib.Path(__file__).resolve().parents[3] / "packaging/debian/hearsay.hearsay-handlers.service"
 
 
 class Commands(HandlersCase):

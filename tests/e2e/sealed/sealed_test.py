@@ -190,7 +190,8 @@ class Sealed(SharedNetwork):
         secret = new_marker()
         library = pathlib.Path(os.environ.setdefault("HEARSAY_LIBRARY", str(BUILD / "client/libhearsay.so")))
         program = f"{self.folder}/sealed_client"
-        subprocess.run(["cc", "-std=c11", "-Wall", "-Werror", "-I", ROOT / "client", ROOT / "tests/e2e/sealed_client.c",
+        subprocess.run(["cc", "-std=c11", "-Wall", "-Werror", "-I", ROOT / "client",
+                        ROOT / "tests/e2e/sealed/sealed_client.c",
                         library, f"-Wl,-rpath,{library.parent}", "-o", program], check=True)
 
         def output(word):

@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 OUTPUT = TESTS / "vectors/api/output.txt"
 # The commands that read each reply.
 READERS = {

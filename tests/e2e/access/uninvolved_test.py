@@ -23,18 +23,18 @@ ENUMS = {"wire/frame.h": "Kind", "daemon/gossip/types/letter.h": "Kind",
 PATTERNS = {"kOwnTopics", "kServiceKeys", "kDutyKeys"}  # of other names
 UNIT = "unit/daemon/"
 GUARDS = {
-    ("e2e/reserved_test.py", "test_an_order"): "kRunTopic",
-    ("e2e/reserved_test.py", "test_a_report_and_a_cancellation"): "kCancelSuffix",
-    ("e2e/reserved_test.py", "test_an_offer_and_the_notice_of_a_file"): "kOffersTopic kWholeFileTopic",
-    ("e2e/reserved_test.py", "test_values_and_answers"):
+    ("e2e/access/reserved_test.py", "test_an_order"): "kRunTopic",
+    ("e2e/access/reserved_test.py", "test_a_report_and_a_cancellation"): "kCancelSuffix",
+    ("e2e/access/reserved_test.py", "test_an_offer_and_the_notice_of_a_file"): "kOffersTopic kWholeFileTopic",
+    ("e2e/access/reserved_test.py", "test_values_and_answers"):
         "kLinksTopic kClientsTopic kCheckerKey kServicePrefix kDutyPrefix",
-    ("e2e/uninvolved_test.py", "test_only_hosts_that_the_run_selects_are_in_its_results"): "kReportPrefix",
-    ("e2e/uninvolved_test.py", "test_a_sealed_share_arrives_although_others_announce"): "kFilesKey",
-    ("e2e/uninvolved_test.py", "test_an_update_counts_only_once_its_host_is_in_the_group"): "kGroupPrefix",
-    ("e2e/uninvolved_test.py", "test_a_host_without_a_part_in_a_queue"): "kQueuePrefix kRetiredKey",
-    ("e2e/uninvolved_test.py", "test_the_responder_of_a_host_that_is_not_selected"): "kRespondersKey",
-    ("e2e/uninvolved_test.py", "test_the_receipt_of_another_host"): "kept_statement.receipt",
-    ("e2e/topic_acls_test.py", "test_hosts_without_the_role_reply_and_publish_nothing"):
+    ("e2e/access/uninvolved_test.py", "test_only_hosts_that_the_run_selects_are_in_its_results"): "kReportPrefix",
+    ("e2e/access/uninvolved_test.py", "test_a_sealed_share_arrives_although_others_announce"): "kFilesKey",
+    ("e2e/access/uninvolved_test.py", "test_an_update_counts_only_once_its_host_is_in_the_group"): "kGroupPrefix",
+    ("e2e/access/uninvolved_test.py", "test_a_host_without_a_part_in_a_queue"): "kQueuePrefix kRetiredKey",
+    ("e2e/access/uninvolved_test.py", "test_the_responder_of_a_host_that_is_not_selected"): "kRespondersKey",
+    ("e2e/access/uninvolved_test.py", "test_the_receipt_of_another_host"): "kept_statement.receipt",
+    ("e2e/access/topic_acls_test.py", "test_hosts_without_the_role_reply_and_publish_nothing"):
         "letter.message letter.question",
     (UNIT + "api/questions_test.cc", "a host that was not asked neither answers nor gets the answer"):
         "frame.answer letter.answer letter.reminder",

@@ -13,7 +13,7 @@ import zipfile
 from support import machine
 from support.harness import Case
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 class Packing(Case):

@@ -385,7 +385,7 @@ os.execvp("hearsayd", ["hearsayd"])"""
         return set(names) - set(groups) | self.calls_in(re.findall(r"^ +([@\w-]+)$", listed, re.M))
 
     def start_filtered(self):
-        unit = pathlib.Path(__file__).parents[2] / "packaging/debian/hearsay.service"
+        unit = pathlib.Path(__file__).parents[3] / "packaging/debian/hearsay.service"
         allowed = set()
         for denies, names in re.findall(r"^SystemCallFilter=(~?)(.*)", unit.read_text(), re.M):
             (allowed.difference_update if denies else allowed.update)(self.calls_in(names.split()))

@@ -17,7 +17,7 @@ from support.waiting import PATIENCE, SLACK, eventually
 
 PROGRAMS = {name: BUILD / folder / f"hearsay-{name}" for name, folder in (
     ("handlers", "handlers"), ("files", "files"), ("services", "services"), ("dns", "services"), ("web", "web"))}
-VERSION = (pathlib.Path(__file__).resolve().parents[2] / "config/version.txt").read_text().strip()
+VERSION = (pathlib.Path(__file__).resolve().parents[3] / "config/version.txt").read_text().strip()
 EX_USAGE = 64
 
 

@@ -11,7 +11,7 @@ import unittest
 from support.harness import Case
 from support.waiting import eventually
 
-PYTHON = pathlib.Path(__file__).resolve().parents[2] / "client/python"
+PYTHON = pathlib.Path(__file__).resolve().parents[3] / "client/python"
 SCRIPT = str(PYTHON / "ansible_inventory.py")
 sys.path.insert(0, str(PYTHON))
 

@@ -11,7 +11,7 @@ from support.harness import HEARSAY, HEARSAYD, Case
 from support.host import BUILD
 from support.waiting import PATIENCE, eventually
 
-MODULE = pathlib.Path(__file__).resolve().parents[2] / "client/python"
+MODULE = pathlib.Path(__file__).resolve().parents[3] / "client/python"
 NO_CAPABILITIES = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"]
 # Runs a program for which one system call fails.
 REFUSING = """import os, seccomp, sys

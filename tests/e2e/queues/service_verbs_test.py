@@ -11,7 +11,7 @@ from support.handlers import HandlersCase
 from support.host import BUILD
 from support.waiting import PATIENCE, eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 class Verbs(HandlersCase):
@@ -188,7 +188,8 @@ class Library(Verbs):
         library = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
         program = f"{self.folder}/service_client"
         subprocess.run(["c++", "-std=c++17", "-Wall", "-Werror", "-I", ROOT / "client",
-                        ROOT / "tests/e2e/service_client.cc", library, f"-Wl,-rpath,{library.parent}", "-o", program],
+                        ROOT / "tests/e2e/queues/service_client.cc", library, f"-Wl,-rpath,{library.parent}",
+                        "-o", program],
                        check=True)
 
         def output(word):
