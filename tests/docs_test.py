@@ -97,13 +97,13 @@ def check_links():
 
 
 def check_index():
-    """The index lists every page. Beside it lie only pointers, for the paths that releases have shipped."""
+    """The index lists every page, and no page lies beside it."""
     linked = local_links("docs/README.md")
     for page in pages():
         if page.removeprefix("docs/") not in linked:
             yield f"docs/README.md: the index lacks {page}"
     for document in documents():
-        if re.fullmatch(r"docs/(?!README)[^/]+", document) and len(read(document).splitlines()) > 1:
+        if re.fullmatch(r"docs/(?!README)[^/]+", document):
             yield f"{document}: a page belongs into the folder of its readers"
 
 
@@ -121,7 +121,7 @@ def check_releases():
 
 def check_page_names():
     """Pages that are named without a link: in prose, man pages, units, messages and comments."""
-    known = {pathlib.Path(document).name for document in documents()}
+    known = {pathlib.Path(document).name for document in documents()} | {"OPERATIONS.md"}  # the package makes it
     for path, text in {**sources(), **{document: read(document) for document in documents()}}.items():
         if str(path).startswith("tests/compat/released/"):
             continue  # frozen, so they name the pages of their own release

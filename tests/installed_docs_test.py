@@ -52,9 +52,8 @@ class InstalledDocs(unittest.TestCase):
                 if path.startswith("/"):
                     self.assertTrue((self.root / path[1:]).is_file())
                     continue
-                self.assertTrue((ROOT / path).is_file())
-                if not path.startswith("docs/decisions/"):
-                    self.assertTrue((self.root / "usr/share/doc/hearsay" / path).is_file())
+                top = ROOT if path.startswith("docs/decisions/") else self.root / "usr/share/doc/hearsay"
+                self.assertTrue((top / path).is_file())
 
     def test_every_link_leads_to_an_installed_file_and_heading(self):
         links = [(page, link) for page in self.root.rglob("*.md") for link in local_links(page)]
@@ -71,7 +70,9 @@ class InstalledDocs(unittest.TestCase):
     def test_what_this_tree_ships_names_pages_that_exist(self):
         if git("rev-parse", "HEAD").returncode:
             self.skipTest("this is no clone")
-        self.assert_exist(paths_named_by())
+        paths = paths_named_by()
+        self.assert_exist(paths)
+        self.assertEqual([path for path in paths if path.startswith("docs/") and not (ROOT / path).is_file()], [])
 
     def test_what_releases_have_shipped_still_leads_somewhere(self):
         if any(git("cat-file", "-e", commit).returncode for commit in RELEASES):

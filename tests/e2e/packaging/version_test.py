@@ -86,8 +86,8 @@ class Sources(Case):
         self.assertEqual((version.split("+")[0], commit), (VERSION, self.first))
         self.commit("2027-01-10")
         order = ["0.1.0", "0.1.0+20991231.235959~debian13", "0.2.0+20991231.235959~debian13",
-                 "0.3.0+20991231.235959~debian13", "0.4.0+20991231.235959~debian13", version,
-                 self.packaged(self.clone)[0]]
+                 "0.3.0+20991231.235959~debian13", "0.4.0+20991231.235959~debian13",
+                 "0.5.0+20991231.235959~debian13", version, self.packaged(self.clone)[0]]
         for earlier, later in zip(order, order[1:]):
             self.assertEqual(subprocess.call(["dpkg", "--compare-versions", earlier, "lt", later]), 0, order)
 
