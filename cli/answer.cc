@@ -51,16 +51,18 @@ void add_answer(CLI::App& app, Globals& globals) {
     CLI::App& verb =
         *app.add_subcommand("answer", "Reply to requests with the output of a command");
     verb.add_option("TOPIC", options->topics,
-                    "Topics; * matches any characters, ? matches one (quote them)")
+                    "Topics to answer; * matches any characters, ? matches one (quote them)")
         ->required();
-    verb.add_option("--exec-jobs", options->jobs, "Maximum number of parallel commands (4)")
+    verb.add_option("--exec-jobs", options->jobs, "Run at most N commands at once (default: 4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N");
     add_duration(verb, "--drain-timeout", options->drain_timeout,
-                 "How long open requests may take after SIGTERM (" + options->drain_timeout + ")");
+                 "After SIGTERM, give open requests this long to finish (default: " +
+                     options->drain_timeout + ")");
     add_header_option(verb, options->headers);
     add_command(verb, "--exec", options->command,
-                "Run this for each request, without a shell; must come last")
+                "Run this command for each request, without a shell. It reads the payload from "
+                "standard input, and its output is the reply. Must come last")
         ->required();
     on_run(verb, options, [&globals](const AnswerOptions& chosen) { answer(globals, chosen); });
 }

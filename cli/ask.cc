@@ -214,19 +214,20 @@ void add_ask(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<AskOptions>();
     CLI::App& verb =
         *app.add_subcommand("ask", "Send a request to all hosts, or some, and show each reply");
-    verb.add_option("TOPIC", options->topic, "The topic: 1 to 255 bytes")->required();
+    verb.add_option("TOPIC", options->topic, "Topic of the request, 1 to 255 bytes")->required();
     verb.add_option("TEXT", options->question,
-                    "The payload, at most 1 MiB; -: read it from standard input");
+                    "Payload of the request, at most 1 MiB; - reads it from standard input");
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
-    CLI::Option* const one =
-        verb.add_flag("--one", options->is_for_one, "Ask one responder of many, chosen by load");
+    CLI::Option* const one = verb.add_flag(
+        "--one", options->is_for_one, "Send the request to only one responder, chosen by load");
     verb.add_flag("--retry", options->may_retry,
-                  "Try another responder even if the first may have started")
+                  "Try another responder even if the first may have started, so the request may "
+                  "run twice")
         ->needs(one);
     add_header_option(verb, options->headers);
-    add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
+    add_duration(verb, "--timeout", options->timeout, "Wait this long for replies (default: 10s)");
     add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });
 }

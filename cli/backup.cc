@@ -36,26 +36,30 @@ TransferOptions& add_transfer(CLI::App& verb, Globals& globals, const char* file
 
 void add_backup(CLI::App& app, Globals& globals) {
     add_transfer(*app.add_subcommand("backup", "Save this host's keys, state and jobs to a file"),
-                 globals, "The file to write; - is standard output", back_up,
+                 globals, "Backup file to write; - is standard output", back_up,
                  "no backup was made: ");
 
     CLI::App& restoring =
         *app.add_subcommand("restore", "Replace the state of the stopped daemon by a backup");
-    TransferOptions& restored = add_transfer(restoring, globals, "The backup; - is standard input",
-                                             restore, "nothing was restored: ");
-    restoring.add_flag("--user", restored.is_of_user, "Restore this user's hearsayd --user");
+    TransferOptions& restored =
+        add_transfer(restoring, globals, "Backup file to read; - is standard input", restore,
+                     "nothing was restored: ");
+    restoring.add_flag("--user", restored.is_of_user,
+                       "Restore the state of your own daemon, which runs as hearsayd --user");
     restoring
         .add_option("--config", restored.config_file,
-                    "The daemon's configuration file, if not the default")
+                    "Read the daemon's configuration from FILE instead of the usual place")
         ->type_name("FILE");
 
     CLI::App& importing = *app.get_subcommand("queue")->add_subcommand(
-        "import", "Take the jobs of a backup, a damaged file or a former network");
-    TransferOptions& imported = add_transfer(importing, globals, "A backup, or a queue's database",
-                                             import_jobs, "cannot import: ");
+        "import", "Import the jobs of a backup, a damaged database or a former network");
+    TransferOptions& imported = add_transfer(
+        importing, globals, "Backup file, or database file of a queue, to read jobs from",
+        import_jobs, "cannot import: ");
     importing
-        .add_option("--queue", imported.queue,
-                    "Only this queue of a backup; or the queue of a renamed database")
+        .add_option(
+            "--queue", imported.queue,
+            "Import only this queue of a backup, or import a renamed database into this queue")
         ->type_name("NAME");
 }
 

@@ -148,14 +148,15 @@ int answer_monitor(const std::string& mistake, bool is_json) {
 void add_check(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<CheckOptions>();
     CLI::App& verb = *app.add_subcommand(
-        "check", "One line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown");
-    verb.add_option("--members", options->members, "Critical if fewer members than this are alive")
+        "check", "Print one line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown");
+    verb.add_option("--members", options->members,
+                    "Report a critical state if fewer than N members are alive")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
     verb.add_flag("--copies", options->needs_copies,
-                  "Warning if the jobs of a queue have fewer copies than wanted");
+                  "Warn if the jobs of a queue have fewer copies than wanted");
     verb.add_flag("--programs", options->needs_programs,
-                  "Warning if a program fails its work, loses messages or is far behind");
+                  "Warn if a program of this host fails its work, loses messages or is far behind");
     add_json_flag(verb, options->is_json);
     verb.footer("");  // the exit codes of the other verbs are not this one's
     on_run(verb, options, [&globals](const CheckOptions& chosen) { check_host(globals, chosen); });

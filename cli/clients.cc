@@ -125,13 +125,16 @@ void add_clients(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<ClientsOptions>();
     CLI::App& verb = *app.add_subcommand(
         "clients", "List the subscribers, responders and workers of all hosts, with their counts");
-    verb.add_option("topic", options->topic, "Only programs on this topic or pattern")
+    verb.add_option("topic", options->topic,
+                    "List only the programs that use this topic or pattern")
         ->type_name("TOPIC");
     add_to_option(verb, options->to);
-    verb.add_flag("--local", options->is_local, "Only this host; ask no other");
+    verb.add_flag("--local", options->is_local,
+                  "List only the programs of this host, without asking other hosts");
     verb.add_flag("--problems", options->only_problems,
-                  "Only programs that fail, lose work or are far behind");
-    add_duration(verb, "--timeout", options->timeout, "How long to wait for hosts (default 3s)");
+                  "List only the programs that fail, lose work or are far behind");
+    add_duration(verb, "--timeout", options->timeout,
+                 "Wait this long for other hosts to reply (default: 3s)");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const ClientsOptions& chosen) {
         if (chosen.is_local && !chosen.to.empty())

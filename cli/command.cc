@@ -57,9 +57,12 @@ void build(CLI::App& app, Globals& globals) {
     app.footer(kFooter);
     app.fallthrough();  // --socket may stand behind the verb too
     app.require_subcommand(1);
-    app.add_option("--socket", globals.socket, "Socket of the daemon (or $HEARSAY_SOCKET)")
+    app.add_option("--socket", globals.socket,
+                   "Connect to the daemon at this socket (default: $HEARSAY_SOCKET, or the socket "
+                   "of the installed daemon)")
         ->type_name("PATH");
-    app.add_option("--color", globals.color, "auto, always, never")
+    app.add_option("--color", globals.color,
+                   "Choose when output is coloured (default: auto, which means on a terminal)")
         ->check(CLI::IsMember({"auto", "always", "never"}))
         ->type_name("WHEN");
     app.parse_complete_callback([&globals] {

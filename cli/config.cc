@@ -339,8 +339,11 @@ void add_config(CLI::App& app, Globals& globals) {
 
     auto check_options = std::make_shared<ConfigOptions>();
     CLI::App& check_verb = *parent.add_subcommand("check", "Validate the configuration files");
-    check_verb.add_option("FILE", check_options->file, usual_file());
-    check_verb.add_option("--as", check_options->kind, "FILE is for handlers.d, or for services.d")
+    check_verb.add_option("FILE", check_options->file,
+                          "Configuration file to check (default: the daemon's own files)");
+    check_verb
+        .add_option("--as", check_options->kind,
+                    "Check FILE as a file of handlers.d or of services.d, wherever it is")
         ->type_name("handlers|service")
         ->check(CLI::IsMember({"handlers", "service"}).description(""))
         ->needs("FILE");
@@ -350,7 +353,9 @@ void add_config(CLI::App& app, Globals& globals) {
     auto show_options = std::make_shared<ConfigOptions>();
     CLI::App& show_verb = *parent.add_subcommand(
         "show", "Show the value of every key, from the daemon or from a file");
-    show_verb.add_option("FILE", show_options->file, "Read this file instead of asking the daemon");
+    show_verb.add_option(
+        "FILE", show_options->file,
+        "Show the configuration that this file gives, instead of the running daemon's");
     add_json_flag(show_verb, show_options->is_json);
     on_run(show_verb, show_options,
            [&globals](const ConfigOptions& chosen) { show(globals, chosen); });

@@ -80,7 +80,10 @@ void show_version(const Globals& globals, const ControlOptions& options) {
 void add_control(CLI::App& app, Globals& globals) {
     auto connect = std::make_shared<ControlOptions>();
     CLI::App& connect_verb = *app.add_subcommand("connect", "Connect to a host by its address");
-    connect_verb.add_option("ADDRESS", connect->target, "HOST or HOST:PORT")->required();
+    connect_verb
+        .add_option("ADDRESS", connect->target,
+                    "Address to connect to, as HOST or HOST:PORT (default port: 4327)")
+        ->required();
     on_run(connect_verb, connect,
            [&globals](const ControlOptions& chosen) { connect_to(globals, chosen); });
 
@@ -88,7 +91,8 @@ void add_control(CLI::App& app, Globals& globals) {
     CLI::App& disconnect_verb =
         *app.add_subcommand("disconnect", "Close the link to a member for at least a minute");
     disconnect_verb
-        .add_option("MEMBER", disconnect->target, "Its name, address, key or key prefix")
+        .add_option("MEMBER", disconnect->target,
+                    "Member to disconnect from: its name, address, key or key prefix")
         ->required();
     on_run(disconnect_verb, disconnect, [&globals](const ControlOptions& chosen) {
         Visit(globals).ask("disconnect", {{"member", chosen.target}});
@@ -97,16 +101,18 @@ void add_control(CLI::App& app, Globals& globals) {
     auto forget = std::make_shared<ControlOptions>();
     CLI::App& forget_verb =
         *app.add_subcommand("forget", "Remove a decommissioned host from the member list");
-    forget_verb.add_option("MEMBER", forget->target, "Its name, key or key prefix")->required();
+    forget_verb
+        .add_option("MEMBER", forget->target, "Member to forget: its name, key or key prefix")
+        ->required();
     on_run(forget_verb, forget, [&globals](const ControlOptions& chosen) {
         Visit(globals).ask("member.forget", {{"member", chosen.target}});
     });
 
-    CLI::App& key = *app.add_subcommand("key", "The identity of this host");
+    CLI::App& key = *app.add_subcommand("key", "Show the identity of this host");
     key.require_subcommand(1);
     auto show = std::make_shared<ControlOptions>();
-    CLI::App& show_verb =
-        *key.add_subcommand("show", "Print its public key, which identifies it to other hosts");
+    CLI::App& show_verb = *key.add_subcommand(
+        "show", "Print the public key that identifies this host to other hosts");
     add_json_flag(show_verb, show->is_json);
     on_run(show_verb, show,
            [&globals](const ControlOptions& chosen) { show_key(globals, chosen); });

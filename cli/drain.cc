@@ -72,13 +72,15 @@ void drain_host(const Globals& globals, const DrainOptions& options) {
 void add_drain(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<DrainOptions>();
     CLI::App& verb = *app.add_subcommand(
-        "drain", "Leave jobs, requests and duties to others; wait until this host may be off");
-    CLI::Option* const timeout = add_duration(verb, "--timeout", options->timeout,
-                                              "Fail after this long (default: wait for ever)");
-    CLI::Option* const force =
-        verb.add_flag("--force", options->is_forced,
-                      "Do not wait for a successor of a service, group or duty that is only here");
-    verb.add_flag("--undo", options->is_undo, "Take work again")->excludes(timeout, force);
+        "drain", "Hand jobs, requests and duties to other hosts before maintenance");
+    CLI::Option* const timeout = add_duration(
+        verb, "--timeout", options->timeout,
+        "Exit with code 1 if this host is not drained within this time (default: no limit)");
+    CLI::Option* const force = verb.add_flag(
+        "--force", options->is_forced,
+        "Do not wait for another host to take over a service, group or duty that runs only here");
+    verb.add_flag("--undo", options->is_undo, "End the drain, so that this host takes work again")
+        ->excludes(timeout, force);
     on_run(verb, options, [&globals](const DrainOptions& chosen) {
         if (!chosen.is_undo) return drain_host(globals, chosen);
         Visit(globals).ask("drain", {{"on", false}});

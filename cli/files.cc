@@ -301,21 +301,27 @@ void list_files(Visit& visit, const Globals& globals, bool is_json) {
 void add_share(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<ShareOptions>();
     CLI::App& verb = *app.add_subcommand("share", "Send a file or directory to all hosts, or some");
-    verb.add_option("FILE", options->path, "The file or directory")->required();
+    verb.add_option("FILE", options->path, "File or directory to send")->required();
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--lifetime", options->lifetime,
-                 "How long offline hosts can still fetch it (7d)");
-    verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
-    verb.add_flag("--force", options->is_forced,
-                  "Rewrite it and run handlers even on hosts that already have this content");
-    CLI::Option* const in_place = verb.add_flag(
-        "--in-place", options->is_in_place,
-        "Update file by file from now on, so that bind mounts and working directories follow");
-    verb.add_flag("--no-in-place", options->is_swapped, "Go back to updating it in one step")
+                 "Let offline hosts fetch the file if they return within this time (default: 7d)");
+    verb.add_option("--as", options->name,
+                    "Store the file under this name on the receiving hosts (default: its own name)")
+        ->type_name("NAME");
+    verb.add_flag(
+        "--force", options->is_forced,
+        "Rewrite the file and run handlers even on hosts that already have the same content");
+    CLI::Option* const in_place =
+        verb.add_flag("--in-place", options->is_in_place,
+                      "From now on update this share file by file, so that bind mounts and working "
+                      "directories see the changes");
+    verb.add_flag("--no-in-place", options->is_swapped,
+                  "Undo --in-place: replace the whole share in one step")
         ->excludes(in_place);
-    verb.add_flag("--no-wait", options->is_detached, "Exit without waiting for the transfers");
+    verb.add_flag("--no-wait", options->is_detached,
+                  "Exit once this host has stored its copy; the transfers continue");
     add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {
         check_recipients(chosen.is_sealed, chosen.to);
@@ -332,11 +338,14 @@ void add_share(CLI::App& app, Globals& globals) {
 void add_files(CLI::App& app, Globals& globals) {
     add_share(app, globals);
     auto options = std::make_shared<FilesOptions>();
-    CLI::App& verb = *app.add_subcommand("files", "Show the shared files here, or remove some");
+    CLI::App& verb =
+        *app.add_subcommand("files", "List the shared files of this host, or remove some");
     CLI::Option* const remove =
-        verb.add_option("--remove", options->remove, "Delete them from this host")
+        verb.add_option("--remove", options->remove,
+                        "Delete the shared files with these names from this host")
             ->type_name("NAME");
-    verb.add_flag("--everywhere", options->is_everywhere, "With --remove: on all hosts")
+    verb.add_flag("--everywhere", options->is_everywhere,
+                  "Delete the files of --remove from all hosts")
         ->needs(remove);
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const FilesOptions& chosen) {

@@ -55,7 +55,7 @@ void add_groups(CLI::App& app, Globals& globals) {
         *app.add_subcommand("groups", "List queue groups, their workers and their jobs");
     add_json_flag(verb, options->is_json);
     verb.add_option("--leave", options->leave,
-                    "Take this host out of a group that has no workers here")
+                    "Take this host out of the queue group NAME, which must have no workers here")
         ->type_name("NAME")
         ->excludes("--json");
     on_run(verb, options, [&globals](const GroupsOptions& chosen) {

@@ -66,13 +66,13 @@ void print_handlers(const Json& status, const Painter& paint) {
         return std::to_string(number.get<std::uint64_t>());
     };
     for (const Json& handler : status["handlers"])
-        table.row({printable(handler["name"].get<std::string>()),
-                   printable(handler.value("file", "").empty()
-                                 ? handler.value("topic", "")
-                                 : "file " + handler.value("file", "")),
-                   printable(handler["user"].get<std::string>()), count(handler["runs"]),
-                   count(handler["failed"]), count(handler["waiting"]), count(handler["dropped"]),
-                   count(handler["cut_off"]), last_text(handler)});
+        table.row(
+            {printable(handler["name"].get<std::string>()),
+             printable(handler.value("file", "").empty() ? handler.value("topic", "")
+                                                         : "file " + handler.value("file", "")),
+             printable(handler["user"].get<std::string>()), count(handler["runs"]),
+             count(handler["failed"]), count(handler["waiting"]), count(handler["dropped"]),
+             count(handler["cut_off"]), last_text(handler)});
     if (table.empty())
         std::printf("There are no handlers. To write one, see `man hearsay-handlers`.\n");
     else
@@ -112,7 +112,8 @@ void add_handlers(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand(
         "handlers", "List the handlers of this host, with their results and queues");
     add_json_flag(verb, options->is_json);
-    verb.add_option("--file", options->file, "Read this status file instead of the service's")
+    verb.add_option("--file", options->file,
+                    "Read the handlers' status from FILE instead of the service's own status file")
         ->type_name("FILE");
     on_run(verb, options,
            [&globals](const HandlersOptions& chosen) { show_handlers(globals, chosen); });

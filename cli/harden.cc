@@ -186,8 +186,10 @@ void add_harden(CLI::App& config, Globals& globals) {
     auto options = std::make_shared<HardenOptions>();
     CLI::App& verb = *config.add_subcommand(
         "harden", "Restrict administration, secrets and runs to root, unless a list names others");
-    verb.add_option("FILE", options->file, "The daemon's configuration file, if not the default");
-    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would change, and for whom");
+    verb.add_option("FILE", options->file,
+                    "Configuration file of the daemon, if it is not in the usual place");
+    verb.add_flag("--dry-run", options->is_dry_run,
+                  "Print which users would lose which rights, and change nothing");
     on_run(verb, options, [&globals](const HardenOptions& chosen) {
         Hardening(globals, chosen).run(chosen.is_dry_run);
     });

@@ -279,11 +279,12 @@ KeepingVerb add_verb(CLI::App& network, Globals& globals, const char* name, cons
 }  // namespace
 
 void add_keeping(CLI::App& network, Globals& globals) {
-    const char* const host = "Its name, key or key prefix";
-    const KeepingVerb out = add_verb(network, globals, "ban", "Revoke a host on all members", ban);
+    const char* const host = "Name, key or key prefix of the host";
+    const KeepingVerb out =
+        add_verb(network, globals, "ban", "Revoke a host's access to the network", ban);
     out.app.add_option("HOST", out.options.host, host)->required();
     out.app.add_flag("--yes", out.options.is_sure,
-                     "Confirm banning this host, which holds the admin key");
+                     "Confirm that this host bans itself, although it holds the admin key");
     const KeepingVerb back =
         add_verb(network, globals, "unban", "Admit a banned host again", accept);
     back.app.add_option("HOST", back.options.host, host)->required();
@@ -291,27 +292,41 @@ void add_keeping(CLI::App& network, Globals& globals) {
         add_verb(network, globals, "accept", "Admit a waiting host, or confirm a name", accept);
     in.app.add_option("HOST", in.options.host, host)->required();
     in.app
-        .add_option("--name", in.options.name,
-                    "Admit a host that is not listed, by its whole key, under this name")
+        .add_option(
+            "--name", in.options.name,
+            "Admit a host that is not listed yet under this name; HOST must be its whole key")
         ->type_name("NAME");
 
     const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);
-    role.app.add_option("ROLE", role.options.role, "1 to 32 characters of a-z 0-9 -")->required();
-    role.app.add_option("HOST", role.options.hosts, "One or more hosts")->required();
-    role.app.add_flag("--remove", role.options.is_removed, "Revoke the role");
+    role.app
+        .add_option("ROLE", role.options.role,
+                    "Name of the role: 1 to 32 characters of a-z, 0-9 and -")
+        ->required();
+    role.app
+        .add_option("HOST", role.options.hosts,
+                    "Hosts that get or lose the role, by name, key or key prefix")
+        ->required();
+    role.app.add_flag("--remove", role.options.is_removed,
+                      "Revoke the role instead of granting it");
 
     const KeepingVerb rule =
         add_verb(network, globals, "allow", "Restrict publishing on a topic to roles (ACL)", allow);
-    rule.app.add_option("TOPIC", rule.options.topic, "A topic, or a pattern with * and ?")
+    rule.app
+        .add_option("TOPIC", rule.options.topic,
+                    "Topic to protect, or a pattern with * and ? (quote it)")
         ->required();
-    rule.app.add_option("ROLE", rule.options.roles, "The roles that may publish there");
-    rule.app.add_flag("--everyone", rule.options.is_for_everyone, "Remove the restriction");
+    rule.app.add_option("ROLE", rule.options.roles, "Roles whose hosts may publish on the topic");
+    rule.app.add_flag("--everyone", rule.options.is_for_everyone,
+                      "Remove the topic's ACL, so that every host may publish on it");
 
     const KeepingVerb limit = add_verb(network, globals, "restrict",
                                        "Let a role publish only on some topics", restrict_role);
-    limit.app.add_option("ROLE", limit.options.role, "The role")->required();
-    limit.app.add_option("TOPIC", limit.options.topics, "Topics, or patterns with * and ?");
-    limit.app.add_flag("--remove", limit.options.is_removed, "Remove the restriction");
+    limit.app.add_option("ROLE", limit.options.role, "Role whose hosts are restricted")->required();
+    limit.app.add_option(
+        "TOPIC", limit.options.topics,
+        "Topics on which the role may publish, or patterns with * and ? (quote them)");
+    limit.app.add_flag("--remove", limit.options.is_removed,
+                       "Remove the role's restriction to certain topics");
 
     const KeepingVerb rules =
         add_verb(network, globals, "rules",
@@ -320,9 +335,12 @@ void add_keeping(CLI::App& network, Globals& globals) {
 
     const KeepingVerb key =
         add_verb(network, globals, "keeper", "Show or manage the admin key of the network", keeper);
-    key.app.add_option("STEP", key.options.step, "create, follow, export, import")
+    key.app
+        .add_option("STEP", key.options.step,
+                    "Create an admin key, follow another host's, or export or import the private "
+                    "key (default: print the public key)")
         ->check(CLI::IsMember({"create", "follow", "export", "import"}));
-    key.app.add_option("KEY", key.options.key, "With follow: the public admin key to trust");
+    key.app.add_option("KEY", key.options.key, "Public admin key that the step follow trusts");
     key.app
         .add_flag("--recover", key.options.is_recovery,
                   "Restore the admin key on this host from the recovery key")

@@ -96,18 +96,20 @@ void add_kept(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<KeptOptions>();
     CLI::App& listing =
         *app.add_subcommand("kept", "List durable messages that wait for offline hosts");
-    listing.add_option("TOPIC", options->topics, "Only these topics; * matches any characters")
+    listing
+        .add_option("TOPIC", options->topics,
+                    "List only the messages on these topics; * matches any characters (quote it)")
         ->transform(typed_text);
     add_json_flag(listing, options->is_json);
     on_run(listing, options, [&globals](const KeptOptions& chosen) { list_kept(globals, chosen); });
 
     CLI::App& ending =
         *app.add_subcommand("withdraw", "Cancel a durable message before it expires");
-    CLI::Option* const ids =
-        ending.add_option("ID", options->ids, "The id that `hearsay kept` shows");
+    CLI::Option* const ids = ending.add_option(
+        "ID", options->ids, "Ids of the durable messages to cancel, as `hearsay kept` lists them");
     ending
         .add_option("--topic", options->topics,
-                    "Withdraw all of this host's messages on this topic")
+                    "Cancel all durable messages that this host has published on these topics")
         ->type_name("TOPIC")
         ->transform(typed_text)
         ->excludes(ids);

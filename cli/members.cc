@@ -157,7 +157,10 @@ void add_members(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<MembersOptions>();
     CLI::App& members = *app.add_subcommand("members", "List the hosts in the network");
     CLI::Option* const json = add_json_flag(members, options->is_json);
-    members.add_flag("--watch", options->is_watch, "Keep the list updated")->excludes(json);
+    members
+        .add_flag("--watch", options->is_watch,
+                  "Keep running, and update the list of members as it changes")
+        ->excludes(json);
     add_to_option(members, options->to);
     add_reconnect_flag(members, options->reconnects)->needs("--watch");
     on_run(members, options, [&globals](const MembersOptions& chosen) {

@@ -192,44 +192,58 @@ void add_network(CLI::App& app, Globals& globals) {
     NetworkOptions* options = nullptr;
     CLI::App& creating = add(parent, globals, "create", "Create a network and print its token",
                              create, &options, true);
-    creating.add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")->required();
     creating
-        .add_option("--from", options->plan_file,
-                    "With the hosts, roles and ACLs of `network export`")
+        .add_option("NAME", options->name,
+                    "Name of the network: 1 to 32 characters of a-z, 0-9 and -")
+        ->required();
+    creating
+        .add_option(
+            "--from", options->plan_file,
+            "Take the hosts, roles and ACLs from a file that `hearsay network export` has written")
         ->type_name("FILE");
     add(parent, globals, "open", "Join an open network by name; anyone can join it", open, &options,
         false)
-        .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
+        .add_option("NAME", options->name,
+                    "Name of the network: 1 to 32 characters of a-z, 0-9 and -")
         ->required();
     CLI::App& joining =
         add(parent, globals, "join", "Join with a token, from a prompt or standard input", join,
             &options, true);
     joining
         .add_option("--token-file", options->file,
-                    "Read the token from this file; - is standard input")
+                    "Read the join token from this file; - is standard input")
         ->type_name("FILE");
-    joining.add_option("--seed", options->seeds, "A member to connect to, if none is on this LAN")
+    joining
+        .add_option("--seed", options->seeds,
+                    "Connect to the member at this address; needed if no member is on this LAN")
         ->type_name("HOST[:PORT]");
-    joining.add_flag("--replace", options->replaces, "Leave the current network for this one");
+    joining.add_flag("--replace", options->replaces,
+                     "Leave the current network, and join the token's network instead");
     CLI::App& printing =
         add(parent, globals, "token", "Print the join token; anyone who has it can join", token,
             &options, true);
-    CLI::Option* fresh =
-        printing.add_flag("--new", options->is_new, "Create an invitation and revoke earlier ones");
-    printing.add_option("--role", options->roles, "Role of the hosts that join with it")
+    CLI::Option* fresh = printing.add_flag("--new", options->is_new,
+                                           "Create an invitation token, which admits hosts without "
+                                           "approval, and revoke earlier invitations");
+    printing
+        .add_option("--role", options->roles,
+                    "Grant this role to each host that joins with the invitation")
         ->type_name("ROLE")
         ->needs(fresh);
-    add_duration(printing, "--expires", options->expires, "Expire after this time, such as 2d")
+    add_duration(printing, "--expires", options->expires,
+                 "Let the invitation expire after this time, such as 2d")
         ->needs(fresh);
     printing
         .add_flag("--passing", options->is_passing,
-                  "Ephemeral: hosts that join with it are not listed once gone")
+                  "Treat hosts that join with the invitation as ephemeral: they are not listed "
+                  "once they are gone")
         ->needs(fresh);
     add(parent, globals, "show", "Show the network that this host is in", show_network, &options,
         true);
     add(parent, globals, "export", "Print the hosts, names, roles and ACLs as a file",
         export_network, &options, false)
-        .add_flag("--queues", options->with_queues, "Also the durable queues, without their jobs");
+        .add_flag("--queues", options->with_queues,
+                  "Also export the settings of the durable queues, without their jobs");
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
         false);
     add(parent, globals, "trust", "Trust the roles of the current network on this host",

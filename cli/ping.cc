@@ -109,11 +109,14 @@ void ping(const Globals& globals, const PingOptions& options) {
 void add_ping(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<PingOptions>();
     CLI::App& verb = *app.add_subcommand("ping", "Measure the latency to a member");
-    verb.add_option("MEMBER", options->member, "Its name, address, key or key prefix")->required();
-    verb.add_option("--count", options->count, "Number of pings (3)")
+    verb.add_option("MEMBER", options->member,
+                    "Member to ping: its name, address, key or key prefix")
+        ->required();
+    verb.add_option("--count", options->count, "Send N pings (default: 3)")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
-    add_duration(verb, "--interval", options->interval, "Time between pings (1s)");
+    add_duration(verb, "--interval", options->interval,
+                 "Wait this long between pings (default: 1s)");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PingOptions& chosen) { ping(globals, chosen); });
 }

@@ -170,16 +170,19 @@ void add_prepare_image(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<ImageOptions>();
     CLI::App& verb = *app.add_subcommand(
         "prepare-image", "Stop hearsay and delete its keys, state and shared files, for cloning");
-    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would be deleted");
+    verb.add_flag("--dry-run", options->is_dry_run,
+                  "Print what would be deleted, and change nothing");
     verb.add_flag("--keep-token", options->keeps_token,
-                  "Clones join the network; the image then holds its secret");
+                  "Keep the join token, so that clones join by themselves; the image then holds "
+                  "the network's secret");
     verb.add_flag("--delete-keeper-key", options->deletes_keeper_key,
                   "Confirm deleting the network's admin key, if this host has it");
     verb.add_flag("--delete-jobs", options->deletes_jobs,
                   "Confirm deleting queued jobs that no other host is known to have");
-    verb.add_flag("--user", options->is_of_user, "Delete the state of this user's hearsayd --user");
+    verb.add_flag("--user", options->is_of_user,
+                  "Delete the state of your own daemon, which runs as hearsayd --user");
     verb.add_option("--config", options->config_file,
-                    "The daemon's configuration file, if not the default")
+                    "Read the daemon's configuration from FILE instead of the usual place")
         ->type_name("FILE");
     on_run(verb, options, [&globals](const ImageOptions& chosen) {
         try {

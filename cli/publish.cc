@@ -344,33 +344,43 @@ void print_audience(const Globals& globals, const PublishOptions& options) {
 
 void add_publish(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<PublishOptions>();
-    CLI::App& verb = *app.add_subcommand("publish", "Send a message to every member, or to some");
-    verb.add_option("TOPIC", options->topic, "The topic: 1 to 255 bytes")->required();
-    CLI::Option* const payload = verb.add_option(
-        "PAYLOAD", options->payload, "The message, at most 1 MiB; -: read it from standard input");
+    CLI::App& verb =
+        *app.add_subcommand("publish", "Send a message to all hosts or some, or a job to a queue");
+    verb.add_option("TOPIC", options->topic,
+                    "Topic of the message, 1 to 255 bytes; it becomes a job of each queue that has "
+                    "this topic")
+        ->required();
+    CLI::Option* const payload =
+        verb.add_option("PAYLOAD", options->payload,
+                        "Content of the message, at most 1 MiB; - reads it from standard input");
     verb.add_flag("--lines", options->is_lines,
-                  "Send each line of standard input as a message; waits if the daemon restarts")
+                  "Send each line of standard input as a message, and wait if the daemon restarts")
         ->excludes(payload);
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_header_option(verb, options->headers);
     add_duration(verb, "--lifetime", options->lifetime,
-                 "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
-    verb.add_option("--queue", options->queue, "Fail unless this durable queue stores the job")
+                 "Let hosts that missed the message fetch it for this long, 1s to 30d; above 1h, "
+                 "every host stores it on disk (default: flood.lifetime)");
+    verb.add_option("--queue", options->queue,
+                    "Fail unless the durable queue NAME stores the message as a job")
         ->type_name("NAME");
-    add_duration(verb, "--delay", options->delay,
-                 "For a durable queue: no worker gets the job before this time has passed");
-    verb.add_option("--job-id", options->job_id,
-                    "For a durable queue: a second job with this id within 24 hours is dropped")
+    add_duration(
+        verb, "--delay", options->delay,
+        "Give the job to no worker of its durable queue until this time has passed, at most 30d");
+    verb.add_option(
+            "--job-id", options->job_id,
+            "Drop the job if its durable queue has taken one with this id in the last 24 hours")
         ->type_name("ID")
         ->transform(typed_text)
         ->excludes("--lines");
     verb.add_option("--copies", options->copies,
-                    "Fail unless a durable queue stores the job on so many disks")
+                    "Fail unless a durable queue stores the job on N disks")
         ->check(CLI::Range(1, 2))
         ->type_name("N");
-    verb.add_flag("--no-wait", options->is_no_wait, "Fail at once when the queue is full");
+    verb.add_flag("--no-wait", options->is_no_wait,
+                  "Fail instead of waiting when the daemon's send buffer is full");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         job_options(chosen);  // says what is wrong with them before the daemon is needed

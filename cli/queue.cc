@@ -241,7 +241,7 @@ struct QueueVerb {
     QueueOptions& options;
 
     QueueVerb& named() {
-        app.add_option("NAME", options.queue, "The queue")->required();
+        app.add_option("NAME", options.queue, "Name of the queue")->required();
         return *this;
     }
     CLI::Option* add_state(const char* help) const {
@@ -267,9 +267,10 @@ QueueVerb add_queue_verb(CLI::App& verb, Globals& globals,
 }
 
 void add_show_options(const QueueVerb& verb) {
-    CLI::Option* const id = verb.add_ids(verb.options.job, "Show only this job, with its payload");
+    CLI::Option* const id = verb.add_ids(
+        verb.options.job, "Show only the job with this id, with its last error and its payload");
     verb.add_state("List only the jobs in this state")->excludes(id);
-    verb.app.add_option("--limit", verb.options.limit, "List at most so many jobs (20)")
+    verb.app.add_option("--limit", verb.options.limit, "List at most N jobs (default: 20)")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 53))
         ->type_name("N")
         ->excludes(id);
@@ -280,21 +281,27 @@ void add_show_options(const QueueVerb& verb) {
 
 void add_limit_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
-    app.add_option("--max-jobs", options.max_jobs, "Refuse publishers at so many jobs (10000000)")
+    app.add_option(
+           "--max-jobs", options.max_jobs,
+           "Refuse new jobs while the queue holds N jobs, failed ones included (default: 10000000)")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
         ->type_name("N");
-    app.add_option("--max-bytes", options.max_bytes, "Refuse publishers at this size (10GiB)")
+    app.add_option("--max-bytes", options.max_bytes,
+                   "Refuse new jobs while the queue's jobs take this much space (default: 10GiB)")
         ->type_name("SIZE");
-    add_duration(app, "--expires", options.expires,
-                 "Delete the queue once it has been empty and unused for so long (never)");
+    add_duration(
+        app, "--expires", options.expires,
+        "Delete the queue once it has had no jobs and no workers for this long (default: never)");
 }
 
 void add_set_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
-    app.add_option("TOPIC", options.topics, "All its patterns; * matches any characters (quote it)")
+    app.add_option("TOPIC", options.topics,
+                   "Replace the queue's topics by these, to which workers then add none; * matches "
+                   "any characters (quote it)")
         ->transform(typed_text);
     app.add_option("--attempts", options.attempts,
-                   "Keep a job as failed after so many; 0: each worker decides")
+                   "Mark a job as failed after N attempts; 0 uses each worker's limit")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
         ->type_name("N");
     add_limit_options(verb);
@@ -302,18 +309,23 @@ void add_set_options(const QueueVerb& verb) {
 
 void add_create_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
-    app.add_option("TOPIC", options.topics, "Patterns to add; * matches any characters (quote it)")
+    app.add_option("TOPIC", options.topics,
+                   "Topics whose messages become jobs, added to those that the queue has; * "
+                   "matches any characters (quote it)")
         ->transform(typed_text);
-    add_duration(app, "--since", options.since, "A new queue also takes stored messages since then")
+    add_duration(
+        app, "--since", options.since,
+        "Fill a new queue with the stored messages from this long ago, or from this time, onwards")
         ->type_name("DURATION|TIME");
     add_limit_options(verb);
     app.add_option("--holder", options.holders,
-                   "Store the jobs on this host; give it up to 5 times")
+                   "Store the queue's jobs on HOST; repeat the option for up to 5 hosts (default: "
+                   "chosen automatically)")
         ->type_name("HOST")
         ->delimiter(',')
         ->allow_extra_args(false);
     app.add_flag("--auto-holders", options.has_automatic_holders,
-                 "Choose the holders automatically again")
+                 "Undo --holder: choose the hosts that store the jobs automatically")
         ->excludes("--holder");
 }
 
@@ -334,32 +346,41 @@ void add_queue(CLI::App& app, Globals& globals) {
         add("create", "Create a queue, or change its topics, limits or holders", create_queue)
             .named());
     add_set_options(add("set", "Replace a queue's topics, attempts or limits", set_queue).named());
-    add("pause", "Start no more jobs; publishing goes on", pause_queue).named();
-    add("resume", "Start jobs again", resume_queue).named();
+    add("pause", "Stop starting a queue's jobs; it still accepts new ones", pause_queue).named();
+    add("resume", "Start the jobs of a paused queue again", resume_queue).named();
     const QueueVerb deleting = add("delete", "Delete a queue on all hosts", delete_queue).named();
-    deleting.app.add_flag("--yes", deleting.options.is_sure, "Confirm deleting its jobs too");
+    deleting.app.add_flag("--yes", deleting.options.is_sure,
+                          "Confirm that the queue is deleted even if it has jobs");
     const QueueVerb retrying = add("retry", "Run failed jobs again", retry_jobs).named();
-    retrying.add_ids(retrying.options.jobs, "Only these jobs; by default all that have failed");
-    retrying.app.add_flag("--now", retrying.options.is_now,
-                          "Also run the jobs that wait for their next attempt");
+    retrying.add_ids(retrying.options.jobs,
+                     "Ids of the jobs to run again, as `hearsay queue show` lists them (default: "
+                     "all failed jobs)");
+    retrying.app.add_flag(
+        "--now", retrying.options.is_now,
+        "Also run the delayed jobs that wait for their next attempt, without that wait");
     const QueueVerb releasing =
         add("release", "Let the jobs of a banned host run", release_jobs).named();
     releasing.app
-        .add_option("HOST", releasing.options.publisher, "The host that has published them")
+        .add_option("HOST", releasing.options.publisher, "Banned host that has published the jobs")
         ->required();
     const QueueVerb cancelling = add("cancel", "Delete jobs by id", cancel_jobs).named();
-    cancelling.add_ids(cancelling.options.jobs, "The ids that `hearsay queue show` lists")
+    cancelling
+        .add_ids(cancelling.options.jobs,
+                 "Ids of the jobs to delete, as `hearsay queue show` lists them")
         ->required();
     cancelling.app.add_flag("--stop", cancelling.options.stops,
-                            "Also end their commands or handlers, if they are running");
+                            "Also end the command or handler of a cancelled job that is running");
     const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();
-    purging.add_state("Only the jobs in this state");
-    purging.app.add_flag("--yes", purging.options.is_sure, "Confirm deleting them");
+    purging.add_state("Delete only the jobs in this state");
+    purging.app.add_flag("--yes", purging.options.is_sure, "Confirm that the jobs are deleted");
     const QueueVerb retiring =
-        add("retire", "Hand this host's jobs to others, and wait until it may go", retire_host);
+        add("retire", "Move this host's stored jobs to other hosts before it is decommissioned",
+            retire_host);
     add_duration(retiring.app, "--timeout", retiring.options.timeout,
-                 "Exit with 1 if that takes longer");
-    retiring.app.add_flag("--undo", retiring.options.is_undo, "Let this host hold queues again");
+                 "Exit with code 1 if other hosts do not have all jobs within this time (default: "
+                 "no limit)");
+    retiring.app.add_flag("--undo", retiring.options.is_undo,
+                          "End the retirement, so that this host may store jobs again");
 }
 
 }  // namespace hearsay::client

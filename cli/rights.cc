@@ -72,12 +72,15 @@ void add_rights(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<RightsOptions>();
     CLI::App& verb = *app.add_subcommand("rights", "Show what a local account may do, and why");
     CLI::Option* const user =
-        verb.add_option("USER", options->user, "A name or a uid; default: you");
-    verb.add_option("--group", options->groups, "As a member of these groups, in place of its own")
+        verb.add_option("USER", options->user, "Name or uid of the account (default: your own)");
+    verb.add_option("--group", options->groups,
+                    "Treat the account as a member of this group instead of its own groups; may be "
+                    "repeated")
         ->type_name("GROUP")
         ->allow_extra_args(false)
         ->needs(user);
-    verb.add_option("--topic", options->subject, "Only for this topic, key or queue group")
+    verb.add_option("--topic", options->subject,
+                    "Show only the rights to this topic, key or queue group")
         ->type_name("TOPIC");
     add_json_flag(verb, options->is_json);
     on_run(verb, options,

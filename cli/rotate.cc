@@ -168,13 +168,16 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
 
 void add_rotate(CLI::App& network, Globals& globals) {
     auto options = std::make_shared<RotateOptions>();
-    CLI::App& verb = *network.add_subcommand("rotate", "Replace the secret on all hosts");
-    CLI::Option* step =
-        verb.add_option("STEP", options->step, "Rotate manually, with tokens: add, promote, finish")
-            ->check(CLI::IsMember({"add", "promote", "finish"}));
-    add_duration(verb, "--wait", options->wait, "How long to wait for offline hosts (30s)")
+    CLI::App& verb = *network.add_subcommand("rotate", "Replace the network's secret on all hosts");
+    CLI::Option* step = verb.add_option("STEP", options->step,
+                                        "Do one step of a manual rotation, and print a token for "
+                                        "the other hosts (default: rotate automatically)")
+                            ->check(CLI::IsMember({"add", "promote", "finish"}));
+    add_duration(verb, "--wait", options->wait,
+                 "Wait this long for offline hosts to get the new secret (default: 30s)")
         ->excludes(step);
-    verb.add_flag("--force", options->is_forced, "Finish even if that locks out hosts");
+    verb.add_flag("--force", options->is_forced,
+                  "Finish the rotation even if hosts that lack the new secret are locked out");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const RotateOptions& chosen) {
         chosen.step.empty() ? rotate_everywhere(globals, chosen) : rotate_by_hand(globals, chosen);

@@ -148,23 +148,24 @@ void run_on_hosts(const Globals& globals, const RunOptions& options, const Selec
 }
 
 std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& options) {
-    CLI::Option* const at_once =
-        verb.add_option("--at-once", options.at_once,
-                        "Rolling: N hosts at a time, or N% of them; stops at the first failure")
-            ->type_name("N[%]")
-            ->check(run_value_mistake);
+    CLI::Option* const at_once = verb.add_option("--at-once", options.at_once,
+                                                 "Run the command on only N hosts, or N% of the "
+                                                 "hosts, at a time, and stop at the first failure")
+                                     ->type_name("N[%]")
+                                     ->check(run_value_mistake);
     return {at_once,
-            add_duration(verb, "--pause", options.pause, "Wait this long between batches")
+            add_duration(verb, "--pause", options.pause,
+                         "Wait this long between the batches of --at-once")
                 ->needs(at_once),
             verb.add_option("--max-failures", options.max_failures,
-                            "Continue until more than this many hosts have failed (0)")
+                            "Start no more hosts once more than N, or N%, have failed (default: 0)")
                 ->type_name("N[%]")
                 ->check(run_value_mistake)
                 ->needs(at_once),
             verb.add_flag("--wait-reboot", options.waits_for_reboot,
-                          "A host is done when it has rebooted and is back"),
+                          "Count a host as done only when it has rebooted and is back"),
             verb.add_option("--wait-healthy", options.service,
-                            "A host is done when this service is healthy there again")
+                            "Count a host as done only when SERVICE is healthy on it again")
                 ->type_name("SERVICE")
                 ->check([](const std::string& name) -> std::string {
                     return config::is_service_name(name)
@@ -172,37 +173,45 @@ std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& option
                                : "is not a name that `hearsay services` lists";
                 }),
             add_duration(verb, "--wait-timeout", options.wait_timeout,
-                         "A host fails if that takes longer (15min)")};
+                         "Count a host as failed if --wait-reboot or --wait-healthy takes longer "
+                         "than this (default: 15min)")};
 }
 
 std::vector<CLI::Option*> add_file_options(CLI::App& verb, RunOptions& options) {
     CLI::Option* const needs =
         verb.add_option("--needs", options.needs,
-                        "Run it only with this shared file, as it is now; may be repeated")
+                        "Run the command only where the shared file NAME has arrived in its "
+                        "current version; may be repeated")
             ->type_name("NAME")
             ->allow_extra_args(false)
             ->check(run_value_mistake);
-    return {needs, verb.add_flag("--needs-nothing", options.needs_nothing,
-                                 "With --later: it uses none of the files that this host shares")
-                       ->excludes(needs)};
+    return {
+        needs,
+        verb.add_flag("--needs-nothing", options.needs_nothing,
+                      "Do not make a --later command wait for the files that this host has shared")
+            ->excludes(needs)};
 }
 
 std::vector<CLI::Option*> add_process_options(CLI::App& verb, RunOptions& options) {
     return {add_duration(verb, "--timeout", options.timeout,
                          "Kill the command after this time (default: each host's limit)"),
             verb.add_option("--script", options.script,
-                            "Run this local file; COMMAND is then its arguments")
+                            "Send this local script to the hosts and run it there; COMMAND is then "
+                            "its arguments")
                 ->type_name("FILE")
                 ->check(run_value_mistake),
             verb.add_flag("--stdin", options.sends_input,
                           "Send standard input to the command, up to 1 MiB"),
-            verb.add_option("--chdir", options.directory, "Run it in this directory")
+            verb.add_option("--chdir", options.directory,
+                            "Run the command in this directory of each host")
                 ->type_name("DIR")
                 ->check(run_value_mistake),
-            verb.add_option("--env", options.environment, "Set a variable; may be repeated")
+            verb.add_option("--env", options.environment,
+                            "Set an environment variable for the command; may be repeated")
                 ->type_name("NAME=VALUE")
                 ->allow_extra_args(false),
-            verb.add_flag("--live", options.is_live, "Print output as it comes, as HOST: LINE")};
+            verb.add_flag("--live", options.is_live,
+                          "Print the command's output as it comes, as HOST: LINE")};
 }
 
 }  // namespace
@@ -213,24 +222,24 @@ void add_run(CLI::App& app, Globals& globals) {
         *app.add_subcommand("run", "Run a command on all hosts, or some, and report each result");
     std::vector<CLI::Option*> of_new_run{
         add_command(verb, "COMMAND", options->command,
-                    "The program and its arguments, without a shell; must come last")};
+                    "Program to run and its arguments, without a shell; must come last")};
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     of_new_run.push_back(verb.get_option("--dry-run"));
-    of_new_run.push_back(
-        add_duration(verb, "--later", options->later,
-                     "Offline hosts run it if they return within this time: 1h to 30d"));
+    of_new_run.push_back(add_duration(
+        verb, "--later", options->later,
+        "Also run the command on offline hosts that return within this time, 1h to 30d"));
     std::ranges::copy(add_file_options(verb, *options), std::back_inserter(of_new_run));
     std::ranges::copy(add_rolling_options(verb, *options), std::back_inserter(of_new_run));
     std::ranges::copy(add_process_options(verb, *options), std::back_inserter(of_new_run));
-    CLI::Option* const results =
-        verb.add_option("--results", options->results, "Show the results of an earlier run")
-            ->type_name("ID")
-            ->check(run_value_mistake);
+    CLI::Option* const results = verb.add_option("--results", options->results,
+                                                 "Show the results of the earlier run with this id")
+                                     ->type_name("ID")
+                                     ->check(run_value_mistake);
     CLI::Option* const stop =
         verb.add_option("--stop", options->stop,
-                        "Stop an earlier run on all hosts, or on those of --to")
+                        "Stop the earlier run with this id on all hosts, or on the hosts of --to")
             ->type_name("ID")
             ->check(run_value_mistake)
             ->excludes(results);

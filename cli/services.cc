@@ -132,7 +132,7 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
     auto options = std::make_shared<ListingOptions>();
     add_json_flag(verb, options->is_json);
     verb.add_flag("--watch", options->is_watch,
-                  "Keep the list updated; with --json, print a line for each change");
+                  "Keep running and update the list; with --json, print a line for each change");
     on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
         const auto state = Visit(globals).use(
             [&](Client& client) { return platform::NetworkState::ask(client, {listing.keys}); });
@@ -168,15 +168,16 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
     verb.add_option("NAME", options->duty.name, "Name of the duty, the same on all hosts")
         ->required();
     verb.add_option("COMMAND", options->duty.command,
-                    "The program and its arguments, after --; no shell")
+                    "Program to run and its arguments, without a shell; put -- before it")
         ->required();
     verb.add_option("--prefer", options->duty.preferred,
-                    "Prefer this host or @role; if repeated, in that order")
+                    "Run the command on this host or @role if possible; repeat the option in order "
+                    "of preference")
         ->type_name("HOST")
         ->allow_extra_args(false)
         ->delimiter(',');
     verb.add_option("--among", options->duty.among,
-                    "Number of candidate hosts; run only while a majority of them is reachable")
+                    "Run the command only while a majority of N candidate hosts is reachable")
         ->check(CLI::Range(1, 4096))
         ->type_name("N");
     on_run(verb, options, [&globals, run](const DutyOptions& chosen) {
@@ -209,11 +210,12 @@ void add_services(CLI::App& app, Globals& globals) {
     CLI::App& once =
         *app.add_subcommand("once", "Run a command on just one of the hosts that call this now");
     add_duration(once, "--within", add_duty(once, globals, run_once).within,
-                 "Calls within this time count as one (30s)");
+                 "Treat calls of the same duty within this time as one call (default: 30s)");
     CLI::App& hold =
         *app.add_subcommand("hold", "Keep a command running on one host, with failover");
-    add_duration(hold, "--grace", add_duty(hold, globals, run_hold).grace,
-                 "From SIGTERM to SIGKILL when the duty is lost (10s)");
+    add_duration(
+        hold, "--grace", add_duty(hold, globals, run_hold).grace,
+        "When this host loses the duty, wait this long between SIGTERM and SIGKILL (default: 10s)");
 }
 
 }  // namespace hearsay::client

@@ -119,34 +119,44 @@ void add_setup(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand(
         "setup", "Join a network, set tags, allow runs and files, and start the services");
     CLI::Option* const create =
-        verb.add_option("--create", options->create, "Create this network, on the first host")
+        verb.add_option("--create", options->create,
+                        "Create a network with this name; use it on the first host only")
             ->type_name("NAME")
             ->check(setup::refuse_empty);
-    verb.add_flag("--join", options->joins, "Join with a token, from a prompt or standard input")
+    verb.add_flag("--join", options->joins,
+                  "Join a network with a token from a prompt or standard input")
         ->excludes(create);
     verb.add_option("--token-file", options->token_file,
                     "Join with the token in this file; with --create, write the token there")
         ->type_name("FILE")
         ->check(setup::refuse_empty);
-    verb.add_option("--seed", options->seeds, "A member to connect to, if none is on this LAN")
+    verb.add_option("--seed", options->seeds,
+                    "Connect to the member at this address; needed if no member is on this LAN")
         ->type_name("HOST[:PORT]");
-    verb.add_option("--tag", options->tags, "A persistent tag")->type_name("KEY=VALUE");
-    CLI::Option* const allow_run =
-        verb.add_option("--allow-run", options->run_from, "Let a role, or a key, run commands here")
-            ->type_name("@ROLE");
-    verb.add_option("--run-as", options->run_user, "The account that runs them (nobody)")
+    verb.add_option("--tag", options->tags, "Give this host a tag that lasts across restarts")
+        ->type_name("KEY=VALUE");
+    CLI::Option* const allow_run = verb.add_option("--allow-run", options->run_from,
+                                                   "Let the hosts with this role, or the host with "
+                                                   "this key, run commands on this host")
+                                       ->type_name("@ROLE");
+    verb.add_option("--run-as", options->run_user,
+                    "Run the commands that --allow-run permits as this user (default: nobody)")
         ->type_name("USER")
         ->needs(allow_run);
-    verb.add_option("--allow-files", options->files_from, "Accept the files of a role, or a key")
+    verb.add_option(
+            "--allow-files", options->files_from,
+            "Accept shared files from the hosts with this role, or from the host with this key")
         ->type_name("@ROLE");
     verb.add_flag("--add", options->adds_grants,
                   "Keep the senders that --allow-run and --allow-files have allowed before");
-    CLI::Option* const enable = verb.add_option("--enable", options->components,
-                                                "Also start files, services, dns, web or hosts")
-                                    ->type_name("COMPONENT");
-    verb.add_flag("--no-start", options->is_no_start, "Start nothing, as in a container or image")
+    CLI::Option* const enable =
+        verb.add_option("--enable", options->components,
+                        "Also start this component: files, services, dns, web or hosts")
+            ->type_name("COMPONENT");
+    verb.add_flag("--no-start", options->is_no_start,
+                  "Enable and start no service, as in a container or an image")
         ->excludes(enable);
-    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would change");
+    verb.add_flag("--dry-run", options->is_dry_run, "Print what would change, and change nothing");
     add_json_flag(verb, options->is_json);
     on_run(verb, options,
            [&globals](const setup::Options& chosen) { setup::set_up_and_report(globals, chosen); });

@@ -239,23 +239,25 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
 void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
     CLI::Option* const json = add_json_flag(verb, options.is_json);
     json->description("Print one JSON object per line");
-    verb.add_option("--count", options.count, "Exit after N items")
+    verb.add_option("--count", options.count, "Exit after N messages, jobs or events")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
         ->type_name("N");
     add_duration(verb, "--timeout", options.timeout,
-                 "Exit after this time; with --count, exit code 1 if fewer arrived");
+                 "Exit after this time; the exit code is 1 if --count was not reached");
     add_reconnect_flag(verb, options.reconnects);
     CLI::Option* const exec =
-        verb.add_option("--exec", options.exec,
-                        "Run this for each item, without a shell; words may be quoted")
+        verb.add_option(
+                "--exec", options.exec,
+                "Run this command for each message, job or event, which it reads from standard "
+                "input. Put the command and its arguments in one pair of quotes; no shell is used")
             ->type_name("COMMAND")
             ->excludes(json);
-    verb.add_option("--exec-jobs", options.exec_jobs, "Maximum number of parallel commands (4)")
+    verb.add_option("--exec-jobs", options.exec_jobs, "Run at most N commands at once (default: 4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N")
         ->needs(exec);
     add_duration(verb, "--exec-timeout", options.exec_timeout,
-                 "Stop a command that takes longer (30s)")
+                 "Stop a command of --exec that runs for longer than this (default: 30s)")
         ->needs(exec);
 }
 
@@ -337,29 +339,37 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
             ->excludes("--follow")
             ->excludes("--ordered");
     };
-    add_kind(
-        "--queue", options.queue,
-        "Work on this durable queue: each message is a job, kept until one worker has done it");
+    add_kind("--queue", options.queue,
+             "Be a worker of the durable queue NAME, which keeps each job on disk until one worker "
+             "has done it. A TOPIC creates the queue or is added to it");
     add_kind("--group", options.group,
-             "Join this queue group: likewise, but in memory and for the message's lifetime")
+             "Be a worker of the queue group NAME: each message goes to one worker, and waits in "
+             "memory only for its lifetime")
         ->excludes("--queue");
     verb.get_option("--exec-timeout")
-        ->description("Stop a command that takes longer (30s; with --queue 1h)");
+        ->description(
+            "Stop a command of --exec that runs for longer than this (default: 30s, or 1h with "
+            "--queue)");
     verb.add_option("--attempts", options.attempts,
-                    "Give up on a job after this many attempts (5; with --queue 35, about a day)")
+                    "Mark a job as failed after N attempts (default: 35 with --queue, which takes "
+                    "about a day; 5 with --group)")
         ->check(CLI::Range(1, 1000))
         ->type_name("N");
-    add_duration(verb, "--confirm-timeout", options.confirm_timeout,
-                 "Redeliver the jobs of a hung worker after this time (30s)");
+    add_duration(
+        verb, "--confirm-timeout", options.confirm_timeout,
+        "Give this worker's jobs to other workers if it hangs for this long (default: 30s)");
     add_duration(verb, "--grace", options.grace,
-                 "If this host vanishes, its jobs start elsewhere only after this time (0s)")
+                 "If this host crashes or is cut off, wait this long before its running jobs start "
+                 "on other hosts (default: 0s)")
         ->needs("--queue");
     add_duration(verb, "--cut-off-wait", options.cut_off_wait,
-                 "If this host is suddenly alone, leave the shared backlog for this time (0s)")
+                 "After losing contact with the queue's other hosts, take only locally published "
+                 "jobs for this long (default: 0s)")
         ->type_name("DURATION|forever")
         ->needs("--queue");
-    verb.add_option("--final-exit-code", options.final_exit_code,
-                    "A job whose command exits with this code fails without another attempt")
+    verb.add_option(
+            "--final-exit-code", options.final_exit_code,
+            "Mark a job as failed, without another attempt, if its command exits with code N")
         ->check(CLI::Range(1, 255))
         ->type_name("N")
         ->needs("--exec");
@@ -389,10 +399,11 @@ void check(const SubscribeOptions& options) {
 
 void add_subscribe(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SubscribeOptions>();
-    CLI::App& verb = *app.add_subcommand("subscribe", "Print messages as they arrive");
-    verb.add_option(
-        "TOPIC", options->topics,
-        "Topics; * matches any characters, ? matches one (quote them); optional with --queue");
+    CLI::App& verb = *app.add_subcommand(
+        "subscribe", "Print messages as they arrive, or work on the jobs of a queue");
+    verb.add_option("TOPIC", options->topics,
+                    "Topics to receive; * matches any characters, ? matches one (quote them). A "
+                    "worker of an existing queue needs none");
     add_stream_options(verb, *options);
     CLI::Option* const raw =
         verb.add_flag("--raw", options->is_raw, "Print only the payloads, unchanged");
@@ -401,13 +412,16 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         ->excludes("--exec");
     raw->excludes("--exec");
     add_duration(verb, "--since", options->since,
-                 "First replay what arrived after a message, within a duration, or since a time")
+                 "First replay the stored messages that arrived after the message ID, within the "
+                 "last DURATION, or since TIME")
         ->type_name("ID|DURATION|TIME");
     verb.add_flag("--ordered", options->is_ordered,
-                  "Deliver each publisher's messages in the order they were published");
+                  "Deliver the messages of each publishing connection in the order in which it "
+                  "sent them. Messages of different connections, such as two `hearsay publish` "
+                  "commands, and durable messages are not ordered");
     verb.add_flag("--follow", options->follow,
-                  "Resume after a daemon restart without loss or duplicates; with =NAME also after "
-                  "a restart of this command");
+                  "Resume after a daemon restart without loss or duplicates; --follow=NAME also "
+                  "resumes after a restart of this command");
     add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
         if (chosen.topics.empty() && !chosen.queue) throw CLI::RequiredError("TOPIC");
@@ -439,7 +453,8 @@ void add_subscribe(CLI::App& app, Globals& globals) {
     add_stream_options(events, *event_options);
     events
         .add_flag("--once", event_options->once,
-                  "Run it for each event on just one of the hosts with this command or =NAME")
+                  "For each event, run the command on only one of the hosts that have the same "
+                  "command, or the same --once=NAME")
         ->needs("--exec");
     on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);

@@ -52,11 +52,12 @@ std::vector<std::string> checked(const std::vector<std::string>& words) {
 }
 
 void change(CLI::App& tags, Globals& globals, const char* name, const char* op, const char* word,
-            const char* what) {
+            const char* word_help, const char* what) {
     auto options = std::make_shared<TagsOptions>();
     CLI::App& verb = *tags.add_subcommand(name, what);
-    verb.add_option(word, options->words, "One or more tags")->required();
-    verb.add_flag("--persist", options->persists, "Make the change last across restarts");
+    verb.add_option(word, options->words, word_help)->required();
+    verb.add_flag("--persist", options->persists,
+                  "Keep the change of tags across restarts of the daemon");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
         Json request{{"tags", checked(chosen.words)}};
@@ -77,9 +78,9 @@ void add_tags(CLI::App& app, Globals& globals) {
         print_tags(Visit(globals).ask("tags"), chosen);
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
-    change(tags, globals, "set", "tags.set", "TAG",
+    change(tags, globals, "set", "tags.set", "TAG", "Tags to set, each as KEY=VALUE",
            "Set tags until the next restart, or permanently with --persist");
-    change(tags, globals, "remove", "tags.remove", "KEY",
+    change(tags, globals, "remove", "tags.remove", "KEY", "Keys of the tags to remove",
            "Remove tags; those in the configuration return after a restart");
 }
 

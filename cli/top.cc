@@ -221,9 +221,10 @@ void add_top(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<TopOptions>();
     CLI::App& verb = *app.add_subcommand("top", "Show live throughput by topic and link; q quits");
     verb.add_option("--count", options->count,
-                    "Exit after this many updates (1 if not on a terminal)")
+                    "Exit after N updates (default: no limit on a terminal, otherwise 1)")
         ->type_name("N");
-    add_duration(verb, "--interval", options->interval, "Sampling interval (1s)");
+    add_duration(verb, "--interval", options->interval,
+                 "Measure and update the rates at this interval (default: 1s)");
     add_reconnect_flag(verb, options->reconnects);
     add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const TopOptions& chosen) {

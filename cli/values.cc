@@ -164,7 +164,7 @@ private:
     using ByKeyAndHost = std::map<std::pair<std::string, std::string>, api::Value>;
 
     ByKeyAndHost shown_;
-    ByKeyAndHost doubted_;  // shown before the restart, and not told since
+    ByKeyAndHost doubted_;                       // shown before the restart, and not told since
     std::set<ByKeyAndHost::key_type> expiring_;  // those of them that end at settled_at_
     Clock::time_point settled_at_;
 };
@@ -252,23 +252,28 @@ void add_values(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SetOptions>();
     CLI::App& setting = *app.add_subcommand(
         "set", "Set a value that all hosts can read, including those that join later");
-    setting.add_option("KEY", options->key, "1 to 255 bytes, such as db/primary")->required();
-    setting
-        .add_option("VALUE", options->value,
-                    "Text; at most 900 bytes including the key. Standard input is not read")
+    setting.add_option("KEY", options->key, "Key to set, 1 to 255 bytes, such as db/primary")
         ->required();
-    add_duration(setting, "--for", options->lifetime, "TTL: it expires after this time");
+    setting
+        .add_option(
+            "VALUE", options->value,
+            "Text to store, at most 900 bytes including the key; standard input is not read")
+        ->required();
+    add_duration(setting, "--for", options->lifetime, "Let the value expire after this time");
     add_json_flag(setting, options->is_json);
-    add_command(setting, "--while-running", options->command,
-                "Run this, and keep the value until it exits; must come last");
+    add_command(
+        setting, "--while-running", options->command,
+        "Run this command, and keep the value only until the command exits; must come last");
     on_run(setting, options, [&globals](const SetOptions& chosen) { set(globals, chosen); });
 
     auto get_options = std::make_shared<GetOptions>();
     CLI::App& getting =
         *app.add_subcommand("get", "Read the values of all hosts, the newest first");
-    getting.add_option("KEY", get_options->keys,
-                       "Keys; * matches any characters, ? matches one (quote them)");
-    getting.add_flag("--watch", get_options->is_watch, "Then print each change as it happens");
+    getting.add_option(
+        "KEY", get_options->keys,
+        "Keys to read; * matches any characters, ? matches one (quote them) (default: all keys)");
+    getting.add_flag("--watch", get_options->is_watch,
+                     "Keep running, and print each change of a value as it happens");
     add_reconnect_flag(getting, get_options->reconnects)->needs("--watch");
     CLI::Option* const json = add_json_flag(getting, get_options->is_json);
     json->description("Print one JSON object per line");
@@ -278,7 +283,8 @@ void add_values(CLI::App& app, Globals& globals) {
 
     auto unset_options = std::make_shared<SetOptions>();
     CLI::App& unsetting = *app.add_subcommand("unset", "Delete a value of this host");
-    unsetting.add_option("KEY", unset_options->key, "A key that this host has set")->required();
+    unsetting.add_option("KEY", unset_options->key, "Key whose value this host has set")
+        ->required();
     add_json_flag(unsetting, unset_options->is_json);
     on_run(unsetting, unset_options,
            [&globals](const SetOptions& chosen) { unset(globals, chosen); });

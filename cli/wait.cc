@@ -77,12 +77,16 @@ void add_wait(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<WaitOptions>();
     CLI::App& verb = *app.add_subcommand(
         "wait", "Wait until enough members are alive, or this host has caught up");
-    verb.add_option("--members", options->members, "Number of members, including this host")
+    verb.add_option("--members", options->members,
+                    "Wait until N members are alive, including this host")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
-    verb.add_flag("--synced", options->is_synced, "Until this host has caught up with the others");
-    add_duration(verb, "--timeout", options->timeout,
-                 "Give up after this time (30s; with --synced 60s)");
+    verb.add_flag("--synced", options->is_synced,
+                  "Wait until this host has caught up with the members, rules, values and durable "
+                  "messages of the other hosts");
+    add_duration(
+        verb, "--timeout", options->timeout,
+        "Exit with code 1 if the wait takes longer than this (default: 30s, or 60s with --synced)");
     on_run(verb, options, [&globals, &verb](WaitOptions chosen) {
         // Hosts that start together may wait 45 seconds for one that has failed.
         if (chosen.is_synced && verb.count("--timeout") == 0) chosen.timeout = "60s";

@@ -132,11 +132,12 @@ void tell_port_doubt(const std::string& host) {
 }
 
 CLI::Option* add_json_flag(CLI::App& verb, bool& is_json) {
-    return verb.add_flag("--json", is_json, "Print JSON, for programs");
+    return verb.add_flag("--json", is_json, "Print the result as JSON");
 }
 
 CLI::Option* add_reconnect_flag(CLI::App& verb, bool& reconnects) {
-    return verb.add_flag("--reconnect", reconnects, "Reconnect if the daemon restarts");
+    return verb.add_flag("--reconnect", reconnects,
+                         "Reconnect if the daemon restarts, instead of exiting with code 3");
 }
 
 CLI::Option* add_command(CLI::App& verb, const std::string& name, std::vector<std::string>& words,

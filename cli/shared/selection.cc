@@ -158,8 +158,8 @@ std::string selected_state(const api::SelectedHost& host) {
 
 void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
     add_selecting_option(verb, "--to", "", to,
-                         "Only these hosts: a name, web*, web[01-20], a tag (app=web) or a @role; "
-                         "each --to adds hosts");
+                         "Select hosts by name, pattern (web*, web[01-20]), tag (app=web) or "
+                         "@role; each --to adds hosts (default: all hosts)");
     const auto add_files = [&to, &verb](const std::vector<std::string>& paths) {
         Globals globals;  // files are read before the verb is given its own
         verb.get_parent()->get_option("--socket")->results(globals.socket);
@@ -176,15 +176,19 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
     };
     verb.add_option_function<std::vector<std::string>>(
             "--to-file", add_files,
-            "Like --to, for each line of this file, or a group of an Ansible inventory")
+            "Select the hosts that FILE lists, one on each line, or a group of an Ansible "
+            "inventory")
         ->type_name("FILE[:GROUP]")
         ->allow_extra_args(false);
     add_selecting_option(verb, "--where", "&", to,
-                         "Only hosts that also match this; may be repeated");
-    add_selecting_option(verb, "--except", "!", to,
-                         "Leave out hosts that match this; may be repeated");
+                         "Keep only the selected hosts that also match this name, pattern, tag or "
+                         "@role; may be repeated");
+    add_selecting_option(
+        verb, "--except", "!", to,
+        "Leave out the hosts that match this name, pattern, tag or @role; may be repeated");
     add_selecting_option(verb, "--except-exactly", "!", to,
-                         "Like --except, and never taken for a typo of a tag or name that exists");
+                         "Leave out the hosts that match WHOM, even if WHOM looks like a typo of "
+                         "another tag or name");
 }
 
 void add_dry_run_flag(CLI::App& verb, bool& is_dry_run) {

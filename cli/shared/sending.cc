@@ -60,7 +60,9 @@ void add_payload(Json& object, std::string_view payload) {
 }
 
 void add_header_option(CLI::App& verb, std::vector<std::string>& headers) {
-    verb.add_option("--header", headers, "Send this header with it; each --header adds one")
+    verb.add_option(
+            "--header", headers,
+            "Attach this header to each message, request or reply that is sent; may be repeated")
         ->type_name("NAME=VALUE")
         ->allow_extra_args(false);
 }
@@ -86,7 +88,8 @@ void set_headers(Visit& visit, const std::vector<std::string>& typed) {
 
 void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
     // Without a value, so that "--sealed=" or "--sealed=0" cannot send a secret in plain text.
-    verb.add_flag("--sealed", is_sealed, "Encrypt end to end: only the hosts of --to can read it")
+    verb.add_flag("--sealed", is_sealed,
+                  "Encrypt the content end to end, so that only the hosts of --to can read it")
         ->disable_flag_override();
 }
 
