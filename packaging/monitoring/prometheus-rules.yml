@@ -217,6 +217,15 @@ groups:
           summary: "A program on {{ $labels.instance }} does not keep up ({{ $labels.code }})"
           description: "On any host, hearsay clients --problems names its process"
 
+      # Long jobs and nightly consumers can cause these findings too, so they have an alert of their own.
+      - alert: HearsayWorkStalled
+        expr: hearsay_findings{code=~"stalled_.+"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Work stands still on {{ $labels.instance }} ({{ $labels.code }})"
+          description: "There: hearsay status names the work, and what it waits for"
+
       # A service can fail too often although no single program of it fails half of its requests.
       - alert: HearsayRequestsFail
         expr: >-

@@ -268,6 +268,12 @@ class Outages(Viewed):
                         requests("b", outcome): f"0+{each_minute}x12 {12 * each_minute}x18"})
         self.check({firing("StillDraining"): (0, 1, 0)}, {"hearsay_draining": "1x150 0x60"}, minutes=(60, 130, 160))
 
+    def test_stalled_work_raises_its_own_alert_and_no_other(self):
+        firing = 'count(ALERTS{{alertname{},alertstate="firing",instance="s"}}) or vector(0)'.format
+        for code in ("stalled_program", "stalled_subscription", "stalled_backup"):
+            self.check({firing('="HearsayWorkStalled"'): (0, 0, 1, 0), firing('!="HearsayWorkStalled"'): (0, 0, 0, 0)},
+                       {f'hearsay_findings{{code="{code}",severity="notice",instance="s"}}': "0x3 1x10 0x15"})
+
     def test_the_alarm_rings_for_each(self):
         self.check({'count(ALERTS{alertname="HearsayDown",alertstate="firing"})': (1, 2, 3, 4, 4)})
 
