@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Tries what the test plan in TESTING.md says was tried, on the rows of these releases and architectures, and prints
+# Tries what the test plan in README.md says was tried, on the rows of these releases and architectures, and prints
 # the table with a verdict for each row. What has passed at this commit is noted in build/tried and not done again.
 # Usage: platforms.sh FOLDER "RELEASE..." "ARCH..." [KEY] (as root; TRIALS=REGEX: only those that match)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 folder=$1 releases=$2 arches=$3 key=${4:-}
 here=tests/package notes=$PWD/build/tried/$(git rev-parse --short HEAD)
-plan=docs/internals/TESTING.md
+plan=tests/package/README.md
 mkdir -p "$notes"
 
 rows() { sed -n '/^| release | architecture |/,/^$/{/^| /{s/ *| */|/g;p}}' "$plan" | tail -n +2; }
