@@ -59,8 +59,8 @@ class Backups(JobsCase):
             host.stop()
             self.restore_on_new_disk(host, file)
             restored |= {path.name for path in host.state.rglob("*")}
-        tables = "".join((ROOT / f"docs/{page}.md").read_text().split("## State files")[1].split("\n## ")[0]
-                         for page in ("internals/ARCHITECTURE", "operate/BACKUP-UPGRADE"))
+        tables = "".join((ROOT / f"docs/{page}.md").read_text().split("# State files")[1].split("\n## ")[0]
+                         for page in ("reference/STATE-FILES", "operate/BACKUP-UPGRADE"))
         documented = set(re.findall(r"^\| `([a-z.]+)/?` \|", tables, re.M))
         self.assertIn("decisions", documented)
         self.assertEqual((present | documented) - OF_ONE_RUN - restored, set())
