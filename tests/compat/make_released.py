@@ -64,6 +64,7 @@ def main() -> None:
     from record_command import record_command
     from record_config import record_config
     from record_export import record_export
+    from record_leases import record_leases
     from record_library import record_library
     from record_messaging import record_messaging
     from record_queues import record_queues
@@ -80,6 +81,7 @@ def main() -> None:
     record_bundles(build, folder / "bundles.json")
     record_messaging(build, folder / "messaging")
     record_queues(build, folder / "queues")
+    record_leases(build, folder / "leases")
     record_export(build, folder / "export")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")

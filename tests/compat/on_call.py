@@ -22,8 +22,8 @@ def serve(asker: FullHost, responder: Api) -> None:
 
 
 def clients_and_drain(old: Build, new: Build) -> str:
-    if not old.has_queues:
-        return "nothing to show: 0.4.0 stands for the releases before it"
+    if not old.has_queues or old.has_leases:
+        return "nothing to show: 0.4.0 stands for the releases that cannot drain"
     with tempfile.TemporaryDirectory() as place, network(place, draining=new, other=new, released=old) as hosts:
         draining, other, released = hosts
         catch_all = responder_on(released, "*")

@@ -11,6 +11,8 @@ from support.waiting import PATIENCE, eventually
 def python_workers(old: Build, _: Build) -> str:
     if not old.has_queues:
         return "the release has no queues"
+    if old.has_leases:
+        return "nothing to show: the release has leases, and the library tests run at its daemon"
     check = unittest.TestCase()
     with tempfile.TemporaryDirectory() as place, network(place, host=old) as (host,), \
             hearsay.Client(host.socket) as client, check.assertLogs("hearsay") as log, \

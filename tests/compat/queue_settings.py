@@ -50,6 +50,29 @@ def settings_during_upgrade(old: Build, new: Build) -> None:
         take_jobs(third, range(2 * JOBS))
 
 
+def settings_of_release(old: Build, new: Build) -> None:
+    """A release that has the settings makes them, obeys those of this tree, and keeps them over the upgrade."""
+    with tempfile.TemporaryDirectory() as place, network(place, first=old, second=old, third=old) as hosts:
+        first, second, third = hosts
+        first.call("queue.create", queue="work", topics=["jobs/*", "extra"])
+        eventually(lambda: len(queue_on(second).get("holders", [])) == 3, "the holders")
+        publish(second.daemon, range(JOBS))
+        second.run("queue", "set", "work", "--attempts", "3")
+        upgrade(first, new, JOBS)
+        first.run("queue", "set", "work", "jobs/*", "--max-jobs", "1000")
+        first.run("queue", "pause", "work")
+        wanted = {"topics": ["jobs/*"], "attempts": 3, "max_jobs": 1000, "paused": True}
+        for host in second, third:
+            eventually(lambda: wanted.items() <= queue_on(host).items(), "the settings")
+            with host.daemon.api() as worker:
+                worker.call("subscribe", queue="work")
+                assert worker.is_silent(0.5)
+            upgrade(host, new, JOBS)
+        assert all(wanted.items() <= queue_on(host).items() for host in hosts)
+        second.run("queue", "resume", "work")
+        take_jobs(third, range(JOBS))
+
+
 def handover_to_release(old: Build, new: Build) -> None:
     with tempfile.TemporaryDirectory() as place, network(place, a=new, b=new, c=new, heir=old) as (*holders, heir):
         holders[0].call("queue.create", queue="work", topics=["jobs/*"], holders=["a", "b", "c"])
@@ -64,6 +87,6 @@ def handover_to_release(old: Build, new: Build) -> None:
 def upgraded_queue(old: Build, new: Build) -> str:
     if not old.has_queues:
         return "nothing to show: the release has no durable queues"
-    settings_during_upgrade(old, new)
+    (settings_of_release if old.has_leases else settings_during_upgrade)(old, new)
     handover_to_release(old, new)
     return "no job, setting or pause was lost while the holders were upgraded, and the release took a handover"

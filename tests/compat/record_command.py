@@ -15,7 +15,7 @@ WAITS = 124  # stands for the exit code of a line that waits for a daemon, as in
 ALWAYS = {"wait": [["--members", "1"], ["--timeout", "100ms"]],
           **dict.fromkeys(("setup", "prepare-image", "harden"), [["--dry-run"]])}
 # These also end with 2 for a line that they understand: "critical", or a socket that is not their configuration's.
-ALSO_END_WITH_2 = ("check", "setup", "prepare-image")
+ALSO_END_WITH_2 = ("check", "setup", "prepare-image", "restore")
 OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["--socket", "/nothing", "--color", "never", "status"],
                ["status", "--socket=/nothing", "--color=always"],
@@ -38,6 +38,9 @@ OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["answer", "t", "--drain-timeout", "1s", "--exec", "true"],
                ["setup", "--dry-run", "--add", "--allow-run", "@ops"],
                ["queue", "create", "work", "t", "--max-bytes", "1GiB", "--since", "1min"],
+               ["subscribe", "--queue", "work", "--grace", "1s", "--cut-off-wait", "forever", "--final-exit-code", "65",
+                "--exec", "true"],
+               ["queue", "set", "work", "--max-bytes", "1GiB"], ["clients", "--to-file", "/dev/null", "--to", "web1"],
                ["config", "check", "/nothing/hearsay.toml", "--as", "handlers"]]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]

@@ -26,6 +26,8 @@ class Build:
         self.has_headers = self.seals and commit != "0a01b83"
         # And all else of 0.4.0: routes, direct links, the record of requests, channels, `run --needs`.
         self.has_queues = self.has_headers and commit != "351572f3"
+        # And all else of 0.5.0: queue settings, backups, draining, the table of programs, the sync state.
+        self.has_leases = self.has_queues and commit != "fdbe7d64"
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"

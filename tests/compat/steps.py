@@ -328,6 +328,40 @@ QUEUES = [
     ask("holder", "queue.retire", on=False),
     ask("holder", "queue.delete", queue="work", until={"ok": True}),
 ]
+LEASES_AND_SETTINGS = [
+    ask("holder", "queue.create", queue="mail", topics=["mail/*"]),
+    ask("holder", "queue.set", queue="mail", topics=["mail/*"], attempts=3, max_jobs=9, max_bytes=1 << 20,
+        expires=3600),
+    ask("holder", "queue.pause", queue="mail"),
+    ask("holder", "queues"),
+    ask("holder", "queue.resume", queue="mail"),
+    ask("holder/mail", "client.name", name="mailer"),
+    ask("holder/mail", "client.name", name=""),
+    ask("holder/mail", "subscribe", queue="mail", limit=1, resume=[], blocking=True, grace=5, cut_off_wait="forever"),
+    ask("holder", "publish", "x", topic="mail/a", to_queue="mail", keep={"job": "message"}),
+    ask("holder", "publish", "x", topic="mail/a", to_queue="none"),
+    hear("holder/mail", "message"),
+    ask("holder", "queue.jobs", queue="mail", until={"jobs.0.lease.worker": "*"}),
+    ask("holder", "clients", errors=True),
+    run("holder", "clients", "--json"),
+    run("holder", "clients"),
+    ask("holder", "drain"),
+    ask("holder", "status", until={"drain.waiting_for": "*"}),
+    ask("holder", "members"),
+    ask("holder", "drain", on=False),
+    ask("holder", "queue.cancel", queue="mail", messages=["$job"], stop=True),
+    hear("holder/mail", "job_cancelled"),
+    ask("holder/mail", "release", message="$job", failed=True, final=True),
+    ask("holder/mail", "unsubscribe"),
+    ask("holder/backup", "backup.begin"),
+    ask("holder/backup", "backup.end"),
+    ask("holder/backup", "import.begin"),
+    ask("holder", "queue.delete", queue="mail", until={"ok": True}),
+    ask("holder/sync", "events", sync=True),
+    ask("holder/sync", "get", keys=["*"], watch=True, sync=True),
+    ask("holder/short", "short"),
+    ask("holder/short", "ask", "x", id=7, topic="nobody", one=True),
+]
 ROUTES = [
     *(step for name in ("reader", "c", "d", "e") for step in (
         {"start": name}, ask(name, "network.join", token="$token", seeds=["$holder"]))),
@@ -347,4 +381,4 @@ PLANS = [
 ]
 STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
          + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + GROUPS_AND_HEADERS + CANCELLING_AND_CHANNELS + CHANGES
-         + PARTING + QUEUES + ROUTES + PLANS)
+         + PARTING + QUEUES + LEASES_AND_SETTINGS + ROUTES + PLANS)
