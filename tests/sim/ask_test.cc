@@ -4,7 +4,7 @@
 #include "tests/catch.h"
 #include "tests/sim/world/network.h"
 
-// Questions and values among many hosts. HEARSAY_SIM_ASKED=1000 for the figures in PERFORMANCE.md.
+// Questions and values among many hosts. HEARSAY_SIM_ASKED=1000 runs them with 1,000.
 namespace hearsay::sim {
 namespace {
 

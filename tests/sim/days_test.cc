@@ -1,7 +1,7 @@
 #include "tests/catch.h"
 #include "tests/sim/world/network.h"
 
-// Days that networks have: docs/reference/PERFORMANCE.md lists what was seen.
+// Days that networks have.
 namespace hearsay::sim {
 namespace {
 

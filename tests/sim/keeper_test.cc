@@ -247,7 +247,7 @@ TEST_CASE("whatever happens, all who belong agree, and no ban undoes itself", "[
     }
 }
 
-// HEARSAY_SIM_KEPT=1000 for the figure in PERFORMANCE.md.
+// HEARSAY_SIM_KEPT=1000 runs it with 1,000 hosts.
 TEST_CASE("a change is everywhere within five seconds", "[sim][keeper]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_KEPT", 60);
     INFO(replay_hint(base_seed()));

@@ -12,7 +12,7 @@ class Zenoh:
     def obstacle(namespace):
         if not namespace:
             return "it needs a network namespace for its ports"
-        return None if speaks("zenoh") else "hearsay_load was built without libzenohc (see PERFORMANCE.md)"
+        return None if speaks("zenoh") else "hearsay_load was built without libzenohc (see tests/bench/README.md)"
 
     def start(self):
         pass

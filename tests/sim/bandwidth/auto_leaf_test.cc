@@ -47,7 +47,7 @@ TEST_CASE("slow bystanders give a publisher its rate back", "[sim][slow_links][a
                  Row{12, 3, {2 * kMbit}, 400'000}, Row{4, 1, {20 * kMbit}, 4'000'000});
     CAPTURE(nodes, slow, rate);
     Scenario run(with_bystanders(nodes, slow, link));
-    // Slow hosts are found one after the other: three take 9 to 24 s (PERFORMANCE.md).
+    // Slow hosts are found one after the other: three take 9 to 24 s.
     const Duration recovery = slow == 1 ? 15s : 25s;
     run.workload.start(bulk_at(rate, recovery));
     run.network.run_for(recovery);
