@@ -281,17 +281,27 @@ private:
                   {"hearsay kept", "hearsay withdraw ID   # where it was published"});
     }
 
-    void host() {
+    // A container or an ordinary user cannot raise the kernel's limit, so a small buffer is an
+    // error only while datagrams are dropped. A user without root is not even advised before that.
+    void receive_buffer() {
         const std::uint64_t wanted = config_.listen.receive_buffer;
-        // Who cannot raise the limit would never see a healthy host, so only when it hurts.
-        const bool matters = !Installation::current().is_of_user || facts_.dropped_lately > 0;
-        if (matters && facts_.status.receive_buffer < wanted)
-            error("receive_buffer",
-                  "the receive buffer has " + config::format_size(facts_.status.receive_buffer) +
-                      " instead of " + config::format_size(wanted) +
-                      ", which net.core.rmem_max limits: bursts may be lost",
-                  {"sudo sysctl -w net.core.rmem_max=" + std::to_string(wanted) + " && " +
-                   config::hint::restart_daemon()});
+        const bool is_advice = facts_.dropped_lately == 0;
+        if (facts_.status.receive_buffer >= wanted ||
+            (is_advice && Installation::current().is_of_user))
+            return;
+        findings_.push_back(
+            {"receive_buffer",
+             is_advice ? Severity::notice : Severity::error,
+             "the receive buffer has " + config::format_size(facts_.status.receive_buffer) +
+                 " instead of " + config::format_size(wanted) +
+                 ", which net.core.rmem_max limits: bursts may be lost",
+             {"sudo sysctl -w net.core.rmem_max=" + std::to_string(wanted) + " && " +
+              config::hint::restart_daemon()},
+             is_advice});
+    }
+
+    void host() {
+        receive_buffer();
         if (facts_.dropped_lately > 0)
             error("drops",
                   "the kernel dropped " + std::to_string(facts_.dropped_lately) +

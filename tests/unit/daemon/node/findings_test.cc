@@ -216,6 +216,17 @@ TEST_CASE("seeds that are silent or unknown are found", "[findings]") {
     CHECK(codes(facts) == Codes{"seed_silent", "seed_unknown"});
 }
 
+TEST_CASE("a small receive buffer is advice until datagrams are dropped", "[findings]") {
+    NodeFacts facts = healthy();
+    facts.status.receive_buffer = 212'992;
+    const Finding idle = find_problems(facts, {}).at(0);
+    CHECK((idle.is_advice && idle.severity == Severity::notice));
+    facts.dropped_lately = 1;
+    const Finding dropping = find_problems(facts, {}).at(0);
+    CHECK(dropping.code == "receive_buffer");
+    CHECK((!dropping.is_advice && dropping.severity == Severity::error));
+}
+
 TEST_CASE("each trouble of the host has its finding", "[findings]") {
     NodeFacts facts = healthy();
     facts.status.receive_buffer = 212'992;
