@@ -1,0 +1,36 @@
+"""`hearsay wait --copies` judges only copies, and says what it waits for."""
+import subprocess
+import unittest
+
+from support.jobs import JobsCase, fail, publish
+from support.waiting import PATIENCE
+
+
+class WaitForCopies(JobsCase):
+    def test_it_waits_for_a_daemon_and_a_holder_but_not_for_a_failed_job(self):
+        a, b, c = hosts = self.queue_network("a", "b", "c")
+        self.worker(a, fail, attempts=1)
+        publish(a, [1])
+        self.await_count(hosts, failed=1)
+        self.assertEqual(a.command("check", "--copies").returncode, 1)
+        self.assertEqual(a.command("wait", "--copies", check=True).stdout, "")
+
+        c.stop()
+        self.await_holders([a], 2)
+        late = a.command("wait", "--copies", "--timeout", "100ms")
+        self.assertEqual(late.returncode, 1)
+        self.assertIn("the queue work has 2 of 3 copies, c is offline after 100ms", late.stderr)
+
+        a.stop()
+        waiting = self.enterContext(subprocess.Popen(a.command_line("wait", "--copies"), stderr=subprocess.PIPE,
+                                                     text=True))
+        self.addCleanup(waiting.kill)
+        self.assertEqual(waiting.stderr.readline(), "Waiting: hearsayd is not running\n")
+        a.start()
+        self.assertIn("Waiting: the queue work has 2 of 3 copies, c is offline\n", waiting.stderr)
+        c.start()
+        self.assertEqual(waiting.wait(PATIENCE), 0)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
