@@ -397,6 +397,7 @@ struct Status {
     std::optional<Network> network;
     std::uint64_t links = 0;
     MemberCounts members;
+    bool is_sole_member = false;  // this host has created its network, and never known another
     std::optional<Sync> sync;
     std::optional<Scan> scan;
     Rates rates;
@@ -425,6 +426,7 @@ struct Status {
         field.required("network", self.network);
         field.required("links", self.links);
         field.required("members", self.members);
+        field.sparse("sole_member", self.is_sole_member);
         field.sparse("sync", self.sync);
         field.required("scan", self.scan);
         field.required("rates", self.rates);

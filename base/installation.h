@@ -20,6 +20,10 @@ struct Installation {
     std::string data = "/var/lib";
     std::string run = "/run";
     bool is_of_user = false;
+    std::string dev_folder = {};  // of a daemon that runs with --dev, which has all its files there
+
+    bool is_dev() const { return !dev_folder.empty(); }
+    bool is_of_system() const { return !is_of_user && !is_dev(); }
 
     std::string config_file() const { return config + "/hearsay/hearsay.toml"; }
     std::string handlers_folder() const { return config + "/hearsay/handlers.d"; }
@@ -34,7 +38,7 @@ struct Installation {
     std::string names_file() const { return run + "/hearsay-services/names"; }
 
     // For the commands that messages recommend; config/text/hint.h has more.
-    std::string sudo() const { return is_of_user ? "" : "sudo "; }
+    std::string sudo() const { return is_of_system() ? "sudo " : ""; }
     std::string start_command(const std::string& unit) const {
         return is_of_user ? program_of(unit) + " --user" : "sudo systemctl start " + unit;
     }

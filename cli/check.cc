@@ -32,6 +32,18 @@ struct Conclusion {
 
 std::string sentence_of(const Stop& stop) { return stop.text.substr(0, stop.text.find('\n')); }
 
+// `--members 1` says that one host is enough, so the findings that only follow from being alone do
+// not count on a host that has never known another.
+api::Texts problems_of(const api::Status& status, int wanted) {
+    api::Texts sentences = status.health.sentences;
+    if (wanted != 1 || !status.is_sole_member || !status.health.findings) return sentences;
+    for (const api::Finding& finding : *status.health.findings)
+        if (finding.code == "alone" || finding.code == "no_way" || finding.code == "wrong_network")
+            std::erase_if(sentences,
+                          [&](const std::string& each) { return each.starts_with(finding.text); });
+    return sentences;
+}
+
 Conclusion conclusion_of(const api::Status& status, int wanted) {
     const std::uint64_t alive = status.members.alive;
     if (!status.network) return {Verdict::critical, "in no network yet"};
@@ -39,7 +51,7 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
         return {Verdict::critical, "only " + std::to_string(alive) + " of " +
                                        std::to_string(wanted) +
                                        (wanted == 1 ? " member alive" : " members alive")};
-    const api::Texts& findings = status.health.sentences;
+    const api::Texts findings = problems_of(status, wanted);
     if (!findings.empty())
         return {
             Verdict::warning,

@@ -24,6 +24,7 @@ class DevHost {
 public:
     explicit DevHost(DevOptions options);
 
+    const std::string& folder() const { return folder_.path; }
     std::string config_file() const { return folder_.path + "/hearsay.toml"; }
     // Joins the other daemon's network, or makes one unless an earlier run has.
     void enter_network(Node& node) const;

@@ -177,7 +177,8 @@ int start(int count, char** words) {
         if (arguments.is_for_user) choose_installation_of_user();
         const std::string usual_file = Installation::current().config_file();
         std::optional<DevHost> dev;
-        if (arguments.is_dev) dev.emplace(arguments.dev);
+        if (arguments.is_dev)
+            Installation::current().dev_folder = dev.emplace(arguments.dev).folder();
         const std::string file =
             dev ? dev->config_file() : arguments.config_file.value_or(usual_file);
         const bool is_default = file == usual_file;

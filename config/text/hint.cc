@@ -7,14 +7,19 @@ namespace hearsay::config::hint {
 namespace {
 
 std::string either(const std::string& for_system, const std::string& for_user) {
-    return Installation::current().is_of_user ? for_user : for_system;
+    return Installation::current().is_of_system() ? for_system : for_user;
 }
 
 }  // namespace
 
 std::string sudo() { return Installation::current().sudo(); }
 
-std::string start(const std::string& unit) { return Installation::current().start_command(unit); }
+std::string start(const std::string& unit) {
+    const Installation& own = Installation::current();
+    if (!own.is_dev()) return own.start_command(unit);
+    return unit == "hearsay" ? "hearsayd --dev --dir " + shell_word(own.dev_folder)
+                             : unit + " --socket " + shell_word(own.dev_folder + "/hearsay.sock");
+}
 
 std::string enable(const std::string& unit) {
     return either("sudo systemctl enable --now " + unit, start(unit));
@@ -44,8 +49,12 @@ std::string reload_daemon() { return either("sudo systemctl reload hearsay", "he
 std::string follow_daemon() { return either("sudo journalctl -fu hearsay", "hearsay events"); }
 
 std::string edit_config() {
-    return either("sudoedit ", "${EDITOR:-vi} ") +
-           shell_word(Installation::current().config_file());
+    const Installation& own = Installation::current();
+    // With --dev, the main file is written anew at each start.
+    const std::string drop_ins = shell_word(own.dev_folder + "/conf.d");
+    if (own.is_dev())
+        return "mkdir -p " + drop_ins + " && ${EDITOR:-vi} " + drop_ins + "/local.toml";
+    return either("sudoedit ", "${EDITOR:-vi} ") + shell_word(own.config_file());
 }
 
 std::string make_folder(const std::string& folder, const std::string& system_user) {

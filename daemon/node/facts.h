@@ -47,6 +47,7 @@ struct NodeFacts {
     std::vector<gossip::Interface> interfaces;  // that are up, one for each address
     std::vector<SeedFacts> seeds;
     std::optional<Duration> alone_for;     // no other member is alive
+    bool is_sole_member = false;           // it has the admin key, and knows of no other host
     bool has_duplicate = false;            // of our identity, seen in the last minutes
     std::optional<Endpoint> duplicate_at;  // where, when that is known
     Duration duplicate_ago{};

@@ -615,14 +615,21 @@ NodeFacts Node::facts() const {
     facts.status = status();
     facts.snapshot = snapshot();
     facts.keeping = keeping();
-    for (const RememberedHost& host : p.roll.all())
+    const std::vector<RememberedHost> roll = p.roll.all();
+    for (const RememberedHost& host : roll)
         if (host.is_inherited) facts.inherited_hosts.emplace(host.member.id, host.is_replaced);
     facts.trust = p.trust;
     facts.interfaces = p.interfaces;
     facts.seeds = p.seeds.facts();
     if (p.engine) {
         facts.discovery = p.engine->discovery(now);
-        if (p.engine->alive_count() <= 1) facts.alone_for = now.monotonic - p.alone_since;
+        // A daemon of --dev is meant to work by itself.
+        if (p.engine->alive_count() <= 1 && !Installation::current().is_dev())
+            facts.alone_for = now.monotonic - p.alone_since;
+        facts.is_sole_member =
+            facts.keeping.is_keeper && facts.snapshot.members.size() == 1 && roll.empty() &&
+            std::ranges::all_of(facts.keeping.hosts,
+                                [&](const auto& host) { return host.id == facts.status.id; });
     }
     facts.our_codecs = codec_names(p.codecs);
     if (facts.discovery.no_common_codec)

@@ -169,6 +169,7 @@ api::Status status_of(const NodeFacts& facts, const config::Flood& flood, Instan
     status.network = network_of(node);
     status.links = snapshot.links.size();
     status.members = counts_of(snapshot);
+    status.is_sole_member = facts.is_sole_member;
     status.scan = scan_of(snapshot.scan);
     for (std::size_t i = 0; i < gossip::kCounterCount; ++i) {
         const auto counter = static_cast<Counter>(i);
