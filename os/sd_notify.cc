@@ -9,8 +9,6 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "os/file_descriptor.h"
-
 namespace hearsay::os {
 namespace {
 
@@ -36,14 +34,35 @@ SdNotify::SdNotify(const char* socket, const char* watchdog_usec, const char* wa
 }
 
 SdNotify SdNotify::from_environment() {
-    return {std::getenv("NOTIFY_SOCKET"), std::getenv("WATCHDOG_USEC"),
-            std::getenv("WATCHDOG_PID")};
+    SdNotify notify(std::getenv("NOTIFY_SOCKET"), std::getenv("WATCHDOG_USEC"),
+                    std::getenv("WATCHDOG_PID"));
+    const auto fd = parse_number(std::getenv(kWatchdogFdVariable));
+    if (fd && notify.watchdog_interval_)
+        notify.own_watchdog_ = FileDescriptor(static_cast<int>(*fd));
+    return notify;
 }
 
 void SdNotify::ready() { send("READY=1"); }
 void SdNotify::status(std::string_view text) { send("STATUS=" + std::string(text)); }
-void SdNotify::watchdog() { send("WATCHDOG=1"); }
-void SdNotify::stopping() { send("STOPPING=1"); }
+void SdNotify::disable_watchdog() { send("WATCHDOG_USEC=0"); }
+void SdNotify::trigger_watchdog() { send("WATCHDOG=trigger"); }
+
+void SdNotify::watchdog() {
+    if (own_watchdog_.is_open()) {
+        if (::send(own_watchdog_.get(), "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1 || errno == EAGAIN)
+            return;
+        // hearsay-watchdog has been killed, so the manager has to count again.
+        own_watchdog_.reset();
+        const auto timeout = 2 * watchdog_interval_.value_or(Duration{});
+        send("WATCHDOG_USEC=" + std::to_string(timeout / std::chrono::microseconds(1)));
+    }
+    send("WATCHDOG=1");
+}
+
+void SdNotify::stopping() {
+    own_watchdog_.reset();  // the manager has another timeout for a stop
+    send("STOPPING=1");
+}
 
 void SdNotify::reloading(Duration monotonic) {
     const auto usec = std::chrono::duration_cast<std::chrono::microseconds>(monotonic);
@@ -53,8 +72,9 @@ void SdNotify::reloading(Duration monotonic) {
 void SdNotify::send(std::string lines) {
     if (!is_active()) return;
     // Of the status and of the watchdog the newest is enough; the others must all arrive.
-    if (lines.starts_with("STATUS=") || lines.starts_with("WATCHDOG="))
-        std::erase_if(unsent_, [&](const std::string& old) { return old[0] == lines[0]; });
+    for (const std::string_view name : {"STATUS=", "WATCHDOG="})
+        if (lines.starts_with(name))
+            std::erase_if(unsent_, [&](const std::string& old) { return old.starts_with(name); });
     if (unsent_.size() == kUnsentMax) unsent_.pop_front();
     unsent_.push_back(std::move(lines));
     retry();

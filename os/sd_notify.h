@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/time.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::os {
 
@@ -14,6 +15,9 @@ namespace hearsay::os {
 // here fails or waits: what a busy manager has no room for is kept, and sent by the next call.
 class SdNotify {
 public:
+    // Names the descriptor of the socket on which hearsay-watchdog awaits signs of life.
+    static constexpr const char* kWatchdogFdVariable = "HEARSAY_WATCHDOG_FD";
+
     // `socket`: the value of $NOTIFY_SOCKET, '@' in front for the abstract namespace; null or
     // empty: nobody wants to know. `watchdog_usec` and `watchdog_pid`: of those variables.
     SdNotify(const char* socket, const char* watchdog_usec, const char* watchdog_pid);
@@ -25,10 +29,14 @@ public:
 
     void ready();
     void status(std::string_view text);
+    // Goes to hearsay-watchdog if that has started this process, and otherwise to the manager.
     void watchdog();
     // To be followed by ready(). `monotonic` is CLOCK_MONOTONIC.
     void reloading(Duration monotonic);
     void stopping();
+    // hearsay-watchdog uses these to stop the manager's counting, and to report a hung service.
+    void disable_watchdog();
+    void trigger_watchdog();
     // Sends what found no room; to be called now and then while there is some.
     void retry();
     bool has_unsent() const { return !unsent_.empty(); }
@@ -44,6 +52,7 @@ private:
     std::string socket_;
     std::deque<std::string> unsent_;
     std::optional<Duration> watchdog_interval_;
+    FileDescriptor own_watchdog_;
 };
 
 }  // namespace hearsay::os
