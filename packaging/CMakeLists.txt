@@ -11,6 +11,7 @@ install(FILES completions/_hearsay DESTINATION "${CMAKE_INSTALL_DATADIR}/zsh/ven
 install(FILES completions/hearsay.fish
   DESTINATION "${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d")
 install(FILES man/hearsay-files.8 DESTINATION "${CMAKE_INSTALL_MANDIR}/man8")
+install(PROGRAMS allow-socket-buffers DESTINATION "${CMAKE_INSTALL_LIBEXECDIR}/hearsay")
 install(FILES firewalld/hearsay.xml firewalld/hearsay-files.xml DESTINATION lib/firewalld/services)
 install(FILES "${PROJECT_SOURCE_DIR}/wire/flatbuffers/hearsay.fbs"
   DESTINATION "${CMAKE_INSTALL_DATADIR}/hearsay")

@@ -48,6 +48,8 @@ spec:
       labels: {app: hearsay}
     spec:
       hostNetwork: true
+      # At a graceful shutdown of the node, critical pods stop after the others, so workers can finish their jobs.
+      priorityClassName: system-node-critical
       terminationGracePeriodSeconds: 30  # a queue's last holder needs 10 to hand its jobs over
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false

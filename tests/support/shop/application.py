@@ -166,7 +166,7 @@ class Shop:
                                for host in self.hosts.values()), "all hosts to know all", 30)
 
     def await_copies(self, name):
-        """What the manual asks for between two hosts of a rolling restart."""
+        """Stricter than the manual's `wait --copies`, and known to the last release."""
         host = self.hosts[name]
         if not becomes_true(lambda: host.command("check", "--copies").returncode == 0 or time.sleep(0.5), 60 * SLACK):
             raise AssertionError(f"{name}: {host.command('check', '--copies').stdout}")
