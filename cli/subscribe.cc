@@ -212,10 +212,11 @@ std::optional<Clock::time_point> end_of_timeout(const SubscribeOptions& options)
 
 void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
     const ListenLimits limits{options.count, end_of_timeout(options), options.timeout};
+    IdleNotice idle(globals.socket, options.queue.value_or(""));
     if (options.is_worker() && options.exec)
-        return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options));
+        return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options), idle);
     if (options.is_worker())
-        return show_jobs(visit, limits, [&](const hearsay_item& job) {
+        return show_jobs(visit, limits, idle, [&](const hearsay_item& job) {
             print_message(job, options, globals.paint);
         });
     std::optional<OnceEvents> once;

@@ -80,7 +80,7 @@ os::Job command_for(const hearsay_item& item, HeldJobs& held, int final_exit_cod
 }  // namespace
 
 void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
-                  std::chrono::milliseconds confirm_timeout) {
+                  std::chrono::milliseconds confirm_timeout, IdleNotice& idle) {
     Client& client = visit.client();
     HeldJobs held(client, confirm_timeout, tell_of_job);
     const int final_exit_code = options.final_exit_code;
@@ -103,7 +103,9 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
         const auto item = next_item(visit);
         if (!item) {
             if (has_left && pool.is_idle() && held.empty()) break;
-            wait_beside(pool, client, earlier(held.wait_ms(), has_left ? -1 : wait_ms(limits.end)));
+            const int look_ms = !has_left && pool.is_idle() && held.empty() ? idle.look() : -1;
+            const int end_ms = has_left ? -1 : wait_ms(limits.end);
+            wait_beside(pool, client, earlier(held.wait_ms(), earlier(look_ms, end_ms)));
         } else if (const std::string id = item->id; item->kind != HEARSAY_MESSAGE) {
             held.take_report(*item);
             if (held.is_cancelled(id)) pool.cancel(id, "was cancelled");
@@ -120,7 +122,7 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
         throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed"};
 }
 
-void show_jobs(Visit& visit, const ListenLimits& limits,
+void show_jobs(Visit& visit, const ListenLimits& limits, IdleNotice& idle,
                const std::function<void(const hearsay_item&)>& show) {
     os::on_signals({SIGINT, SIGTERM}, [](int) { is_told_to_end = 1; });
     std::uint64_t seen = 0;
@@ -134,7 +136,8 @@ void show_jobs(Visit& visit, const ListenLimits& limits,
         if (is_over) break;
         const auto item = next_item(visit);
         if (!item) {
-            wait_for_daemon(visit.client(), earlier(wait_ms(limits.end), kSignalLookMs));
+            const int look_ms = earlier(idle.look(), kSignalLookMs);
+            wait_for_daemon(visit.client(), earlier(wait_ms(limits.end), look_ms));
             continue;
         }
         if (item->kind != HEARSAY_MESSAGE) {
