@@ -74,6 +74,7 @@ void Messaging::keep_house() {
     feed_.follow_clock();
     groups_.forget_unused();
     queues_.look_again();
+    questions_.keep_house();
 }
 
 }  // namespace hearsay::host

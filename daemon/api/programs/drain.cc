@@ -95,9 +95,12 @@ void HostDrain::add_requests(Waits& waits) const {
             are_coming |= came > known_at && question.is_for_one;
         });
     if (open > 0) waits.push_back({"requests", "the replies to " + counted(open, "request")});
-    if (const api::Texts patterns = questions.patterns_without_successor(); !patterns.empty())
-        waits.push_back(successor_wait("answer " + some_of(patterns)));
-    else if (are_coming)
+    const auto [only_here, failing] = questions.patterns_without_successor();
+    if (!only_here.empty()) waits.push_back(successor_wait("answer " + some_of(only_here)));
+    if (!failing.empty())
+        waits.push_back(successor_wait("answer " + some_of(failing) +
+                                       ", as the responders of the other hosts are failing"));
+    if (only_here.empty() && failing.empty() && are_coming)
         waits.push_back(successor_wait("take the requests that still come here"));
 }
 

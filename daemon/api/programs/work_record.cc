@@ -1,7 +1,6 @@
 #include "daemon/api/programs/work_record.h"
 
 #include <algorithm>
-#include <bit>
 
 #include "daemon/messaging/groups/update.h"
 
@@ -22,10 +21,9 @@ void WorkRecord::note(const WorkEnd& end) {
         dropped_at_ = end.at;
     } else {
         ++(is_done ? done_ : failed_);
-        recent_ = recent_ << 1 | (is_done ? 0 : 1);
+        recent_.add(!is_done, end.at);
         latency_ = latency_ ? *latency_ + (end.took - *latency_) / kLatencyWeight : end.took;
         if (is_done) return;
-        failed_at_ = end.at;
     }
     cause_ = kWorkCauseNames.at(static_cast<std::size_t>(end.outcome));
     kind_ = end.kind;
@@ -46,7 +44,8 @@ void WorkRecord::set_error(std::string_view text, std::string_view topic) {
 
 void WorkRecord::append(const WorkRecord& later) {
     WorkRecord sum = later;
-    sum.recent_ |= recent_ << std::min(later.done_ + later.failed_, kWindow);
+    sum.recent_ = recent_;
+    sum.recent_.append(later.recent_);
     sum.done_ += done_;
     sum.failed_ += failed_;
     sum.dropped_ += dropped_;
@@ -54,11 +53,7 @@ void WorkRecord::append(const WorkRecord& later) {
 }
 
 std::string_view WorkRecord::problem(Instant since) const {
-    const auto failures =
-        static_cast<std::uint64_t>(std::popcount(recent_ & ((std::uint64_t{1} << kWindow) - 1)));
-    if (failed_at_ > since && failures >= kFailuresMin &&
-        2 * failures >= std::min(done_ + failed_, kWindow))
-        return "failing";
+    if (recent_.is_failing(since)) return "failing";
     return dropped_at_ > since ? "dropping" : "";
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/clients.h"
+#include "daemon/messaging/port/recent_outcomes.h"
 #include "daemon/messaging/port/work_end.h"
 
 namespace hearsay::host {
@@ -14,11 +15,6 @@ namespace hearsay::host {
 // What one program has done and lost in one of its roles. Its size is fixed.
 class WorkRecord {
 public:
-    // A program is failing if at least kFailuresMin and half of its last kWindow tasks have failed.
-    // Both are guesses: a few bad requests are not enough, and eleven successes clear it.
-    static constexpr std::uint64_t kWindow = 20;
-    static constexpr std::uint64_t kFailuresMin = 5;
-
     void note(const WorkEnd& end);
     // Of a subscriber. `cause` is a literal.
     void note_dropped(std::uint64_t count, std::string_view cause, Instant now);
@@ -28,7 +24,8 @@ public:
 
     // "failing" or "dropping", if it has failed or lost anything since then; else empty.
     std::string_view problem(Instant since) const;
-    Instant troubled_at() const { return std::max(failed_at_, dropped_at_); }
+    Instant troubled_at() const { return std::max(recent_.failed_at(), dropped_at_); }
+    std::optional<Duration> latency() const { return latency_; }
     // Its counts, latency, cause and error.
     void describe(api::Client& listed, Instant now) const;
     // These three are of its last failure or loss.
@@ -40,9 +37,8 @@ private:
     std::uint64_t done_ = 0;
     std::uint64_t failed_ = 0;
     std::uint64_t dropped_ = 0;
-    std::uint64_t recent_ = 0;  // a bit for each task, the last lowest; set if it has failed
+    RecentOutcomes recent_;
     std::optional<Duration> latency_;
-    Instant failed_at_ = Instant::min();
     Instant dropped_at_ = Instant::min();
     std::string_view cause_;
     WorkEnd::Kind kind_{};

@@ -251,7 +251,10 @@ void QueueGroups::follow_rosters() {
 
 bool QueueGroups::has_successor(const std::string& name) const {
     const auto group = groups_.find(name);
-    return group != groups_.end() && with_successor_.contains(name) &&
+    if (group == groups_.end() || !with_successor_.contains(name)) return false;
+    // Workers that fail every job are no successors, unless those of this host do the same.
+    const auto& shared = group->second.group();
+    return (shared.view().has_healthy_workers() || !shared.workers().has_healthy()) &&
            group->second.count_jobs_of_its_own() == 0;
 }
 

@@ -28,10 +28,12 @@ struct WorkEnd {
 struct OpenWork {
     std::uint64_t count = 0;
     std::optional<Instant> since{};  // of the oldest
+    Instant newest = Instant::min();
 
     void add(Instant began) {
         ++count;
         since = std::min(began, since.value_or(began));
+        newest = std::max(newest, began);
     }
 };
 

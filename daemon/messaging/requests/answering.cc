@@ -52,6 +52,23 @@ std::set<std::string> Answering::patterns() const {
     return all;
 }
 
+std::set<std::string> Answering::failing_patterns(Instant now, int failures_min) const {
+    std::set<std::string> failing;
+    std::vector<std::string> working;
+    for (const auto& [number, responder] : responders_)
+        for (std::string& pattern : responder.topics.texts()) {
+            if (health_.is_failing(number, pattern, now, failures_min))
+                failing.insert(std::move(pattern));
+            else
+                working.push_back(std::move(pattern));
+        }
+    std::erase_if(failing, [&](const std::string& pattern) {
+        return std::ranges::any_of(
+            working, [&](const std::string& other) { return config::glob_covers(other, pattern); });
+    });
+    return failing;
+}
+
 bool Answering::needs_signed_questions() const {
     return std::ranges::any_of(responders_, [](const auto& one) {
         return one.second.needs_signed && !one.second.topics.empty();
@@ -70,6 +87,7 @@ void Answering::remove(const Program& program, Instant now) {
     }
     responders_.erase(number);
     balancer_.remove(number);
+    health_.remove(number);
     for (Held* const held : left) {
         if (held->is_over)
             erase(*held);
@@ -203,6 +221,7 @@ bool Answering::hand(Held& held, Number responder, Instant now) {
     release(held);
     ++responders_.at(responder).open;
     responders_.at(responder).overload.note_start();
+    responders_.at(responder).handed_at = now;
     held.responder = responder;
     held.handed_at = now;
     held.question.may_have_run = true;
@@ -329,8 +348,8 @@ void Answering::cancel(const gossip::MessageId& id, const crypto::NodeId& asker)
 }
 
 // The questions that wait for several programs are shared out among them.
-const Answering::Responder& Answering::responder_of(const Held& held, const Takers& takers) const {
-    return responders_.at(takers.empty() ? held.responder : takers[held.number % takers.size()]);
+Answering::Number Answering::responder_of(const Held& held, const Takers& takers) {
+    return takers.empty() ? held.responder : takers[held.number % takers.size()];
 }
 
 void Answering::count_end(const Held& held, const Takers& takers, WorkEnd::Outcome outcome,
@@ -338,17 +357,30 @@ void Answering::count_end(const Held& held, const Takers& takers, WorkEnd::Outco
     const std::string& topic = held.question.topic;
     // hearsay's own services report their health, and a command's failure is not theirs.
     if (api::is_service_topic(topic)) return;
-    const Responder& responder = responder_of(held, takers);
+    const Number number = responder_of(held, takers);
+    const Responder& responder = responders_.at(number);
     std::string_view pattern = responder.topics.first_match(topic);
     if (pattern.empty()) pattern = responder.former_topics.first_match(topic);
-    responder.program->note_work(
-        {WorkEnd::Kind::request, pattern, outcome, now, now - held.came, topic});
+    const WorkEnd end{WorkEnd::Kind::request, pattern, outcome, now, now - held.came, topic};
+    responder.program->note_work(end);
+    if (health_.note(number, end) && on_health_changed) on_health_changed();
 }
 
 void Answering::for_each_open(
     const std::function<void(const Program&, const Question&, Instant)>& visit) const {
     for (const auto& [id, held] : held_)
-        visit(*responder_of(held, held.takers).program, held.question, held.came);
+        visit(*responders_.at(responder_of(held, held.takers)).program, held.question, held.came);
+}
+
+std::optional<Instant> Answering::full_since(const Program& program, std::uint64_t& waiting) const {
+    const auto number = numbers_.find(&program);
+    if (number == numbers_.end()) return std::nullopt;
+    const Responder& responder = responders_.at(number->second);
+    if (responder.open == 0 || responder.open < responder.places()) return std::nullopt;
+    waiting = 0;
+    for (const auto& [takers, queue] : queues_)
+        if (std::ranges::binary_search(takers, number->second)) waiting += queue.questions.size();
+    return responder.handed_at;
 }
 
 // To an asker of one reply, `nobody` means that it may try another host.

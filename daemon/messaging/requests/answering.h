@@ -9,6 +9,7 @@
 #include "daemon/messaging/requests/answers.h"
 #include "daemon/messaging/requests/balancer.h"
 #include "daemon/messaging/requests/overload.h"
+#include "daemon/messaging/requests/responder_health.h"
 
 namespace hearsay::host {
 
@@ -46,6 +47,11 @@ public:
                 Instant now);
     std::vector<std::string> patterns_of(const Program& program) const;
     std::set<std::string> patterns() const;
+    // Returns the patterns that only failing programs answer: see RecentOutcomes::is_failing().
+    std::set<std::string> failing_patterns(Instant now,
+                                           int failures_min = RecentOutcomes::kFailuresMin) const;
+    // Is called when a request has changed the failing patterns.
+    std::function<void()> on_health_changed;
     // Whether a program listens that takes only signed questions.
     bool needs_signed_questions() const;
     std::size_t count() const { return responders_.size(); }
@@ -66,6 +72,9 @@ public:
     // Each question that a program has or that waits for one, with when it came.
     void for_each_open(
         const std::function<void(const Program&, const Question&, Instant)>& visit) const;
+    // If all places of the program are taken, returns when it has got its newest request, and sets
+    // `waiting` to the number of requests that wait for it.
+    std::optional<Instant> full_since(const Program& program, std::uint64_t& waiting) const;
     // When a question for one reply last came that a program answers.
     Instant last_for_one() const { return last_for_one_; }
 
@@ -89,6 +98,7 @@ private:
         std::size_t open = 0;
         std::size_t late = 0;     // of those, past their deadline
         Instant late_at{};        // when the last became so
+        Instant handed_at{};      // when it has got its newest request
         Overload overload = {};
         bool needs_signed = false;
 
@@ -130,7 +140,7 @@ private:
     void end_wait_if_due(Held& held, Instant now);
     void fill(Number responder, Instant now);
     void dispatch_waiting(Instant now);
-    const Responder& responder_of(const Held& held, const Takers& takers) const;
+    static Number responder_of(const Held& held, const Takers& takers);
     void count_end(const Held& held, const Takers& takers, WorkEnd::Outcome outcome, Instant now);
     void turn_down(Held& held, std::string_view why);
     // Returns whether there is room for it.
@@ -156,6 +166,7 @@ private:
     std::map<uid_t, std::size_t> bytes_of_restricted_;
     Number last_number_ = 0;
     Balancer<Number> balancer_;
+    ResponderHealth health_;
     std::vector<Balancer<Number>::Choice> choices_;  // scratch
     std::vector<OutgoingAnswer> answers_;
 };

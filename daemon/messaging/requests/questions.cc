@@ -95,7 +95,7 @@ void Questions::answer(IncomingQuestion&& question) {
             {question, gossip::Letter::Outcome::answered, list_clients(text_of(question.payload))});
     // Any other asker has come here only for want of a better host.
     if (is_draining_ && question.is_for_one && responders_.ignores_draining(question.asker) &&
-        responders_.has_successor(question.topic))
+        responders_.successor_for(question.topic) == Responders::Successor::working)
         return answering_.add({question, gossip::Letter::Outcome::nobody, "its host is draining"});
     const MemberNames::Names& names = names_.of(question.asker);
     question.asker_name = names.name;
@@ -146,7 +146,9 @@ void Questions::note_new_patterns() {
 void Questions::announce() {
     if (!std::exchange(have_patterns_changed_, false)) return;
     node_.require_signed_questions(answering_.needs_signed_questions());
-    responders_.announce(answering_.patterns());
+    const std::set<std::string> failing = answering_.failing_patterns(now_().monotonic);
+    has_announced_failing_ = !failing.empty();
+    responders_.announce(answering_.patterns(), failing);
 }
 
 void Questions::stop_listening(const Program& program) {
@@ -163,11 +165,18 @@ void Questions::remove(const Program& program) {
     stop_listening(program);
 }
 
-std::vector<std::string> Questions::patterns_without_successor() {
-    std::vector<std::string> found;
-    for (const std::string& pattern : answering_.patterns())
-        if (!api::is_service_topic(pattern) && !responders_.has_successor(pattern))
-            found.push_back(pattern);
+// A service that fails everywhere loses nothing with this host. One failure is enough to show that
+// here, since no further request may come.
+Questions::WithoutSuccessor Questions::patterns_without_successor() {
+    const std::set<std::string> failing_here = answering_.failing_patterns(now_().monotonic, 1);
+    WithoutSuccessor found;
+    for (const std::string& pattern : answering_.patterns()) {
+        if (api::is_service_topic(pattern)) continue;
+        const Responders::Successor successor = responders_.successor_for(pattern);
+        if (successor == Responders::Successor::none) found.only_here.push_back(pattern);
+        if (successor == Responders::Successor::failing && !failing_here.contains(pattern))
+            found.failing_elsewhere.push_back(pattern);
+    }
     return found;
 }
 

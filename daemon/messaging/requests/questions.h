@@ -15,6 +15,7 @@ public:
     Questions(NodePort& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now), responders_(node, now) {
         answering_.may_ask = std::bind_front(&NodePort::allows, &node);
+        answering_.on_health_changed = [this] { have_patterns_changed_ = true; };
     }
 
     // The answer on api::kClientsTopic, for a pattern.
@@ -47,8 +48,14 @@ public:
     void stop_listening(const Program& program);
     void remove(const Program& program);
     void set_draining(bool is_draining) { is_draining_ = is_draining; }
-    // Those that programs answer here, and on no other host that could take over.
-    std::vector<std::string> patterns_without_successor();
+    // The patterns that programs answer here, and on no other host that could take over.
+    struct WithoutSuccessor {
+        std::vector<std::string> only_here;
+        std::vector<std::string> failing_elsewhere;  // while they succeed here
+    };
+    WithoutSuccessor patterns_without_successor();
+    // To be called every few seconds, as a responder stops counting as failing after a while.
+    void keep_house() { have_patterns_changed_ |= has_announced_failing_; }
     // The daemon stops.
     void leave();
     // After that: whether a question for one reply may still be on its way here. If it came behind
@@ -83,6 +90,7 @@ private:
     std::optional<Instant> answer_again_at_;
     std::optional<Instant> withdrawn_at_;  // the announcement of its responders, at a stop
     bool have_patterns_changed_ = false;
+    bool has_announced_failing_ = false;
     bool is_draining_ = false;
 };
 

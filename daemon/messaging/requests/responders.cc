@@ -40,14 +40,27 @@ std::string_view announced_for(std::string_view announcement, std::string_view t
     return {};
 }
 
-// Patterns that do not fit are shortened to wider ones.
-std::string announcement_of(const std::set<std::string>& patterns) {
+constexpr std::string_view kBeforeFailing = "\n\n";
+
+bool is_announced_as_failing(std::string_view announcement, std::string_view topic) {
+    const std::size_t at = announcement.find(kBeforeFailing);
+    return at != std::string_view::npos &&
+           !announced_for(announcement.substr(at + kBeforeFailing.size()), topic).empty();
+}
+
+// Patterns that do not fit are shortened to wider ones. Failing ones that do not fit are left out.
+std::string announcement_of(const std::set<std::string>& patterns,
+                            const std::set<std::string>& failing) {
     constexpr std::size_t kLinesMax = 128;
     const std::size_t room =
         gossip::Value::kSizeMax - std::string_view(api::kRespondersKey).size() - kLinesMax;
     std::string text;
     for (const std::string& line : config::covering_patterns(patterns, kLinesMax, room))
         text.append(text.empty() ? "" : "\n").append(line);
+    std::string_view separator = kBeforeFailing;
+    for (const std::string& line : failing)
+        if (text.size() + line.size() <= room)
+            text.append(std::exchange(separator, "\n")).append(line);
     return text;
 }
 
@@ -60,10 +73,11 @@ bool can_announce(const KnownHosts::Host& host, const gossip::KeepingSnapshot& k
 
 }  // namespace
 
-void Responders::announce(const std::set<std::string>& patterns) {
+void Responders::announce(const std::set<std::string>& patterns,
+                          const std::set<std::string>& failing) {
     std::set<std::string> wanted = patterns;
     std::erase_if(wanted, api::is_service_topic);
-    std::string text = announcement_of(wanted);
+    std::string text = announcement_of(wanted, failing);
     if (text == own_ || has_withdrawn_) return;
     const Instant now = now_().monotonic;
     const bool shrinks =
@@ -175,14 +189,32 @@ const Responders::Choice& Responders::choice_for(const SelectionWords& words, bo
     return choices_[key] = select(words, is_sealed);
 }
 
-bool Responders::has_successor(std::string_view topic) {
+Responders::Successor Responders::fitness_of(const Selected& selected,
+                                             std::string_view topic) const {
+    const auto found = announced_.find(selected.host.id);
+    if (found == announced_.end() || announced_for(found->second, topic).empty())
+        return Successor::none;
+    return is_announced_as_failing(found->second, topic) ? Successor::failing : Successor::working;
+}
+
+Responders::Successor Responders::successor_for(std::string_view topic) {
     const Choice& all = choice_for({}, false);
     read_announcements();
-    return std::ranges::any_of(all.hosts, [&](const Selected& one) {
-        const auto found = announced_.find(one.host.id);
-        return one.can_take_over && found != announced_.end() &&
-               !announced_for(found->second, topic).empty();
-    });
+    Successor best = Successor::none;
+    for (const Selected& one : all.hosts)
+        if (one.can_take_over) best = std::max(best, fitness_of(one, topic));
+    return best;
+}
+
+// Beside failing hosts, a draining one is chosen as it was before the drain. The failing ones keep
+// their small share of the requests, which shows when they work again.
+bool Responders::yields_to_others(const Selected& selected, const Choice& choice,
+                                  std::string_view topic) const {
+    return selected.is_draining &&
+           (fitness_of(selected, topic) != Successor::working ||
+            std::ranges::any_of(choice.hosts, [&](const Selected& other) {
+                return !other.is_draining && fitness_of(other, topic) == Successor::working;
+            }));
 }
 
 bool Responders::ignores_draining(const crypto::NodeId& asker) {
@@ -213,7 +245,7 @@ const Responders::Candidates& Responders::find(const std::string& topic,
         std::string_view pattern = topic;
         const Knowledge knowledge = knowledge_of(one, topic, pattern);
         const std::tuple rank(knowledge, is_again, one.host.state == gossip::MemberState::suspect,
-                              one.is_draining);
+                              yields_to_others(one, choice, topic));
         if (knowledge == Knowledge::does_not_answer || rank > best) continue;
         if (rank < best) found.hosts.clear();
         best = rank;

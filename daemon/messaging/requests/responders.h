@@ -10,6 +10,8 @@ namespace hearsay::host {
 
 // Which hosts answer which topics. A host with responders holds one value, with a pattern on each
 // line. That is only a hint: a host that is asked in vain says so, and the next one is tried.
+// Behind an empty line, the value repeats the patterns whose responders are failing. Releases up to
+// 0.5.0 read them as further patterns, which changes nothing.
 class Responders {
 public:
     struct Candidate {
@@ -37,19 +39,22 @@ public:
 
     Responders(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
 
-    // The patterns of all programs of this host.
-    void announce(const std::set<std::string>& patterns);
+    // The patterns of all programs of this host, and those that only failing programs answer.
+    void announce(const std::set<std::string>& patterns, const std::set<std::string>& failing);
     // The daemon stops: from now on it announces none. Returns whether it has had any.
     bool withdraw();
     void serve();
     std::optional<Instant> next_deadline() const { return due_; }
 
-    // A host that has been tried comes after those that have not, and a draining one comes last.
+    // A host that has been tried comes after those that have not, and a draining one comes last,
+    // unless it is the only kind whose responders work.
     // The result is valid until the next call of any method but note().
     const Candidates& find(const std::string& topic, const SelectionWords& words, bool is_sealed,
                            const Tried& tried);
-    // Whether another host that is not draining has announced a pattern that matches this text.
-    bool has_successor(std::string_view topic);
+    // The best of the other hosts that are not draining, and have announced a pattern that matches
+    // this text.
+    enum class Successor { none, failing, working };
+    Successor successor_for(std::string_view topic);
     // Whether that host chooses responders without regard to draining.
     bool ignores_draining(const crypto::NodeId& asker);
     // What a host that announces nothing has shown when it was asked.
@@ -80,6 +85,9 @@ private:
     void read_announcements();
     Choice select(const SelectionWords& words, bool is_sealed) const;
     const Choice& choice_for(const SelectionWords& words, bool is_sealed);
+    Successor fitness_of(const Selected& selected, std::string_view topic) const;
+    bool yields_to_others(const Selected& selected, const Choice& choice,
+                          std::string_view topic) const;
     Knowledge knowledge_of(const Selected& selected, const std::string& topic,
                            std::string_view& pattern) const;
 
