@@ -8,6 +8,8 @@ namespace hearsay::api {
 
 // The name under which hearsay-handlers answers questions. The daemon gives it only signed ones.
 inline constexpr const char* kHandlersProgram = "hearsay-handlers";
+// The name of its durable subscription.
+inline constexpr const char* kHandlersReader = "handlers";
 
 enum class ClientKind : std::uint8_t { subscriber, responder, worker, unknown };
 constexpr auto words_of(ClientKind) {
@@ -35,7 +37,9 @@ struct Client {
     Duration lag{};
     std::optional<Duration> latency = {};  // a moving average; null: it has finished nothing
 
-    std::string problem = {};  // "failing", "dropping" or "behind"; empty: none
+    // "failing", "dropping", "behind", "stuck" or "absent"; empty: none.
+    std::string problem = {};
+    std::uint64_t waiting = 0;  // requests or jobs that wait for a stuck program
     // Of its last failure or loss: "error", "timeout", "crash", "overload", "slow" or "gap".
     std::string cause = {};
     std::optional<Duration> cause_age = {};
@@ -60,6 +64,7 @@ struct Client {
         field.required("lag", self.lag);
         field.required("latency", self.latency);
         field.sparse("problem", self.problem);
+        field.sparse("waiting", self.waiting);
         field.sparse("cause", self.cause);
         field.sparse("cause_age", self.cause_age);
         field.sparse("error", self.error);

@@ -42,6 +42,7 @@ std::string client_role_text(const api::Client& client) {
 std::string client_state_text(const api::Client& client) {
     std::string text = client.has_ended ? "ended" : client.problem.empty() ? "ok" : "";
     if (!client.problem.empty()) text += (text.empty() ? "" : ", ") + printable(client.problem);
+    if (client.waiting > 0) text += ", " + std::to_string(client.waiting) + " waiting";
     if (client.unread > 0 && client.lag > Duration{})
         text += ", " + size_text(client.unread) + " unread";
     if (!client.cause_age) return text;

@@ -9,6 +9,7 @@
 #include "addons/handlers/health.h"
 #include "addons/handlers/status.h"
 #include "api/json/reader.h"
+#include "api/clients.h"
 #include "api/names.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
@@ -22,7 +23,6 @@ using namespace std::chrono_literals;
 constexpr auto kLookInterval = 2s;        // at files that may have changed
 constexpr auto kFileLookInterval = 1min;  // for shared files whose notice was lost
 constexpr auto kNewsInterval = 250ms;     // between two writes of the status
-constexpr const char* kReaderName = "handlers";
 
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
 constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
@@ -179,7 +179,7 @@ void Service::listen_to_topics() {
     if (added.empty()) return;
     try {
         if (topics_.empty())
-            client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
+            client_.follow(added, {api::kHandlersReader, unserved_ms(folder_), 0, 1});
         else
             client_.subscribe(added);
         if (const std::string text = platform::uncovered_text(client_); !text.empty())

@@ -126,7 +126,8 @@ private:
     QueueOperations queue_operations_{target_, messaging_};
     Publishing publishing_{
         {target_, questions(), queues(), runs_, sealed_, environment_.now, environment_.run_aside}};
-    ProgramTable programs_{messaging_, environment_.now, [this](const auto& visit) {
+    ProgramTable programs_{messaging_, environment_.now, access_.audit(),
+                           [this](const auto& visit) {
                                for (const Client& client : clients_) visit(*client.subscriber);
                            }};
     ClientSurveys surveys_{target_, questions(), programs_, environment_.now,

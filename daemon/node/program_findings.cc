@@ -1,6 +1,7 @@
 #include "daemon/node/program_findings.h"
 
 #include <algorithm>
+#include <array>
 
 #include "config/text/hint.h"
 #include "daemon/messaging/hosts/labels.h"
@@ -11,8 +12,21 @@ namespace {
 // Of one kind of problem. A gateway may have thousands of slow channels.
 constexpr std::size_t kProgramsNamed = 3;
 
+// The problems of api::Client, each with its finding. Long jobs and nightly consumers can have the
+// last two, so their codes have no prefix that `check --programs` or another alert looks for.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kProblemCodes{{
+    {"failing", "program_failing"},
+    {"dropping", "program_dropping"},
+    {"behind", "program_behind"},
+    {"stuck", "stalled_program"},
+    {"absent", "stalled_subscription"},
+}};
+
 // "the responder prices (pid 4121, user shop) on price/*"
 std::string program_text(const api::Client& client) {
+    if (client.problem == "absent")
+        return "the durable subscription " + client.durable + " (user " + client.user + ") on " +
+               some_of(client.topics);
     std::string text = std::string("the ") + name_of(client.kind);
     if (!client.name.empty()) text += ' ' + client.name;
     text += " (pid " + std::to_string(client.pid) + ", user " + client.user +
@@ -24,6 +38,17 @@ std::string program_text(const api::Client& client) {
 
 std::string trouble_text(const api::Client& client) {
     if (client.problem == "behind") return "has been behind for " + rounded(client.lag);
+    if (client.problem == "stuck")
+        return "has every place taken and finishes nothing, while " +
+               std::to_string(client.waiting) +
+               (client.kind == api::ClientKind::worker ? " jobs" : " requests") +
+               " wait; its oldest is open for " + rounded(client.lag);
+    if (client.problem == "absent")
+        return client.dropped > 0
+                   ? "has no program, and " + std::to_string(client.dropped) +
+                         " of its messages have expired"
+                   : "has no program, and a message that has waited for " + rounded(client.lag) +
+                         " has less than half of its lifetime left";
     if (client.problem == "dropping")
         return client.kind == api::ClientKind::subscriber
                    ? "has lost " + std::to_string(client.dropped) + " messages"
@@ -38,10 +63,10 @@ std::string trouble_text(const api::Client& client) {
 
 std::vector<Finding> find_program_problems(const std::vector<api::Client>& clients) {
     std::vector<Finding> findings;
-    for (const std::string_view code : {"program_failing", "program_dropping", "program_behind"}) {
+    for (const auto& [problem, code] : kProblemCodes) {
         std::size_t count = 0;
         for (const api::Client& client : clients)
-            if (code.ends_with(client.problem) && ++count <= kProgramsNamed)
+            if (client.problem == problem && ++count <= kProgramsNamed)
                 findings.push_back({code,
                                     Severity::notice,
                                     program_text(client) + ' ' + trouble_text(client),

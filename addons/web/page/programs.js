@@ -5,11 +5,16 @@ import { count, make, milliseconds, someOf, span } from "./format.js";
 
 const kTopicsShown = 3;
 
-/** @type {Record<string, [Trouble, string]>} */
+/**
+ * The level of each problem, its line in the overview, and the code of its finding.
+ * @type {Record<string, [Trouble, string, string]>}
+ */
 const kProblems = {
-  failing: ["error", "Programs that fail their requests or jobs"],
-  dropping: ["error", "Programs that lose messages or requests"],
-  behind: ["warning", "Programs that are behind"],
+  failing: ["error", "Programs that fail their requests or jobs", "program_failing"],
+  dropping: ["error", "Programs that lose messages or requests", "program_dropping"],
+  behind: ["warning", "Programs that are behind", "program_behind"],
+  stuck: ["warning", "Programs that finish nothing while work waits", "stalled_program"],
+  absent: ["warning", "Durable subscriptions whose messages expire without a program", "stalled_subscription"],
 };
 
 /** @type {Record<string, string>} */
@@ -30,13 +35,13 @@ export const programs = {
   rows: (state) => state.programs.programs,
   // The channels of one process can be alike in all but their counts.
   key: (program, index) => [program.label, program.pid, index].join(" "),
-  status({ problem: word, cause, cause_age, ended, name, pid, kind, label, self }) {
+  status({ problem: word, cause, cause_age, ended, name, pid, kind, durable, label, self }) {
     const why = [ended && word && "ended", cause && `last: ${cause}, ${span(cause_age ?? 0)} ago`]
       .filter(Boolean).join("; ");
     if (!word) return ended ? { level: "plain", word: "ended", why } : { level: "well", word: "ok", why };
-    const [level, problem] = kProblems[word] ?? ["warning", "Programs with a problem"];
-    return { level, word, why, problem, subject: `${name || kind} on ${label} (pid ${pid})`,
-      isSaidBy: (finding) => self && coded("program_" + word)(finding) };
+    const [level, problem, code] = kProblems[word] ?? ["warning", "Programs with a problem", "program_" + word];
+    const subject = word === "absent" ? `${durable} on ${label}` : `${name || kind} on ${label} (pid ${pid})`;
+    return { level, word, why, problem, subject, isSaidBy: (finding) => self && coded(code)(finding) };
   },
   columns: [
     { name: "Topics", value: (p) => p.topics.join(" "),

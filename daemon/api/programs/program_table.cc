@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/messaging/durable/absence.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -54,6 +56,29 @@ void cut_to_limits(api::HostClients& host) {
         ++count;
     host.omitted = host.clients.size() - count;
     host.clients.resize(count);
+}
+
+// The jobs of a paused queue wait for an operator, and not for a worker.
+std::map<GroupName, std::uint64_t> backlogs_of(Messaging& messaging) {
+    std::map<GroupName, std::uint64_t> backlogs;
+    for (const api::Queue& queue : messaging.queues().list().queues)
+        if (queue.counts && !queue.is_paused && queue.counts->waiting > queue.running)
+            backlogs[{queue.name, true}] = queue.counts->waiting - queue.running;
+    for (const api::Group& group : messaging.groups().list(true))
+        backlogs[{group.name}] = group.waiting.value_or(0);
+    return backlogs;
+}
+
+api::Client listing_of(const AbsentReader& reader) {
+    api::Client listed;
+    listed.kind = ClientKind::subscriber;
+    listed.topics = reader.patterns;
+    listed.durable = reader.name;
+    listed.dropped = reader.expired;
+    listed.lag = reader.age;
+    listed.problem = reader.expired > 0 || reader.is_half_expired ? "absent" : "";
+    listed.has_ended = true;
+    return listed;
 }
 
 }  // namespace
@@ -119,6 +144,23 @@ std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
     return listed;
 }
 
+std::uint64_t ProgramTable::count_held_up(const SocketProgram& program, ClientKind kind,
+                                          const OpenWork& open, Backlogs& backlogs) const {
+    const WorkRecord* const record = program.find_record(kind);
+    const Duration usual = record == nullptr ? Duration{} : record->latency().value_or(Duration{});
+    const Instant long_ago = now_().monotonic - std::max(kBehindAfter, kStuckLatencies * usual);
+    if (kind == ClientKind::subscriber || !open.since || *open.since > long_ago) return 0;
+    if (kind == ClientKind::responder) {
+        std::uint64_t waiting = 0;
+        const auto since = messaging_.questions().answering().full_since(program, waiting);
+        return since && *since <= long_ago ? waiting : 0;
+    }
+    const WorkerConnection& worker = *messaging_.workers().worker_of(program);
+    if (open.count < worker.options.limit || open.newest > long_ago) return 0;
+    if (!backlogs) backlogs = backlogs_of(messaging_);
+    return (*backlogs)[worker.group()];
+}
+
 void ProgramTable::note_end(SubscriberConnection& client) {
     const Instant now = now_().monotonic;
     look_at(client, now);
@@ -167,11 +209,12 @@ api::HostClients ProgramTable::list(const Query& query) {
         });
     // Each name costs a read of /etc/passwd, and one user may have thousands of channels.
     std::map<uid_t, std::string> users;
-    const auto user_of = [&](const Caller& caller) {
-        const auto [user, is_new] = users.try_emplace(caller.peer().uid);
-        if (is_new) user->second = caller.user();
+    const auto user_of = [&](uid_t uid) {
+        const auto [user, is_new] = users.try_emplace(uid);
+        if (is_new) user->second = audit_.name_of(uid);
         return user->second;
     };
+    Backlogs backlogs;
     for_each_([&](SubscriberConnection& client) {
         look_at(client, now);
         SocketProgram& program = client.program();
@@ -186,11 +229,14 @@ api::HostClients ProgramTable::list(const Query& query) {
                 record == nullptr ? "" : record->problem(now - kTroubleShownFor);
             if (problem.empty() && kind == ClientKind::subscriber && lag > kBehindAfter)
                 problem = "behind";
+            const std::uint64_t held_up = count_held_up(program, kind, open, backlogs);
+            if (problem.empty() && held_up > 0) problem = "stuck";
             if (query.only_problems && problem.empty()) continue;
             std::optional<api::Client> listed = identify(client, kind);
             if (!listed) continue;
-            listed->user = user_of(client.output().caller());
+            listed->user = user_of(program.user());
             listed->problem = problem;
+            listed->waiting = held_up;
             listed->open = open.count;
             listed->lag = lag;
             listed->unread = program.queued();
@@ -200,6 +246,12 @@ api::HostClients ProgramTable::list(const Query& query) {
     for (Ended& ended : ended_) {
         ended.listed.problem = ended.record.problem(now - kEndedCountsFor);
         if (!query.only_problems || !ended.listed.problem.empty()) add(ended.listed, &ended.record);
+    }
+    for (const AbsentReader& reader : find_absent_readers(messaging_.feed())) {
+        api::Client listed = listing_of(reader);
+        if (query.only_problems && listed.problem.empty()) continue;
+        listed.user = user_of(reader.user);
+        add(std::move(listed), nullptr);
     }
     cut_to_limits(host);
     return host;

@@ -19,19 +19,20 @@ public:
     static constexpr std::size_t kListedBytesMax = std::size_t{900} << 10;
     static constexpr std::size_t kTopicsListed = 16;
     static constexpr std::size_t kEndedMax = 32;  // the oldest makes room
-    // As long as the losses of hosts and groups are shown.
-    static constexpr Duration kTroubleShownFor = std::chrono::minutes(10);
-    // A crash loop is back within this. Any other program that has ended is no problem any more.
-    static constexpr Duration kEndedCountsFor = std::chrono::minutes(1);
+    static constexpr Duration kTroubleShownFor = RecentOutcomes::kCountFor;
+    static constexpr Duration kEndedCountsFor = RecentOutcomes::kEndedCountFor;
     // The usual lifetime of a message.
     static constexpr Duration kBehindAfter = std::chrono::minutes(1);
+    // A program is stuck if work waits, and its places have been taken by the same tasks for
+    // kBehindAfter and for so many times its usual latency. The factor is a guess.
+    static constexpr int kStuckLatencies = 4;
 
     using Visit = std::function<void(SubscriberConnection&)>;
 
     // `for_each` visits all connections and channels.
-    ProgramTable(Messaging& messaging, const ApiClock& now,
+    ProgramTable(Messaging& messaging, const ApiClock& now, AuditTrail& audit,
                  std::function<void(const Visit&)> for_each)
-        : messaging_(messaging), now_(now), for_each_(std::move(for_each)) {}
+        : messaging_(messaging), now_(now), audit_(audit), for_each_(std::move(for_each)) {}
 
     WorkLedger& ledger() { return ledger_; }
     // Precondition: daemon/messaging has let go of it.
@@ -59,9 +60,15 @@ private:
     static void look_at(SubscriberConnection& client, Instant now);
     // Without its counts. nullopt: it has no such role.
     std::optional<api::Client> identify(SubscriberConnection& client, api::ClientKind kind) const;
+    // The jobs that no worker has, by group and queue. It is filled when it is first needed.
+    using Backlogs = std::optional<std::map<GroupName, std::uint64_t>>;
+    // Returns how many requests or jobs wait for the program, if it is stuck, and otherwise 0.
+    std::uint64_t count_held_up(const SocketProgram& program, api::ClientKind kind,
+                                const OpenWork& open, Backlogs& backlogs) const;
 
     Messaging& messaging_;
     const ApiClock& now_;
+    AuditTrail& audit_;  // knows the names of users
     std::function<void(const Visit&)> for_each_;
     WorkLedger ledger_;
     std::deque<Ended> ended_;

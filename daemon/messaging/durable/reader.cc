@@ -51,7 +51,15 @@ void NumberRanges::forget(std::size_t count) {
     ranges_.shrink_to_fit();
 }
 
+std::optional<gossip::Cursor> NamedReader::first_unfinished() const {
+    std::optional<gossip::Cursor> cursor = cursor_;
+    if (cursor)
+        for (const Sent& sent : sent_) cursor->go_back(sent.position);
+    return cursor;
+}
+
 std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
+    absence.reset();
     is_read_ = true;
     is_new_ = false;
     if (saved_.in_order != in_order) {  // a place in one order says nothing of the other
@@ -59,11 +67,9 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
         saved_.last.reset();
         cursor_.reset();
     }
+    cursor_ = first_unfinished();
     if (cursor_) {
-        for (const Sent& sent : sent_) {
-            cursor_->go_back(sent.position);
-            cursor_->add_gap(sent.gap_before);
-        }
+        for (const Sent& sent : sent_) cursor_->add_gap(sent.gap_before);
         if (is_gap_queued_) cursor_->add_gap(last_gap_);
     }
     last_gap_ = {};

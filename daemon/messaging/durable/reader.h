@@ -80,6 +80,8 @@ public:
     // Where to go on. To be called when somebody begins to read; nullopt: nothing is known but
     // saved(), by which the node has to find it.
     std::optional<gossip::Cursor> resume(bool in_order);
+    // Where resume() would go on, if the reader has left while this daemon ran.
+    std::optional<gossip::Cursor> first_unfinished() const;
     void leave(gossip::Cursor cursor, WallTime now);
     bool is_read() const { return is_read_; }
     // Nobody has read under its name yet.
@@ -115,6 +117,13 @@ public:
     std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
     std::optional<Now> began_at;             // by both clocks; see redate_beginning()
     bool is_older_than_process = false;      // then its monotonic time is only an upper bound
+
+    // How far find_absent_readers() has looked since the reader has left.
+    struct Absence {
+        gossip::Cursor cursor;
+        std::uint64_t expired;
+    };
+    std::optional<Absence> absence;
 
 private:
     struct Sent {

@@ -137,6 +137,12 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
     return &reader;
 }
 
+void NamedReaders::for_each_absent(WallTime now, const VisitAbsent& visit) {
+    forget_old(now);
+    for (auto& [key, reader] : readers_)
+        if (!reader.is_read() && key != key_of_loss()) visit(key.first, key.second, reader);
+}
+
 void NamedReaders::note_loss(WallTime now) {
     NamedReader::Saved& saved = readers_[key_of_loss()].saved();
     saved.began = saved.used = now;

@@ -44,6 +44,9 @@ public:
     void for_each(const std::function<void(NamedReader&)>& visit) {
         for (auto& [key, reader] : readers_) visit(reader);
     }
+    // Visits the places that are still kept, and that no program reads now.
+    using VisitAbsent = std::function<void(uid_t user, const std::string& name, NamedReader&)>;
+    void for_each_absent(WallTime now, const VisitAbsent& visit);
     // The file could not be read, so a name that seems new may not be.
     void note_loss(WallTime now);
     // Whether a place that is kept for so long may have been lost, and would still stand.
