@@ -1,6 +1,5 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <exception>
 #include <iostream>
@@ -8,14 +7,15 @@
 #include <utility>
 #include <vector>
 
+#include "cli/help/grammar.h"
+#include "cli/help/hints.h"
+#include "cli/help/page.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/command_line.h"
 #include "cli/shared/screen.h"
-#include "cli/shared/serf_names.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
-#include "config/text/suggest.h"
 #include "config/text/typed.h"
 #include "config/version.h"
 
@@ -53,7 +53,9 @@ void group_verbs(CLI::App& app) {
 
 void build(CLI::App& app, Globals& globals) {
     app.name("hearsay");
-    app.set_version_flag("--version", std::string("hearsay ") + config::kVersion);
+    app.set_version_flag("--version", std::string("hearsay ") + config::kVersion,
+                         "Print the version of this command");
+    app.set_help_flag("-h,--help", "Print the help of this command");
     app.footer(kFooter);
     app.fallthrough();  // --socket may stand behind the verb too
     app.require_subcommand(1);
@@ -103,50 +105,6 @@ void build(CLI::App& app, Globals& globals) {
     group_verbs(app);
 }
 
-std::vector<const CLI::App*> verbs_of(const CLI::App& app) {
-    return app.get_subcommands([](const CLI::App*) { return true; });
-}
-
-const CLI::App* verb_named(const CLI::App& level, const std::string& word) {
-    for (const CLI::App* const verb : verbs_of(level))
-        if (verb->get_name() == word) return verb;
-    return nullptr;
-}
-
-std::string suggestion(const CLI::App& app, const std::string& word) {
-    std::vector<std::string> names;
-    for (const CLI::App* const verb : verbs_of(app))
-        if (!verb->get_group().empty()) names.push_back(verb->get_name());  // not the hidden ones
-    return config::did_you_mean(word, std::vector<std::string_view>(names.begin(), names.end()));
-}
-
-// For a verb of comparable tools: ours. Else empty.
-std::string suggestion_by_meaning(const std::string& word) {
-    constexpr std::pair<std::string_view, const char*> kSynonyms[] = {
-        {"exec", R"("run")"},
-        {"kv", R"("set", "get" or "unset")"},
-        {"lock", R"("hold" or "once")"},
-        {"nodes", R"("members")"},
-        {"cordon", R"("drain")"},
-        {"uncordon", R"("drain --undo")"},
-        {"undrain", R"("drain --undo")"},
-        {"init", R"("setup")"},
-        {"sysprep", R"("prepare-image")"},
-        {"revoke", R"("network ban" or "network role --remove")"}};
-    for (const auto& [theirs, ours] : kSynonyms)
-        if (word == theirs) return std::string(" (did you mean ") + ours + "?)";
-    return "";
-}
-
-// For a verb that stands below another: "ban" is "network ban".
-std::string suggestion_below(const CLI::App& app, const std::string& word) {
-    std::string names;
-    for (const CLI::App* const verb : verbs_of(app))
-        if (verb_named(*verb, word) != nullptr)
-            names += (names.empty() ? "\"" : " or \"") + verb->get_name() + " " + word + "\"";
-    return names.empty() ? "" : " (did you mean " + names + "?)";
-}
-
 // The library says "--members: 1 required N:INT in [1 - 1000000] missing".
 std::string mismatch_text(const std::string& text) {
     const std::size_t twice = text.find(": At Most 1 required");
@@ -193,11 +151,10 @@ Way follow(const CLI::App& app, std::vector<std::string>& words) {
     bool is_help = false;
     for (std::size_t i = 0; i < words.size(); ++i) {
         const std::string& word = words[i];
-        const auto verbs = verbs_of(*level);
-        if (verbs.empty()) break;
+        if (listed_commands(*level).empty()) break;
         if (word.starts_with("-")) {
             if (!has_option(app, word) && !has_option(*level, word))
-                return {level, "unknown option " + printable(word)};
+                return {level, "unknown option " + printable(word) + hint_for_option(*level, word)};
             if (word == "--socket" || word == "--color") ++i;
             continue;
         }
@@ -207,13 +164,9 @@ Way follow(const CLI::App& app, std::vector<std::string>& words) {
             continue;
         }
         const CLI::App* const next = verb_named(*level, word);
-        if (next == nullptr) {
-            const std::string serf = level == &app ? in_place_of_serf(word) : "";
-            std::string hint = suggestion_by_meaning(word);
-            if (hint.empty() && level == &app && serf.empty()) hint = suggestion_below(app, word);
-            if (hint.empty()) hint = suggestion(*level, word);
-            return {level, "unknown command \"" + printable(word) + "\"" + hint + serf};
-        }
+        if (next == nullptr)
+            return {level,
+                    "unknown command \"" + printable(word) + "\"" + hint_for_command(*level, word)};
         level = next;
     }
     return {level, "", is_help};
@@ -226,41 +179,10 @@ const CLI::App& chosen_verb(const CLI::App& app) {
     return *level;
 }
 
-std::string extras_text(const CLI::App& app) {
-    std::string text = "not expected:";
-    bool has_option = false;
-    bool has_whom = false;
-    for (std::string extra : app.remaining(true)) {
-        if (extra.ends_with('\0')) extra.pop_back();
-        text += " " + printable(extra);
-        has_option |= extra.starts_with('-');
-        has_whom |= is_whom_of_serf(extra);
-    }
-    if (has_whom && chosen_verb(app).get_option_no_throw("--to") != nullptr)
-        return text + "; to select hosts, use --to NAME, or --to KEY=VALUE for a tag";
-    constexpr std::array kTakeText{"publish", "ask", "set", "get", "unset"};
-    if (std::count(kTakeText.begin(), kTakeText.end(), chosen_verb(app).get_name()) > 0)
-        text += has_option ? "; put an argument that starts with a dash last, after --"
-                           : "; put quotes around text that has spaces";
-    return text;
-}
-
-// Each line wrapped below its own last column.
-void print_help(const std::string& text) {
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines, line);) {
-        const std::size_t gap = line.rfind("  ");
-        const std::size_t indent = gap == line.npos ? 0 : gap + 2;
-        std::printf("%s%s\n", line.substr(0, indent).c_str(),
-                    wrapped(line.substr(indent), indent, terminal_columns()).c_str());
-    }
-}
-
 int usage_error(const CLI::App& verb, const std::vector<std::string>& words,
                 const std::string& text) {
-    std::string path;
-    for (const CLI::App* level = &verb; level != nullptr; level = level->get_parent())
-        path = level->get_name() + (path.empty() ? "" : " ") + path;
+    const std::string path =
+        verb.get_parent() == nullptr ? "hearsay" : "hearsay " + command_path(verb);
     tell((has_token(words) ? token_is_seen() : text) + "\nSee: " + path + " --help");
     return kExitUsage;
 }
@@ -315,18 +237,18 @@ int run_command(int count, char** arguments) {
         app.parse(backwards);
         return finish(kExitOk);
     } catch (const CLI::CallForHelp&) {
-        print_help(app.help());
+        std::fputs(help_page(chosen_verb(app), terminal_columns()).c_str(), stdout);
         return finish(is_half ? kExitUsage : kExitOk);
     } catch (const CLI::Success& help_or_version) {
         app.exit(help_or_version);
         return finish(is_half ? kExitUsage : kExitOk);
     } catch (const CLI::ExtrasError&) {
-        return mistake(chosen_verb(app), extras_text(app));
+        return mistake(chosen_verb(app), extras_text(app, chosen_verb(app)));
     } catch (const CLI::RequiredError& error) {
         // What is missing may be there, taken for an option.
         const CLI::App& verb = chosen_verb(app);
         const CLI::Option* const command = command_option(verb);
-        std::string text = app.remaining(true).empty() ? error.what() : extras_text(app);
+        std::string text = app.remaining(true).empty() ? error.what() : extras_text(app, verb);
         if (command != nullptr && command->count() > 0)
             text += "; everything after " + command->get_name() + " is the command";
         return mistake(verb, text);

@@ -10,6 +10,7 @@
 #include "api/rules.h"
 #include "api/topics.h"
 #include "api/values.h"
+#include "cli/help/grammar.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -79,7 +80,9 @@ void add_complete(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand("complete", "Print names for shell completion");
     verb.group("");  // hidden
     verb.add_option("WHAT", options->what)->required();
-    on_run(verb, options, [&globals](const CompleteOptions& chosen) { complete(globals, chosen); });
+    on_run(verb, options, [&app, &globals](const CompleteOptions& chosen) {
+        chosen.what == "grammar" ? print_json_line(grammar_of(app)) : complete(globals, chosen);
+    });
 }
 
 }  // namespace hearsay::client
