@@ -46,40 +46,43 @@ DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]
 
 
-def sample(kind: str) -> str:
-    choice = re.search(r"\{(\w+)", kind)
-    return choice[1] if choice else SAMPLES.get(kind.split(":")[0], "something")
+def sample(kind: str, row: str) -> str:
+    """A value for the option or argument that this row of --help describes."""
+    choice = re.search(r"\{(\w+)", row) or re.search(r"\. [A-Z]+ is ([a-z]+)(?:,| or) ", row)
+    return choice[1] if choice else SAMPLES.get(kind, "something")
+
+
+def rows_of(section: str) -> list[str]:
+    return re.findall(r"^  (\S.*(?:\n   .*)*)", section, re.M)
 
 
 class Verb:
-    """One page of --help."""
+    """One page of --help. Up to 0.5.0 it is in the parser's notation: Positionals, REQUIRED, {choices}, Needs."""
 
     def __init__(self, command: pathlib.Path, words: list[str]) -> None:
         self.words = words
         text = subprocess.run([command, *words, "--help"], text=True, check=True,
                               capture_output=True).stdout
         sections = dict(re.findall(r"^(\w[\w -]*):\n((?:  .*\n)+)", text, re.M))
-        self.verbs = [verb for title, lines in sections.items() if title not in ("Options", "Positionals")
-                      for verb in re.findall(r"^  (\w[\w-]*)", lines, re.M)]
-        self.is_half = re.search(r"^Usage: .* SUBCOMMAND$", text, re.M) is not None
+        self.verbs = [row.split()[0] for title, rows in sections.items()
+                      if title not in ("Options", "Positionals", "Arguments", "Examples") for row in rows_of(rows)]
+        usage = re.findall(r"^Usage: .*", text, re.M)[0]
+        self.is_half = usage.endswith(" SUBCOMMAND")
         self.demanded, self.places = [], []
-        for name, rest in re.findall(r"^  (\S+)(.*)", sections.get("Positionals", ""), re.M):
-            value = sample(rest.strip() if "{" in rest else name)
-            self.places.append(value)
-            if "REQUIRED" in rest:
-                self.demanded.append(value)
-        self.options = [self.option(line) for line in
-                        re.findall(r"^  (-.*)", sections.get("Options", ""), re.M)]
+        for row in rows_of(sections.get("Arguments") or sections.get("Positionals", "")):
+            name = row.split()[0].removesuffix("...")
+            self.places.append(sample(name, row))
+            if f" {name}" in usage:
+                self.demanded.append(self.places[-1])
+        self.options = [self.option(row) for row in rows_of(sections.get("Options", ""))]
 
     @staticmethod
-    def option(line: str) -> list[str]:
+    def option(row: str) -> list[str]:
         """["--count", "1"], with what it needs beside it."""
-        name, _, rest = re.split(r"\s{2,}", line)[0].partition(" ")
-        words = [name.split(",")[-1]]
-        kind = re.split(r" ?(?:Excludes|Needs|REQUIRED)", rest)[0]
-        if kind:
-            words.append(sample(kind))
-        return words + ["--exec", "true"] * ("Needs: --exec" in rest) + ["--watch"] * ("Needs: --watch" in rest)
+        name, kind = re.findall(r"^(?:\S+, ?)?([\w-]+)(?: (?!Excludes|Needs)([^\s:]+))?", row)[0]
+        needs = re.findall(r"(?:Needs:|Only with) (--[\w-]+)", row)
+        return ([name, sample(kind, row)] if kind else [name]) + (
+            ["--exec", "true"] * ("--exec" in needs) + ["--watch"] * ("--watch" in needs))
 
     def lines(self) -> Iterator[list[list[str]]]:
         """For each option the lines that may be right: some verbs want a place filled that --help
