@@ -465,7 +465,7 @@ hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics
 typedef struct hearsay_subscribe_options {
     const char* since_id; /* first what was delivered after this message, "UID/INDEX"; NULL: no */
     uint32_t since_ms;    /* or what was delivered in the last so many milliseconds; 0: no */
-    int ordered;          /* each publisher's messages in the order it published them */
+    int ordered;          /* each publishing connection's messages in the order it sent them */
 } hearsay_subscribe_options;
 
 /* The same for the first patterns of a connection, with options, which may be NULL. What was
@@ -478,13 +478,14 @@ typedef struct hearsay_follow_options {
     const char* name; /* of the reader: 1 to 64 letters, digits and . _ - @; NULL: this handle */
     uint32_t
         since_ms; /* a new name begins with what was delivered in so many milliseconds; 0: now */
-    int ordered;  /* each publisher's messages in the order it published them */
+    int ordered;  /* each publishing connection's messages in the order it sent them */
     int by_hand;  /* only hearsay_confirm() says what is finished */
 } hearsay_follow_options;
 
-/* The ordinary way to subscribe in a service: each message comes once and none is missed while the
- * network still holds it, however often the daemon, this host or, with a `name`, this program is
- * restarted or crashes. The daemon is waited for as with hearsay_set_reconnect().
+/* The ordinary way to subscribe in a service: no message is missed while the network still holds
+ * it, however often the daemon, this host or, with a `name`, this program is restarted or crashes.
+ * Each message comes once, except after a crash. The daemon is waited for as with
+ * hearsay_set_reconnect().
  *
  * A message is finished when hearsay_next() is called again; what is not finished comes again after
  * a restart of the program. So end with hearsay_confirm(handle, NULL) when the last one is done,

@@ -92,7 +92,7 @@ export interface SubscribeOptions extends Abortable {
   sinceMs?: number;
   /** First replays what this host has received after the message with this id. Not together with `sinceMs`. */
   after?: string;
-  /** Each publisher's messages come in the order of publishing. */
+  /** The messages of each publishing connection come in the order in which it sent them. */
   ordered?: boolean;
   /** Called in place of the warning. What it throws ends the loop. */
   onGap?: (gap: Gap) => void;

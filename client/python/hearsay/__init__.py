@@ -7,7 +7,7 @@
         for member in client.members():
             print(member["label"], member["state"])
 
-    with hearsay.follow("deploy", "ci.*", name="jobs") as messages:  # each once, whatever restarts
+    with hearsay.follow("deploy", "ci.*", name="jobs") as messages:  # resumes after restarts
         for message in messages:
             print(message.name, message.topic, message.payload)
 

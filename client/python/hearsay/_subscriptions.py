@@ -99,8 +99,8 @@ def subscribe(*topics: str, path: str | None = None, timeout: float = ANSWER_TIM
 
     In a topic `*` stands for any run of characters and `?` for one. From the return on, nothing
     that arrives is missed. With `since`, the id of the last message that was seen or a number of
-    seconds, what this host got after it and has not expired comes first. With `ordered` each
-    publisher's messages come in the order it published them.
+    seconds, what this host got after it and has not expired comes first. With `ordered` the
+    messages of each publishing connection come in the order in which it sent them.
 
     `reconnect` says what happens when the daemon goes away, as for an upgrade. True: it is waited
     for, at the start for up to `timeout`, and what came after the last message follows. False: a
@@ -113,9 +113,9 @@ def subscribe(*topics: str, path: str | None = None, timeout: float = ANSWER_TIM
 def follow(*topics: str, name: str | None = None, path: str | None = None,
            timeout: float = ANSWER_TIMEOUT, since: float | None = None,
            ordered: bool = False) -> Subscription:
-    """The ordinary way to subscribe in a service: each message comes once and none is missed while the
-    network still holds it, however often the daemon, the host or, with a `name`, this program is
-    restarted or crashes.
+    """The ordinary way to subscribe in a service: no message is missed while the network still holds
+    it, however often the daemon, the host or, with a `name`, this program is restarted or crashes.
+    Each message comes once, except after a crash.
 
     A message is finished when the next one is asked for, by the same thread, or a `with` is left in
     order; what is not finished comes again when the program is started again. A name that nobody has
