@@ -25,6 +25,13 @@ bool ends_within(std::string_view line) {
     return last != line.npos && std::string_view("{[,:").find(line[last]) != line.npos;
 }
 
+// RFC 9112, 3. A line that is too long is judged by its beginning, as a URL can have any length.
+bool is_http_request(std::string_view line) {
+    const std::size_t method_size = line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ-");
+    if (method_size == 0 || method_size == line.npos || line[method_size] != ' ') return false;
+    return line.size() > kApiLineSizeMax || line.find(" HTTP/") != line.npos;
+}
+
 // By how much the line changes the depth of brackets. nullopt: a string has no end.
 std::optional<int> depth_change(std::string_view line) {
     int change = 0;
@@ -136,6 +143,15 @@ ApiReader::Step ApiReader::next_line() {
         drop(with_newline);
         if (end) state_ = State::line;
         return Step::nothing;
+    }
+    // Behind a TCP forwarder, a web page could otherwise send requests as the body of a POST.
+    if (const std::string_view line = text_of(rest.first(size));
+        is_first_line_ && (end || size > kApiLineSizeMax) && !is_blank(line)) {
+        is_first_line_ = false;
+        if (is_http_request(line)) {
+            state_ = State::dead;
+            return refuse({"", "bad_json", "this socket takes JSON lines, and not HTTP", true});
+        }
     }
     if (size > kApiLineSizeMax) {
         state_ = State::rest_of_line;

@@ -77,6 +77,7 @@ private:
     std::size_t payload_index_ = 0;
     bool is_too_large_ = false;
     bool has_ended_ = false;
+    bool is_first_line_ = true;                 // only blank lines have come so far
     std::optional<std::uint64_t> size_before_;  // of the payload right before this line
     ApiRequest request_;
     ApiProblem problem_;

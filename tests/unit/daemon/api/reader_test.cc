@@ -108,6 +108,23 @@ TEST_CASE("a line of 64 KiB is read and a longer one is skipped to its end with 
     CHECK(read_in_pieces(line(kApiLineSizeMax * 3) + line(20), 4096) == expected);
 }
 
+TEST_CASE("nothing is read behind a first line that is an HTTP request") {
+    const std::string ping = "{\"op\":\"ping\"}\n";
+    const std::string rest = " HTTP/1.1\r\nHost: localhost\r\n\r\n" + ping;
+    const std::vector<std::string> refused{"problem bad_json"};
+    const std::string start =
+        GENERATE(as<std::string>(), "POST /", "\r\nGET /a?b", "OPTIONS *", "POST http://localhost/",
+                 "POST /" + std::string(2 * kApiLineSizeMax, 'a'));
+    CHECK(read(start + rest) == refused);
+    CHECK(read_in_pieces(start + rest, 3) == refused);
+}
+
+TEST_CASE("other mistakes in a first line, and HTTP in a later one, end no connection") {
+    const std::string ping = "{\"op\":\"ping\"}\n";
+    CHECK(read("PUB topic 5\n" + ping).back() == "request ping");
+    CHECK(read(ping + "GET / HTTP/1.1\n" + ping).size() == 3);
+}
+
 TEST_CASE("a line without end holds no memory beyond its bound") {
     ApiReader reader(api_operations());
     Transcript transcript;
