@@ -72,12 +72,14 @@ struct QueueValue {
     std::uint64_t epoch = 0;
     std::uint64_t left = 0;
     std::uint64_t workers = 0;
+    std::uint64_t recallable = 0;  // the workers that have asked for recalls; 0 before 0.6.0
 
     static void fields(auto& field, auto& self) {
         field.required("queue", self.queue);
         field.sparse("epoch", self.epoch);
         field.sparse("left", self.left);
         field.sparse("workers", self.workers);
+        field.sparse("recalls", self.recallable);
     }
 };
 

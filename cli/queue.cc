@@ -63,10 +63,11 @@ void tell_changed(const QueueOptions& options, const ChangedJobs& changed, const
     std::fflush(stdout);
     const std::string name = printable(options.queue);
     if (changed.running > 0)
-        advise(jobs_text(changed.running) + " had started, and " +
-               (options.stops
-                    ? "the workers are told to stop.\n"
-                    : "will run on; `hearsay queue cancel " + name + " --stop ID` ends that.\n"));
+        advise("Workers had " + jobs_text(changed.running) +
+               (options.stops ? ", and are told to stop.\n"
+                              : ". A job that has not started is recalled, and one that has will "
+                                "run on; `hearsay queue cancel " +
+                                    name + " --stop ID` ends that.\n"));
     if (changed.delayed > 0)
         advise(jobs_text(changed.delayed) +
                " will be tried again after a pause; `hearsay queue retry " + name +

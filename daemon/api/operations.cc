@@ -106,8 +106,11 @@ void subscribe(ApiChannel& from, const SubscribeRequest& request) {
     if (!request.queue && request.has_lease_keys())
         return from.output().reply_error(
             request, {"bad_request", R"("resume", "grace" and "cut_off_wait" need a "queue")"});
-    from.hub().workers().remove_if_drained(from.program());
     const bool works = request.group || request.queue;
+    if (request.recall && !works)
+        return from.output().reply_error(
+            request, {"bad_request", R"("recall" needs a "queue" or a "group")"});
+    from.hub().workers().remove_if_drained(from.program());
     if (works ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
             request, {"bad_request",
@@ -235,8 +238,12 @@ struct DrainRequest : TypedRequest {
     bool on = flag("on", true);
 };
 void drain_host(ApiChannel& from, const DrainRequest& request) {
-    const auto error = from.hub().drain().set(request.on);
-    error ? from.output().reply_error(request, *error) : from.output().reply_result(request);
+    if (const auto error = from.hub().drain().set(request.on))
+        return from.output().reply_error(request, *error);
+    api::Texts warnings;
+    if (request.on && from.hub().workers().has_unrecallable_jobs())
+        warnings.push_back(unrecallable_warning("this host"));
+    from.output().reply_result(request, std::nullopt, warnings);
 }
 
 void leave(Conversation& from, const ApiRequest& request) {

@@ -74,14 +74,16 @@ WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const
     const Caller& caller = client.output().caller();
     wanted.worker_name =
         error_line("pid " + std::to_string(caller.peer().pid) + ", user " + caller.user());
-    wanted.on_cancel = [this, group, &client](const JobId& job) {
+    const auto notify = [this, group, &client](std::string_view kind, const JobId& job) {
         std::string line;
         JsonWriter json(line);
-        begin_job_event(json, "job_cancelled", group, job, now_().wall);
+        begin_job_event(json, kind, group, job, now_().wall);
         json.key("id").text(message_id_text(job)).key("text").text("").end_object();
         client.output().flush_batch();  // the job itself comes first
         client.output().notify(line += '\n');
     };
+    wanted.on_cancel = std::bind_front(notify, "job_cancelled");
+    if (request.recall) wanted.on_recall = std::bind_front(notify, "job_recalled");
     return wanted;
 }
 

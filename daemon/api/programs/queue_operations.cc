@@ -94,6 +94,18 @@ QueueOrder order_from(const QueueSettings& settings) {
 
 }  // namespace
 
+std::string unrecallable_warning(const std::string& where) {
+    return "a worker on " + where +
+           " cannot be recalled, so it will run on through any jobs that it has prefetched: a "
+           "recall needs a library and a daemon of 0.6.0 or later";
+}
+
+api::Texts QueueOperations::warn_of_unrecallable(const std::string& queue,
+                                                 std::string_view advice) {
+    const std::string hosts = queues_.unrecallable_workers(queue);
+    return hosts.empty() ? api::Texts() : api::Texts{unrecallable_warning(hosts).append(advice)};
+}
+
 void QueueOperations::list(const TypedRequest& request, Output& output) {
     api::Queues listed = queues_.list();
     listed.is_complete = is_complete(node_.sync().values);
@@ -210,7 +222,8 @@ void QueueOperations::pause(const QueueRequest& request, Output& output) {
         request, output,
         old.empty()
             ? ""
-            : "the queue is paused, but workers go on working on hosts that run 0.4.0: " + old);
+            : "the queue is paused, but workers go on working on hosts that run 0.4.0: " + old,
+        old.empty() ? warn_of_unrecallable(request.queue) : api::Texts());
 }
 
 void QueueOperations::resume(const QueueRequest& request, Output& output) {
@@ -254,11 +267,13 @@ void QueueOperations::change(const ApiRequest& request, const std::string& queue
     if (!query) return output.reply_error(request, {"bad_request", query.error()});
     command.query = *query;
     const bool retries = command.verb == JobCommand::Verb::retry;
+    const std::string_view advice = command.stops ? "" : "; to end such a job, cancel with --stop";
     ask(request, queue, std::move(command), output,
-        [retries](CommandResult& result, JsonWriter& json) {
+        [this, queue, retries, advice](CommandResult& result, JsonWriter& json) {
             json.key("count").number(result.count);
             json.key(retries ? "delayed" : "running")
                 .number(retries ? result.delayed : result.running);
+            if (result.running > 0) write_warnings(json, warn_of_unrecallable(queue, advice));
         });
 }
 

@@ -89,10 +89,15 @@ private:
     void add_payload(api::QueueJob& listed, const JobId& id, Bytes batch,
                      const Caller& caller) const;
     std::string label_of(const crypto::NodeId& host) const;
+    // `advice` is added to the warning. There is none if every worker of the queue takes recalls.
+    api::Texts warn_of_unrecallable(const std::string& queue, std::string_view advice = "");
 
     const NodePort& node_;
     DurableQueues& queues_;
     MemberNames& names_;
 };
+
+// The warning of a command that stops or removes work. `where` names hosts.
+std::string unrecallable_warning(const std::string& where);
 
 }  // namespace hearsay::host

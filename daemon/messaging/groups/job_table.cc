@@ -343,6 +343,7 @@ void JobTable::finish(const JobRange& jobs, bool is_own, Now now) {
     }
     if (is_durable_ && count > 0) append_jobs(unsaved, jobs);
     revision_ += count;
+    if (!is_own && count > 0 && on_ended_elsewhere) on_ended_elsewhere(jobs);
 }
 
 void JobTable::enqueue(Job& job, Now now) {

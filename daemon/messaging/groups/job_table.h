@@ -196,6 +196,9 @@ public:
     // Rises with every change that is worth saving.
     std::uint64_t revision() const { return revision_; }
 
+    // Jobs were finished by an operator or on another host, and not by a worker of this one.
+    std::function<void(const JobRange&)> on_ended_elsewhere;
+
     // These wait for the owner, who empties them.
     JobRanges untold;
     std::set<JobId> untold_leases;

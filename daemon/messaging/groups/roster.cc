@@ -67,6 +67,8 @@ void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& val
     if (api::QueueValue says; name.is_queue && api::read_fields(value.text, says).empty()) {
         Roster& roster = rosters.by_queue[name.name];
         if (says.epoch != 0) roster.members.push_back(member_of(value, host, says));
+        if (says.epoch != 0 && roster.members.back().is_alive && says.recallable < says.workers)
+            roster.unrecallable.push_back(host.id);
         roster.records.push_back(
             {host.id, !host.is_gone(), says.epoch != 0, std::move(says.queue)});
     }

@@ -26,6 +26,7 @@ struct Roster {
     HiddenTopics hidden;
     // Of a queue.
     std::vector<Record> records;
+    std::vector<crypto::NodeId> unrecallable;  // living hosts with a worker that takes no recalls
     std::set<crypto::NodeId>
         leavers;  // they have unset their record and gone, as by `network leave`
     std::map<crypto::NodeId, std::string> released;  // the texts under api::kReleasedSuffix

@@ -20,6 +20,9 @@ public:
     void cancel(const JobId& job) override {
         if (on_cancel) on_cancel(job);
     }
+    void recall(const JobId& job) override {
+        if (on_recall) on_recall(job);
+    }
     void note_work(WorkEnd end) override {
         end.kind = group_.is_queue ? WorkEnd::Kind::queue : WorkEnd::Kind::group;
         end.subject = group_.name;
@@ -38,6 +41,7 @@ public:
     TopicPatterns topics;
     WorkerOptions options;
     std::function<void(const JobId&)> on_cancel;
+    std::function<void(const JobId&)> on_recall;
     bool takes_all = false;   // it has named no pattern, and gets what its user may read
     bool is_unsaved = false;  // its group is new, and not on disk yet
     bool had_room = true;     // when its group was last served

@@ -30,6 +30,8 @@ void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMe
     options.limit = request.limit.value_or(options.limit);
     options.timeout = request.timeout.value_or(options.timeout);
     options.attempts = request.attempts.value_or(options.attempts);
+    if (request.on_recall) worker.on_recall = request.on_recall;
+    options.takes_recalls = worker.on_recall != nullptr;
     options.resumes |= request.resumes;
     options.is_blocking |= request.is_blocking;
     options.grace = request.grace.value_or(options.grace);
@@ -146,6 +148,12 @@ std::map<GroupName, OpenWork> WorkerConnections::jobs_by_group() const {
         if (open.since) sum.since = std::min(*open.since, sum.since.value_or(*open.since));
     }
     return sums;
+}
+
+bool WorkerConnections::has_unrecallable_jobs() const {
+    return std::ranges::any_of(workers_, [&](const auto& entry) {
+        return !entry.second.options.takes_recalls && jobs_of(*entry.first).count > 0;
+    });
 }
 
 bool WorkerConnections::is_barred(const Program& client) const {

@@ -15,6 +15,7 @@ struct WorkRequest {
     std::optional<std::uint64_t> limit{};
     std::optional<Duration> timeout{};
     std::optional<std::uint64_t> attempts{};
+    std::function<void(const JobId&)> on_recall{};  // see WorkerPort; empty: it takes no recalls
 
     // These are for durable queues: see WorkerOptions and WorkerPort.
     bool resumes = false;
@@ -71,6 +72,8 @@ public:
     OpenWork jobs_of(const Program& client) const;
     // The jobs that the workers of each group and queue have.
     std::map<GroupName, OpenWork> jobs_by_group() const;
+    // Whether a worker of this host holds jobs, and has not asked for recalls.
+    bool has_unrecallable_jobs() const;
     // Whether it takes jobs although its queue is gone, or the ACLs no longer let this host.
     bool is_barred(const Program& client) const;
     // It gets no more jobs. Its requests that are still unread can confirm those that it has.

@@ -42,6 +42,10 @@ SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker,
 
 }  // namespace
 
+Workers::Workers(JobTable& jobs) : jobs_(jobs) {
+    jobs_.on_ended_elsewhere = [this](const JobRange& ended) { note_ended_elsewhere(ended); };
+}
+
 // ---- who takes what -----------------------------------------------------------------------------
 
 std::uint64_t Workers::attempts_of(const Worker& worker) const {
@@ -144,6 +148,7 @@ void Workers::set(WorkerPort& port, const JobFilter& filter, const WorkerOptions
     worker.filter = filter;
     worker.options = options;
     enter_queue(worker);
+    has_untold_pause_ = is_paused_;
 }
 
 void Workers::drain(WorkerPort& port) {
@@ -384,6 +389,17 @@ void Workers::end_overdue(Worker& worker, Now now) {
     if (overdue > 0 && has_rivals()) worker.rests_until = now.monotonic + worker.options.timeout;
 }
 
+// ---- stops and recalls --------------------------------------------------------------------------
+
+std::vector<JobId> Workers::Worker::jobs_within(const JobRange& jobs) const {
+    std::vector<JobId> found;
+    for (const auto* const held : {&leases, &overdue})
+        for (auto job = held->lower_bound(jobs.first);
+             job != held->end() && job->first < jobs.at(jobs.count); ++job)
+            found.push_back(job->first);
+    return found;
+}
+
 void Workers::stop(const JobRange& jobs) {
     if (std::ranges::find(stopped_, jobs) != stopped_.end()) return;
     if (stopped_.size() == kStoppedMax) stopped_.erase(stopped_.begin());
@@ -398,10 +414,29 @@ JobRanges Workers::recent_stops(WallTime now) {
 
 void Workers::tell_stops(Worker& worker) {
     for (const JobRange& jobs : stopped_)
+        for (const JobId& id : worker.jobs_within(jobs))
+            if (worker.cancelled.insert(id).second) worker.port->cancel(id);
+}
+
+void Workers::set_paused(bool is_paused) {
+    if (std::exchange(is_paused_, is_paused) != is_paused) has_untold_pause_ = is_paused;
+}
+
+// The recall waits for the next turn, since an order to stop may come with the cancellation.
+void Workers::note_ended_elsewhere(const JobRange& jobs) {
+    for (Worker& worker : workers_)
+        for (const JobId& id : worker.jobs_within(jobs)) worker.to_recall.insert(id);
+}
+
+// A job that has timed out may still wait in its worker.
+void Workers::recall_all() {
+    for (Worker& worker : workers_)
         for (const auto* const held : {&worker.leases, &worker.overdue})
-            for (auto job = held->lower_bound(jobs.first);
-                 job != held->end() && job->first < jobs.at(jobs.count); ++job)
-                if (worker.cancelled.insert(job->first).second) worker.port->cancel(job->first);
+            for (const auto& [id, deadline] : *held) recall(worker, id);
+}
+
+void Workers::recall(Worker& worker, const JobId& id) {
+    if (worker.options.takes_recalls && !worker.cancelled.contains(id)) worker.port->recall(id);
 }
 
 // ---- one turn -----------------------------------------------------------------------------------
@@ -411,6 +446,7 @@ void Workers::serve(const OtherHosts& others, Now now) {
     const bool is_any_healthy = others.have_healthy_workers || has_healthy();
     for (Worker& worker : workers_) {
         if (has_untold_stops_) tell_stops(worker);
+        for (const JobId& id : std::exchange(worker.to_recall, {})) recall(worker, id);
         if (now.monotonic >= worker.first_deadline) end_overdue(worker, now);
         restrict_to_own(worker, others.cut_off_since, now.wall);
         const bool do_others_work =
@@ -424,6 +460,7 @@ void Workers::serve(const OtherHosts& others, Now now) {
             worker.reserved_for.reset();
     }
     has_untold_stops_ = false;
+    if (std::exchange(has_untold_pause_, false)) recall_all();
     if (now.monotonic >= tell_leases_at_) tell_leases(now);
 }
 
@@ -574,6 +611,12 @@ std::optional<Instant> Workers::next_deadline(Instant now) const {
 std::size_t Workers::count() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(workers_, [](const Worker& one) { return !one.queue.empty(); }));
+}
+
+std::size_t Workers::count_recallable() const {
+    return static_cast<std::size_t>(std::ranges::count_if(workers_, [](const Worker& one) {
+        return !one.queue.empty() && one.options.takes_recalls;
+    }));
 }
 
 std::size_t Workers::count_broken() const {

@@ -10,6 +10,7 @@ struct WorkerOptions {
     std::uint64_t limit = 64;                     // of jobs that it has not confirmed
     Duration timeout = std::chrono::seconds(30);  // to confirm one
     std::uint64_t attempts = 5;                   // after which a job is given up
+    bool takes_recalls = false;                   // it hands back jobs that it has not started
 
     // These are for durable queues.
     bool resumes = false;     // it keeps its jobs while the daemon restarts
@@ -37,6 +38,8 @@ public:
     virtual Handed hand(const Job& job, bool is_repeat) = 0;
     // An operator wants the worker to end this job.
     virtual void cancel(const JobId& /*job*/) {}
+    // The worker is to hand this job back, unless it has started on it.
+    virtual void recall(const JobId& /*job*/) {}
     // An attempt has ended. The port fills in `kind` and `subject`.
     virtual void note_work(WorkEnd /*end*/) {}
 
@@ -81,7 +84,9 @@ public:
         std::uint64_t overdue = 0;  // jobs that they do not take again
     };
 
-    explicit Workers(JobTable& jobs) : jobs_(jobs) {}
+    explicit Workers(JobTable& jobs);
+    Workers(const Workers&) = delete;
+    Workers& operator=(const Workers&) = delete;
 
     // Adds a worker, or changes it.
     void set(WorkerPort& port, const JobFilter& filter, const WorkerOptions& options);
@@ -97,13 +102,16 @@ public:
                               Now now);
 
     // What the owner of a durable queue decides for all its workers. Attempts of 0: their own.
-    void set_paused(bool is_paused) { is_paused_ = is_paused; }
+    // A pause also recalls the jobs that the workers have.
+    void set_paused(bool is_paused);
     void set_attempts(std::uint64_t attempts) { attempts_ = attempts; }
     // They take only jobs that this host has published since then.
     void withhold_backlog(std::optional<WallTime> since) { withheld_before_ = since; }
     // Tells the worker that has one of these jobs, or comes back with it, to end it.
     void stop(const JobRange& jobs);
     JobRanges recent_stops(WallTime now);
+    // Asks the workers to hand back every job that they have not started.
+    void recall_all();
 
     // Each returns false if the worker does not hold the job. As it may have lost the job by a
     // timeout or with its connection, it can confirm any that was handed out and that it accepts.
@@ -133,6 +141,8 @@ public:
     OpenWork jobs_of(const WorkerPort& port) const;
     // Those that take new jobs.
     std::size_t count() const;
+    // The workers that take new jobs, and hand them back when they are recalled.
+    std::size_t count_recallable() const;
     std::size_t count_broken() const;
     // Those that leave the backlog alone now, as this host is cut off.
     std::size_t count_cut_off() const;
@@ -174,8 +184,11 @@ private:
         FailureStreak streak;
         std::shared_ptr<const JobLease> last_lease;  // jobs that start together share it
         std::set<JobId> cancelled;  // those of its jobs that it has been told to end
+        std::set<JobId> to_recall;  // its jobs that have ended elsewhere since the last turn
 
         bool has_risky_job() const { return alone && leases.contains(*alone); }
+        // Its leased and overdue jobs within that range.
+        std::vector<JobId> jobs_within(const JobRange& jobs) const;
     };
 
     Worker& at(WorkerPort& port);
@@ -202,6 +215,8 @@ private:
     void end_overdue(Worker& worker, Now now);
     void tell_leases(Now now);
     void tell_stops(Worker& worker);
+    void note_ended_elsewhere(const JobRange& jobs);
+    static void recall(Worker& worker, const JobId& id);
 
     JobTable& jobs_;
     MemberId self_ = 0;
@@ -214,6 +229,7 @@ private:
     std::uint64_t revision_ = 0;
     JobRanges stopped_;  // `ends_ms`: when each is forgotten
     bool has_untold_stops_ = false;
+    bool has_untold_pause_ = false;  // it has begun, or a worker has come with jobs during it
     bool has_others_ = false;  // workers on other hosts
     bool is_paused_ = false;
     std::uint64_t attempts_ = 0;

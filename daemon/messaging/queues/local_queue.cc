@@ -644,7 +644,10 @@ void LocalQueue::flush() {
 }
 
 void LocalQueue::close(const std::string& why) {
-    if (seat_) give_up_seat(services_.now());
+    if (seat_) {
+        seat_->member.group().workers().recall_all();
+        give_up_seat(services_.now());
+    }
     state_value_.unset();
     own_jobs_.give_up(why);
     commands_.give_up();

@@ -217,7 +217,8 @@ void DurableQueues::announce(Entry& entry) {
     api::QueueValue value{entry.record};
     if (seat != nullptr)
         value = {entry.record, seat->member.epoch(), seat->member.left(),
-                 seat->member.group().workers().count()};
+                 seat->member.group().workers().count(),
+                 seat->member.group().workers().count_recallable()};
     // Patterns that were added on two hosts at once may not fit together.
     std::string text = api::to_json(value);
     for (; entry.value.key().size() + text.size() > gossip::Value::kSizeMax &&
@@ -336,7 +337,11 @@ void DurableQueues::serve() {
                 entry->outages.note_stored(database.status().last_batch, now().monotonic);
         const bool was_member = queue.seat() != nullptr;
         // Its value changes with the number of its workers.
-        const std::size_t workers = was_member ? queue.seat()->member.group().workers().count() : 0;
+        std::pair<std::size_t, std::size_t> workers;
+        if (was_member) {
+            const Workers& own = queue.seat()->member.group().workers();
+            workers = {own.count(), own.count_recallable()};
+        }
         if (std::exchange(entry->workers, workers) != workers && !has_stopped_) announce(*entry);
         is_stale_ |= queue.serve(alarm_);
         if (was_member && queue.seat() == nullptr) entry->value.unset();
@@ -670,6 +675,20 @@ std::string DurableQueues::old_workers(const std::string& name) {
         if (member.is_alive && member.workers > 0 &&
             runs_first_queues(*rosters.member(member.host)))
             labels.push_back(services_.names.of(member.host).label);
+    return some_of(labels);
+}
+
+// This host's own value may lag behind a worker that has just come or gone.
+std::string DurableQueues::unrecallable_workers(const std::string& name) {
+    const Rosters rosters = read_rosters(services_.node);
+    const crypto::NodeId& self = rosters.snapshot.self;
+    api::Texts labels;
+    if (LocalQueue::Seat* const seat = exists(name) ? entries_.at(name).queue->seat() : nullptr) {
+        const Workers& own = seat->member.group().workers();
+        if (own.count_recallable() < own.count()) labels.push_back(services_.names.of(self).label);
+    }
+    for (const crypto::NodeId& host : rosters.of({name, true}).unrecallable)
+        if (host != self) labels.push_back(services_.names.of(host).label);
     return some_of(labels);
 }
 

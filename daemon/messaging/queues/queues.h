@@ -75,6 +75,8 @@ public:
     std::string old_hosts();
     // Likewise, of those that have workers of that queue.
     std::string old_workers(const std::string& name);
+    // The labels of the hosts on which a worker of that queue takes no recalls.
+    std::string unrecallable_workers(const std::string& name);
     // For an import. Null: there is no such queue.
     QueueDatabase* database_of(const std::string& name);
 
@@ -112,7 +114,8 @@ private:
         // While this host is no member: from when on, and until when, its value has the record.
         Instant passes_on_from = Instant::max();
         Instant passes_on_until = Instant::max();
-        std::size_t workers = 0;  // when it was last announced
+        // All workers and the recallable ones, when they were last announced.
+        std::pair<std::size_t, std::size_t> workers{};
         // Every host saves each change of a record, so cancellations are collected.
         std::uint64_t cancelled = 0;
         Instant counted_at = Instant::min();
