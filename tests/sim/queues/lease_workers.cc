@@ -63,12 +63,17 @@ void LeaseWorkers::connect(Worker& worker, Daemon& daemon) {
         ++worker.cancellations;
         hosts_.wake(worker.host);
     };
+    const auto on_recall = [this, &worker](const host::JobId& job) {
+        worker.recalled.insert(job);
+        hosts_.wake(worker.host);
+    };
     worker.connection = std::make_unique<Connection>(daemon, 256, [](std::size_t) {});
     if (daemon.messaging().queues().subscribe({.group = {QueueHosts::kQueue, true},
                                                .topics = {},
                                                .limit = worker.limit,
                                                .timeout = worker.blocks_for,
                                                .attempts = worker.attempts,
+                                               .on_recall = on_recall,
                                                .resumes = true,
                                                .is_blocking = worker.blocks_for.has_value(),
                                                .grace = worker.grace,
@@ -80,10 +85,30 @@ void LeaseWorkers::connect(Worker& worker, Daemon& daemon) {
         return daemon.wake();
     }
     std::vector<host::JobId> kept;
-    kept.reserve(worker.jobs.size());
+    kept.reserve(worker.jobs.size() + worker.prefetched.size());
     for (const auto& [id, running] : worker.jobs) kept.push_back(id);
-    worker.refusals +=
-        kept.size() - daemon.messaging().workers().resume(kept, true, *worker.connection).size();
+    for (const Connection::Item& item : worker.prefetched) kept.push_back(item.id);
+    const auto resumed = daemon.messaging().workers().resume(kept, true, *worker.connection);
+    worker.refusals += kept.size() - resumed.size();
+    std::erase_if(worker.prefetched, [&](const Connection::Item& item) {
+        return std::ranges::count(resumed, item.id) == 0;
+    });
+}
+
+// A daemon that is stopping reads no more requests, so a recalled job waits for the next one.
+void LeaseWorkers::serve_prefetched(Worker& worker, Daemon& daemon) {
+    std::erase_if(worker.prefetched, [&](const Connection::Item& item) {
+        const bool has_room = worker.jobs.size() < worker.runs_at_once;
+        if (has_room && !worker.recalled.contains(item.id)) {
+            start(worker, item);
+            return true;
+        }
+        if (daemon.is_stopping() || !(worker.is_draining || worker.recalled.contains(item.id)))
+            return false;
+        daemon.messaging().workers().release(item.id, {}, *worker.connection);
+        return true;
+    });
+    if (!daemon.is_stopping()) worker.recalled.clear();
 }
 
 void LeaseWorkers::start(Worker& worker, const Connection::Item& item) {
@@ -104,7 +129,9 @@ void LeaseWorkers::take_turn(Worker& worker, Daemon& daemon) {
     if (!worker.connection && !daemon.is_stopping()) connect(worker, daemon);
     if (!worker.connection) return;
     Connection& connection = *worker.connection;
-    for (const Connection::Item& item : std::exchange(connection.inbox, {})) start(worker, item);
+    for (const Connection::Item& item : std::exchange(connection.inbox, {}))
+        worker.prefetched.push_back(item);
+    serve_prefetched(worker, daemon);
     if (daemon.is_stopping()) return;  // it reads no more requests
     host::WorkerConnections& api = daemon.messaging().workers();
     const Instant now = hosts_.network().time();
@@ -117,7 +144,9 @@ void LeaseWorkers::take_turn(Worker& worker, Daemon& daemon) {
             job.confirmed = now;
         return true;
     });
+    serve_prefetched(worker, daemon);
     if (now >= worker.extends_at) {
+        for (const Connection::Item& item : worker.prefetched) api.extend(item.id, connection);
         for (const auto& [id, running] : worker.jobs) api.extend(id, connection);
         worker.extends_at = now + 10s;
         wake_after(10s, worker);

@@ -5,12 +5,13 @@
 namespace hearsay::sim {
 
 // Workers of a simulated queue that behave as the libraries do: they run on while their daemon is
-// away, extend their jobs, and resume them.
+// away, extend their jobs, resume them, and hand back those that are recalled before they start.
 class LeaseWorkers {
 public:
     struct Worker {
         std::size_t host = 0;
         std::uint64_t limit = 1;
+        std::uint64_t runs_at_once = UINT64_MAX;  // the rest of its limit is prefetched
         std::optional<std::uint64_t> attempts{};
         Duration grace{};
         Duration cut_off_wait{};
@@ -25,6 +26,8 @@ public:
             Instant until;
         };
         std::map<host::JobId, Running> jobs{};
+        std::vector<Connection::Item> prefetched{};
+        std::set<host::JobId> recalled{};
         std::size_t starts = 0;
         std::size_t cancellations = 0;
         std::size_t refusals = 0;  // of jobs that it wanted to resume
@@ -47,6 +50,7 @@ public:
 private:
     void take_turn(Worker& worker, Daemon& daemon);
     void connect(Worker& worker, Daemon& daemon);
+    void serve_prefetched(Worker& worker, Daemon& daemon);
     void start(Worker& worker, const Connection::Item& item);
     void wake_after(Duration delay, const Worker& worker);
 

@@ -64,6 +64,7 @@ private:
         trace(host, "gets a worker");
         workers_.add({.host = host,
                       .limit = one_in(3) ? 1U : 8U,
+                      .runs_at_once = one_in(2) ? 2U : 8U,
                       .grace = one_in(4) ? 40s : 0s,
                       .cut_off_wait = one_in(4) ? 5min : 0min,
                       .reconnects_after = random_.between(1ms, 1s)});
