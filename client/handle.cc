@@ -397,6 +397,7 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     tell_finished(is_interrupted || is_due ? 1 : kFinishedToldAtOnce);
     if (is_interrupted) return fail(HEARSAY_TIMEOUT, "the wait was interrupted");
     if (!ahead.empty() || (is_due && !connection.has_room())) read_ahead();
+    if (work && connection.is_ours()) take_in();  // a recall comes behind its job
     if (!ahead.empty()) {
         item = std::move(ahead.front());
         ahead.pop_front();
@@ -483,10 +484,10 @@ hearsay_code hearsay_client::join(hearsay::client::Work wanted) {
     reconnects = true;
     wanted.begin_anew();
     hearsay_code code = ask_newer(wanted.join_request());
-    if (code == HEARSAY_REFUSED && wanted.gives_up_leases(reply)) {
+    while (code == HEARSAY_REFUSED && wanted.gives_up_keys(reply))
         code = ask_newer(wanted.join_request());
-        if (code == HEARSAY_OK && !wanted.lease_members.empty()) note_warnings(kNoLeases);
-    }
+    if (code == HEARSAY_OK && !wanted.has_leases && !wanted.lease_members.empty())
+        note_warnings(kNoLeases);
     // The host cannot tell yet whether the queue exists. Each later call asks again, as after a
     // restart, so that no event loop waits here.
     if (code == HEARSAY_REFUSED && error_code == "busy" && wanted.is_queue) {
@@ -538,14 +539,32 @@ hearsay_code hearsay_client::settle_job(const std::string& id, const std::string
     }
 }
 
-// A worker that has left joins again to resume its jobs, and may be sent others meanwhile.
 bool hearsay_client::note_work_event(std::string_view line) {
     work->note_event(line);
+    const std::string_view event = json_member(line, "event");
+    const bool is_recall = event == "\"job_recalled\"";
+    if (is_recall || event == "\"job_cancelled\"")
+        return !hand_back_unseen(hearsay::text_at(line, "id")) && (!is_recall || shows_recalls);
+    // A worker that has left joins again to resume its jobs, and may be sent others meanwhile.
     const std::string id = work->has_left ? last_id_in(line) : "";
-    if (id.empty()) return true;
+    if (!id.empty()) send_release(id);
+    return id.empty();
+}
+
+bool hearsay_client::hand_back_unseen(const std::string& id) {
+    const auto count = std::erase_if(inbox, [&](const Frame& frame) {
+        // Searched first: to scan thousands of lines takes longer.
+        if (frame.line.find(id) == std::string::npos || last_id_in(frame.line) != id) return false;
+        inbox_size -= frame.size();
+        return true;
+    });
+    if (count > 0) send_release(id);
+    return count > 0;
+}
+
+void hearsay_client::send_release(const std::string& id) {
     const std::string request = hearsay::client::job_request("release", id);
     work->owe(id, request, send(request));
-    return false;
 }
 
 bool hearsay_client::is_job_cancelled(const std::string& id) {
@@ -737,7 +756,7 @@ void hearsay_client::note_watch_answer(std::string_view line) {
 
 bool hearsay_client::note_join_answer(std::string_view line) {
     const bool is_ok = hearsay::flag_at(line, "ok");
-    if (!is_ok && !work->gives_up_leases(line)) return false;
+    if (!is_ok && !work->gives_up_keys(line)) return false;
     if (!is_ok || !work->note_joined(line)) {
         listening_request = send(work->join_request());
         return true;

@@ -86,6 +86,8 @@ struct hearsay_client {
     bool finishes_by_hand = false;
     bool has_answer_limit = false;  // also after it has stopped answering
     bool cancels_on_close = false;
+    // The program queues jobs itself, so it gets "job_recalled" for those that it was given.
+    bool shows_recalls = false;
     bool is_retryable = false;  // of the last failure or item
     std::string headers;        // the member for all that is sent, with its comma; empty: none
     std::string naming;         // the request with the name of the program; empty: it has none
@@ -204,8 +206,11 @@ private:
     void note_watch_answer(std::string_view line);
     // False: the worker was refused.
     bool note_join_answer(std::string_view line);
-    // False: it is a job that has been handed back.
+    // False: the program is not to get it, as it is about a job that has been handed back.
     bool note_work_event(std::string_view line);
+    // Releases the job if the program has not been given it. Returns whether that was so.
+    bool hand_back_unseen(const std::string& id);
+    void send_release(const std::string& id);
     // Waits for no answer, and returns the id. If it fails, the connection has ended.
     std::uint64_t send(std::string_view members);
     // Keeps what is there. HEARSAY_CLOSED: and nothing more will come.

@@ -11,6 +11,7 @@ namespace hearsay::client {
 
 bool Work::begin_anew() {
     has_leases = is_queue;
+    has_recalls = true;
     unanswered_.clear();
     for (auto& [id, job] : jobs_) {
         job.request_id = 0;
@@ -27,11 +28,14 @@ std::string Work::join_request() {
         ids.push_back(id);
     }
     return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U)) +
+           (has_recalls ? R"(,"recall":true)" : "") +
            (has_leases ? lease_members + R"(,"blocking":true,"resume":)" + json_list_of(ids) : "");
 }
 
-bool Work::gives_up_leases(std::string_view reply) {
-    return is_unknown_key(reply) && std::exchange(has_leases, false);
+// The newest key goes first.
+bool Work::gives_up_keys(std::string_view reply) {
+    return is_unknown_key(reply) &&
+           (std::exchange(has_recalls, false) || std::exchange(has_leases, false));
 }
 
 bool Work::note_joined(std::string_view reply) {

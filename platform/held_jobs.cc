@@ -23,19 +23,26 @@ bool is_cancellation(const hearsay_item& item) {
 
 }  // namespace
 
+HeldJobs::HeldJobs(client::Client& client, std::chrono::milliseconds timeout, Warn warn)
+    : client_(client), timeout_(timeout), warn_(std::move(warn)) {
+    client_.get()->shows_recalls = true;
+}
+
 bool HeldJobs::add(const hearsay_item& job) {
     if (retry_delays_ms_.empty()) extend_at_ = Clock::now() + timeout_ / 3;
     return retry_delays_ms_.insert_or_assign(job.id, retry_delay_ms(job)).second;
 }
 
 void HeldJobs::take_report(const hearsay_item& item) {
-    if (!is_cancellation(item)) return warn_(job_report_text(item));
-    if (retry_delays_ms_.contains(item.id)) cancelled_.insert(item.id);
+    const bool is_recall = std::string_view(item.event) == "job_recalled";
+    if (!is_recall && !is_cancellation(item)) return warn_(job_report_text(item));
+    if (retry_delays_ms_.contains(item.id)) (is_recall ? recalled_ : cancelled_).insert(item.id);
 }
 
 void HeldJobs::end(const std::string& id, Outcome outcome, const std::string& error) {
     const auto held = retry_delays_ms_.extract(id);
     if (held.empty()) return;
+    recalled_.erase(id);
     if (cancelled_.erase(id) > 0) outcome = Outcome::not_started;  // which only frees its place
     try {
         if (outcome == Outcome::done)

@@ -19,15 +19,18 @@ public:
     enum class Outcome { done, failed, failed_permanently, not_started };
 
     // `timeout` is the worker's time to confirm.
-    HeldJobs(client::Client& client, std::chrono::milliseconds timeout, Warn warn)
-        : client_(client), timeout_(timeout), warn_(std::move(warn)) {}
+    HeldJobs(client::Client& client, std::chrono::milliseconds timeout, Warn warn);
 
     // False: it is held already, and has come again, as after a crash of the daemon.
     bool add(const hearsay_item& job);
-    // Of an item that is no job: notes a cancellation, and warns of anything else.
+    // Of an item that is no job: notes a cancellation or a recall, and warns of anything else.
     void take_report(const hearsay_item& item);
     // Whether its command is to be stopped.
     bool is_cancelled(const std::string& id) const { return cancelled_.contains(id); }
+    // Whether it has to be ended as `not_started`, unless its command is running.
+    bool is_recalled(const std::string& id) const {
+        return recalled_.contains(id) || is_cancelled(id);
+    }
     // `error` says why one has failed. Whoever may look at the queue can read it.
     void end(const std::string& id, Outcome outcome, const std::string& error = "");
     void advance();
@@ -45,6 +48,7 @@ private:
     std::map<std::string, std::uint32_t> retry_delays_ms_;  // by id
     Clock::time_point extend_at_{};
     std::set<std::string> cancelled_;
+    std::set<std::string> recalled_;
     std::optional<Clock::time_point> give_up_at_;  // on outcomes that no daemon has answered
 };
 

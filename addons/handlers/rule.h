@@ -29,6 +29,7 @@ struct Event {
     bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
     bool is_journalled() const { return !is_question && held_by == nullptr; }
     bool is_cancelled_job() const { return held_by != nullptr && held_by->is_cancelled(id); }
+    bool is_recalled_job() const { return held_by != nullptr && held_by->is_recalled(id); }
     // From now, for what must not run twice though this host's clock is days off.
     std::uint64_t remembered_ms() const;
     // The topic on which its sender has published it.

@@ -485,7 +485,20 @@ bool Runner::choose_order(Rule& rule) {
     return false;
 }
 
+void Runner::hand_back_recalled(Rule& rule) {
+    if (!rule.handler.is_worker()) return;
+    std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
+        if (!event->is_recalled_job()) return false;
+        rule.waiting_bytes -= event->job.input.size();
+        event->outcome = platform::HeldJobs::Outcome::not_started;
+        finish(*event, &rule);
+        retry_in(0ms);  // the next job may have come with the daemon's reply
+        return has_news_ = true;
+    });
+}
+
 void Runner::try_start(Rule& rule) {
+    hand_back_recalled(rule);
     if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
         return retry_in(pause);
     if (rule.handler.takes_orders && !choose_order(rule)) return retry_in(kRetryPause);
@@ -513,10 +526,6 @@ void Runner::start(Rule& rule) {
     if (rule.handler.takes_orders) {
         retry_in(0ms);  // it may be over at once
         return orders_.begin_kept(*event, rule, [this, event] { finish_order(*event); });
-    }
-    if (event->is_cancelled_job()) {
-        retry_in(0ms);  // the next one may have come with the daemon's reply
-        return finish(*event, &rule);
     }
     rule.is_running = true;
     if (event->is_journalled() && event->is_kept())
@@ -646,6 +655,7 @@ void Runner::advance_workers(bool may_take) {
     });
     for (const auto& [about, job] : running_jobs_)
         if (job->is_cancelled_job()) pool_.stop(about);
+    for (Rule& rule : rules_) hand_back_recalled(rule);
 }
 
 // They overtake the messages, which the next process gets again.

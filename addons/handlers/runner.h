@@ -129,6 +129,7 @@ private:
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
     bool drop_stale(Rule& rule);
+    void hand_back_recalled(Rule& rule);
     void advance_bids(Rule& rule, bool may_start);
     bool is_next_ours(Rule& rule);
     bool choose_order(Rule& rule);

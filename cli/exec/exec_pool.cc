@@ -111,6 +111,15 @@ void ExecPool::cancel(const std::string& id, const std::string& failure) {
     }
 }
 
+bool ExecPool::withdraw(const std::string& id) {
+    const auto job = std::ranges::find_if(
+        waiting_, [&](const os::Job& one) { return one.about.ends_with(" " + id); });
+    if (job == waiting_.end()) return false;
+    waiting_bytes_ -= job->input.size();
+    waiting_.erase(job);
+    return true;
+}
+
 void ExecPool::start(os::Job job) {
     cancellations_[job.about] = "";
     job.on_end = [this, on_end = std::move(job.on_end), about = job.about](os::JobEnd end) {

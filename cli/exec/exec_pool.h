@@ -40,6 +40,8 @@ public:
     bool add(os::Job job);
     // Ends the job for the question or message with this id, as its `until` would.
     void cancel(const std::string& id, const std::string& failure = "was cancelled by its asker");
+    // Removes the job with this id if its command has not started, without calling its `on_end`.
+    bool withdraw(const std::string& id);
     // Takes leave of what has ended or taken too long, and starts what waits. Throws Stop when this
     // command is told to end, or the program cannot be started at all.
     void advance();

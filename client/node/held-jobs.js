@@ -5,7 +5,7 @@ const { HearsayError, refusalOf } = require("./errors");
 /** @typedef {import("./connection").Line} Line */
 /**
  * `key` is the id of the request with its `outcome`, a confirmation or release.
- * @typedef {{id: string, key: number, cancel: AbortController, outcome?: Line}} HeldJob
+ * @typedef {{id: string, key: number, cancel: AbortController, outcome?: Line, isStarted?: boolean}} HeldJob
  */
 
 const RESUME_MAX = 1024; // ids that the daemon takes in one request
@@ -69,6 +69,16 @@ class HeldJobs {
   cancel(id) {
     for (const job of this.#jobs.values()) {
       if (job.id === id) job.cancel.abort(new HearsayError("cancelled", "the job was cancelled"));
+    }
+  }
+
+  /**
+   * Hands the job back unless its handler has been called.
+   * @param {string} id
+   */
+  recall(id) {
+    for (const job of this.#jobs.values()) {
+      if (job.id === id && !job.isStarted) this.settle(job, { op: "release", failed: false });
     }
   }
 

@@ -42,7 +42,8 @@ class Stream {
    * @param {Context} context
    * @param {() => Line} request is called for each connection
    * @param {AbortSignal} [signal]
-   * @param {string[]} optional keys of the request that are left out for a daemon that refuses it
+   * @param {(string | string[])[]} optional the keys that each release has added to the request, newest first. They
+   * are left out, release by release, for a daemon that refuses the request.
    */
   constructor(context, request, signal, ...optional) {
     this.context = context;
@@ -78,11 +79,13 @@ class Stream {
     this.connection = await this.context.connect(this.life.signal);
     this.life.signal.throwIfAborted();
     if (this.takesShortLines) this.connection.askForShortLines();
-    const request = this.request();
+    let request = this.request();
     this.connection.send(request);
     let reply = await this.read();
-    if (this.optional.length > 0 && reply.line.error?.code === "bad_request") {
-      this.connection.send({ ...request, ...Object.fromEntries(this.optional.map((key) => [key, undefined])) });
+    for (const keys of this.optional) {
+      if (reply.line.error?.code !== "bad_request") break;
+      request = { ...request, ...Object.fromEntries([keys].flat().map((key) => [key, undefined])) };
+      this.connection.send(request);
       reply = await this.read();
     }
     check(this.context, reply.line);

@@ -79,7 +79,8 @@ class Worker {
       limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts, since: seconds(sinceMs),
       ...withLeases && { ...leases, resume: this.#held.toResume().map((job) => job.id) },
     });
-    this.#stream = new Stream(context, () => this.#request(kind === "queue"), signal, "resume", ...Object.keys(leases));
+    const join = () => ({ ...this.#request(kind === "queue"), recall: true }); // `recall` lasts for the connection
+    this.#stream = new Stream(context, join, signal, "recall", ["resume", ...Object.keys(leases)]);
     this.#kind = kind;
     this.#title = `the ${kind} ${name}`;
     this.#handler = handler;
@@ -194,8 +195,10 @@ class Worker {
       onGap({ reason, messages });
     } else if (event === "gap") {
       this.#warn(`jobs of ${this.#title} may be missing (${reason})`);
-    } else if (event === "job_cancelled") {
-      this.#held.cancel(id);
+    } else if (event === "job_recalled" || event === "job_cancelled") {
+      this.#held.recall(id);
+      if (event === "job_cancelled") this.#held.cancel(id);
+      this.#handlers.noteChange();
     } else if (event === "job_failed" || event === "job_expired") {
       this.#warn(`${event}: ${this.#title} has not done ${count} job(s), such as ${message} of ${text}`);
     }
@@ -218,9 +221,10 @@ class Worker {
     };
     this.#starting = this.#starting.then(async () => {
       // This waits only if a handler still runs whose job has timed out, is lost or was settled early.
-      await this.#handlers.until(() => this.#isLeaving || this.#handlers.running.size < this.#places);
+      const isUnwanted = () => this.#isLeaving || held.outcome !== undefined; // a recall has settled it
+      await this.#handlers.until(() => isUnwanted() || this.#handlers.running.size < this.#places);
       this.#waiting--;
-      if (this.#isLeaving || job.signal.aborted) job.release();
+      if (isUnwanted() || job.signal.aborted) job.release();
       else this.#handlers.start(() => this.#run(job, held));
     });
     if (++this.#waiting > this.#limit) await this.#starting;
@@ -228,6 +232,7 @@ class Worker {
 
   /** @param {Job} job @param {import("./held-jobs").HeldJob} held */
   async #run(job, held) {
+    held.isStarted = true;
     const stopExtending = this.#keep(job, held.cancel);
     // A handler may run on after it has settled its job.
     const stopListening = onAbort(this.#stream.life.signal, () => held.outcome && held.cancel.abort());

@@ -75,7 +75,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler,
 		r.running = make(chan struct{}, limit)
 	}
 	topics = append([]string{}, topics...)
-	r.stream = stream{client: c, handle: r.handle, optional: []string{"limit"}, request: func() request {
+	r.stream = stream{client: c, handle: r.handle, optional: [][]string{{"limit"}}, request: func() request {
 		return request{"op": "answer", "topics": topics, "limit": limit}
 	}, takesShortLines: true}
 	if err := r.stream.start(ctx); err != nil {

@@ -24,7 +24,7 @@ func newHeldJobs() *heldJobs {
 	return h
 }
 
-// send needs the mutex, like all methods but extend and settle. It keeps the order of requests and
+// send needs the mutex, like all methods but extend, settle, isSettled and start. It keeps the order of requests and
 // never blocks, as the daemon may wait for the reader, and the reader for the mutex.
 func (h *heldJobs) send(r request, id requestID) {
 	copied := request{"id": id}
@@ -59,12 +59,39 @@ func (h *heldJobs) extend(job *Job) <-chan struct{} {
 func (h *heldJobs) settle(job *Job, outcome request) <-chan struct{} {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
+	h.setOutcome(job, outcome)
+	return h.sent
+}
+
+func (h *heldJobs) isSettled(job *Job) bool {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	return job.outcome != nil
+}
+
+// start reports whether the job's handler may be called. From then on a recall leaves the job alone.
+func (h *heldJobs) start(job *Job) bool {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	job.isStarted = job.outcome == nil
+	return job.isStarted
+}
+
+// recall hands the job back unless it has started.
+func (h *heldJobs) recall(id string) {
+	for _, job := range h.jobs {
+		if job.ID == id && !job.isStarted {
+			h.setOutcome(job, request{"op": "release", "failed": false})
+		}
+	}
+}
+
+func (h *heldJobs) setOutcome(job *Job, outcome request) {
 	if job.outcome == nil && job.life.Err() == nil {
 		outcome["message"] = job.ID
 		job.outcome = outcome
 		h.sendOutcome(job)
 	}
-	return h.sent
 }
 
 func (h *heldJobs) sendOutcome(job *Job) {

@@ -19,8 +19,9 @@ type Job struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	// The mutex of held guards these.
-	outcome request // its confirmation or release
-	isAway  bool    // the present connection has yet to resume it
+	outcome   request // its confirmation or release
+	isAway    bool    // the present connection has yet to resume it
+	isStarted bool    // its handler has been called
 }
 
 // JobHandler does a job. Nil confirms it. An error is logged and counts as a failed attempt, or with

@@ -26,6 +26,9 @@ func (p *places) take() <-chan struct{} {
 func (p *places) free()           { p.change(func() { p.taken-- }) }
 func (p *places) resize(size int) { p.change(func() { p.size = size }) }
 
+// wake makes those who wait for a place look again.
+func (p *places) wake() { p.change(func() {}) }
+
 func (p *places) grow(size int) {
 	p.change(func() {
 		if size > p.size {

@@ -15,8 +15,9 @@ var errResume = errors.New("hearsay: resume")
 type stream struct {
 	client  *Client
 	request func() request
-	// optional are keys of the request that are left out for a daemon that refuses it.
-	optional []string
+	// optional are the keys that each release has added to the request, newest first. They are left
+	// out, release by release, for a daemon that refuses the request.
+	optional [][]string
 	// handle gets the reply and then each event. While it blocks, nothing more is read.
 	handle func(*conn, *frame) error
 	// onLoss, unless it is nil, is called when a connection has ended.
@@ -92,8 +93,8 @@ func (s *stream) connect() (*conn, *frame, error) {
 	}
 	r := s.request()
 	reply, err := s.client.begin(c, r)
-	if s.optional != nil && codeOf(err) == "bad_request" {
-		for _, key := range s.optional {
+	for i := 0; i < len(s.optional) && codeOf(err) == "bad_request"; i++ {
+		for _, key := range s.optional[i] {
 			delete(r, key)
 		}
 		reply, err = s.client.begin(c, r)

@@ -94,7 +94,7 @@ type listing struct {
 // Watch follows the values whose keys match a pattern.
 func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
 	w := &Watch{items: make(chan Value), known: map[place]watchedValue{}}
-	w.stream = stream{client: c, handle: w.handle, optional: []string{"sync"}, request: func() request {
+	w.stream = stream{client: c, handle: w.handle, optional: [][]string{{"sync"}}, request: func() request {
 		return request{"op": "get", "keys": []string{pattern}, "watch": true, "sync": true}
 	}}
 	if err := w.stream.start(ctx); err != nil {

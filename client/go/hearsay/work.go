@@ -134,8 +134,10 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 	w.stream = stream{client: c, handle: w.handle, onLoss: w.noteLoss, request: func() request {
 		w.held.mutex.Lock()
 		defer w.held.mutex.Unlock()
-		return w.request(w.kind == "queue")
-	}, optional: []string{"resume", "grace", "cut_off_wait"}, awaitsSync: len(topics) == 0}
+		r := w.request(w.kind == "queue")
+		r["recall"] = true // this lasts for the connection
+		return r
+	}, optional: [][]string{{"recall"}, {"resume", "grace", "cut_off_wait"}}, awaitsSync: len(topics) == 0}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}
@@ -245,14 +247,17 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		w.held.add(job)
 		w.held.mutex.Unlock()
 		return offer(&w.stream, w.arrived, job)
-	case "job_cancelled":
+	case "job_recalled", "job_cancelled":
 		var event struct{ ID string }
 		if err := f.decode(&event); err != nil {
 			return err
 		}
 		w.held.mutex.Lock()
-		w.held.cancel(event.ID)
+		if w.held.recall(event.ID); f.Event == "job_cancelled" {
+			w.held.cancel(event.ID)
+		}
 		w.held.mutex.Unlock()
+		w.places.wake()
 	case "gap":
 		var gap Gap
 		if err := f.decode(&gap); err != nil {
@@ -374,9 +379,15 @@ func (w *Worker) startJobs() {
 func (w *Worker) start(job *Job) {
 	for w.leaving.Err() == nil && job.ctx.Err() == nil {
 		changed := w.places.take()
-		if changed == nil {
+		if changed == nil && w.held.start(job) {
 			go w.run(job)
 			return
+		}
+		if changed == nil {
+			w.places.free()
+		}
+		if w.held.isSettled(job) { // it has been recalled
+			break
 		}
 		select {
 		case <-changed:

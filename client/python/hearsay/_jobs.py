@@ -68,7 +68,7 @@ class _Runner(_Worker):
 
     def _job_of(self, line: dict[str, Any], payload: bytes) -> Job:
         return Job(**vars(_message_of(line, payload)), group=self._request.get("group", ""),
-                   queue=self._request.get("queue", ""), attempt=line["attempt"], _claim=_Claim(self))
+                   queue=self._request.get("queue", ""), attempt=line["attempt"], _claim=_Claim(self, line["id"]))
 
     @contextlib.contextmanager
     def _attempt(self, job: Job, retry_delay: float) -> Iterator[None]:
@@ -136,6 +136,8 @@ class AsyncJobs(_Runner, _AsyncListener[Job]):
         is_ending = False
 
         async def attempt(job: Job) -> None:
+            if not job._claim.start():
+                return
             with self._attempt(job, retry_delay):
                 handler = asyncio.ensure_future(function(job))
                 job._claim.on_stop = functools.partial(handler.get_loop().call_soon_threadsafe, handler.cancel)
@@ -153,9 +155,11 @@ class AsyncJobs(_Runner, _AsyncListener[Job]):
 
         try:
             async for job in self:
+                job._claim.postpone()
                 # This waits only if a task still runs whose job has timed out or was settled early.
                 while len(running) >= self._request["limit"]:
                     await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
+                    self._catch_up()  # the job may have been recalled meanwhile
                 running.add(task := asyncio.create_task(attempt(job)))
                 task.add_done_callback(running.discard)
             if running:

@@ -3,17 +3,23 @@ from __future__ import annotations
 
 import collections
 import datetime
+import functools
 import re
 import sys
 import time
+from collections.abc import Callable
 from typing import Any
 
 from ._errors import _log
 from ._jobs import _DELAY_MAX
+from ._worker import _Claim
 
 _STATE = re.compile(rb'\{"task_id": "([^"]+)", "status": "([^"]+)"')  # how a message of rpc:// begins
 _FINAL_STATES = (b"SUCCESS", b"FAILURE", b"REVOKED")
+# These pools run tasks in the worker's own process, and accept them before a thread is free.
+_THREAD_POOLS = ("celery.concurrency.thread", "celery.concurrency.gevent", "celery.concurrency.eventlet")
 _FINISHED_MAX = 4096  # a guess at the results of one thread while a lost message is repaired
+_places_to_free = 0
 
 
 def _prepare_worker(driver: str) -> None:
@@ -25,7 +31,7 @@ def _prepare_worker(driver: str) -> None:
 
 def _note_received(sender: Any, request: Any, **_: Any) -> None:
     if note := getattr(request.message.channel, "note_task", None):  # the worker may have another transport
-        note(request.message.delivery_tag, _Task(request, sender.pool))
+        note(request.message.delivery_tag, request, sender)
 
 
 def _obey_signals() -> None:
@@ -34,15 +40,54 @@ def _obey_signals() -> None:
 
 
 class _Task:
-    """One that a worker has received. kombu cannot tell whether it is prefetched or running."""
+    """A task that a worker has received. kombu cannot tell whether it is prefetched or running.
 
-    def __init__(self, request: Any, pool: Any) -> None:
-        self._request, self._pool = request, pool
+    Celery keeps prefetched tasks in timers, rate limits, a semaphore and its pool, and can take none of them back.
+    So a recalled task stays there, and is skipped when its turn comes. Revoking it would also skip its next delivery.
+    """
+
+    def __init__(self, request: Any, consumer: Any, claim: _Claim) -> None:
+        self._request, self._consumer, self._pool, self._claim = request, consumer, consumer.pool, claim
+        self.channel = request.message.channel
+        self._has_begun: bool | None = None  # None: its turn has not come
+        request.execute_using_pool = self._execute
 
     def has_begun(self) -> bool:
-        """The prefork pool gets a task when a process is free, and hears of its start a moment later."""
-        return bool(self._request.time_start or
-                    self._pool.uses_semaphore and getattr(self._request, "_apply_result", None))
+        return self._claim.is_started
+
+    def forget(self) -> None:
+        """Removes a recalled task from the worker's lists, which may have its next delivery under the same id."""
+        state = sys.modules["celery.worker.state"]
+        state.reserved_requests.discard(self._request)
+        if state.requests.get(self._request.id) is self._request:
+            state.requests.pop(self._request.id, None)
+
+    def _execute(self, pool: Any, **options: Any) -> Any:
+        """Stands in for Request.execute_using_pool(), which the prefork and solo pools call when they have room."""
+        del self._request.execute_using_pool
+        if _has_threads(type(pool)):  # the subclass that Celery makes for each task ignores the pool that it is given
+            return sys.modules["celery.worker.request"].Request.execute_using_pool(self._request, self, **options)
+        if self._begin():
+            return self._request.execute_using_pool(pool, **options)
+        _free_place(self._consumer.controller.semaphore)
+        return None
+
+    def apply_async(self, target: Callable[..., Any], **options: Any) -> Any:
+        """Stands in for a pool of threads, so that the task does nothing unless it may begin when a thread is free."""
+        def guarded(function: Callable[..., Any]) -> Callable[..., Any]:
+            return lambda *arguments, **keys: function(*arguments, **keys) if self._begin() else None
+
+        callbacks = {name: guarded(options[name]) for name in ("accept_callback", "callback") if options.get(name)}
+        return self._pool.apply_async(guarded(target), **{**options, **callbacks})
+
+    def _begin(self) -> bool:
+        if self._has_begun is None:
+            if self._claim.is_stopped:
+                self.stop()
+            self._has_begun = not (self._claim.is_stopped and self._request.revoked()) and self._claim.start()
+            if not self._has_begun:
+                self.forget()
+        return self._has_begun
 
     def stop(self) -> None:
         """As `revoke` with `terminate`."""
@@ -51,6 +96,25 @@ class _Task:
             self._request.terminate(self._pool)
         except (NotImplementedError, AttributeError):
             _log.warning("the task %s was cancelled, but this pool cannot terminate it", self._request.id)
+
+
+def _free_place(semaphore: Any) -> None:
+    """Releasing the semaphore starts the next task, which may be recalled too. So this loops, and does not recurse."""
+    global _places_to_free
+    _places_to_free += 1
+    if _places_to_free > 1:
+        return
+    try:
+        while semaphore is not None and _places_to_free:
+            semaphore.release()
+            _places_to_free -= 1
+    finally:
+        _places_to_free = 0
+
+
+@functools.lru_cache(maxsize=8)
+def _has_threads(pool: type) -> bool:
+    return any(base.__module__ in _THREAD_POOLS for base in pool.__mro__)
 
 
 def _is_for_results(queue: str) -> bool:

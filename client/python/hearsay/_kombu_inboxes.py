@@ -10,6 +10,7 @@ import math
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 from ._background import _background_loop
 from ._errors import Closed, Error, Refused
@@ -73,6 +74,7 @@ class _Share(_Inbox):
         self.held: dict[str, Job] = {}     # what kombu has, by delivery tag
         self.tasks: dict[str, _Task] = {}  # likewise, in a worker of Celery
         self._stopped: collections.deque[str] = collections.deque()
+        self._recalled: collections.deque[str] = collections.deque()
         self._may_have_lost = False
         worker._on_change = self._note_change
         threading.Thread(target=self._read, name="hearsay.kombu", daemon=True).start()
@@ -81,7 +83,9 @@ class _Share(_Inbox):
         worker = self.worker
         try:
             while True:
-                self.add(worker._receive(None, worker._parking_time() if worker._can_resume else 0.0))
+                job = worker._receive(None, worker._parking_time() if worker._can_resume else 0.0)
+                job._claim.postpone()
+                self.add(job)
         except Error as error:
             if worker._lost:
                 self.items.clear()
@@ -94,6 +98,10 @@ class _Share(_Inbox):
 
     def _note_stopped(self, tag: str) -> None:
         self._stopped.append(tag)
+        self._wake()
+
+    def _note_recalled(self, tag: str) -> None:
+        self._recalled.append(tag)
         self._wake()
 
     def _is_away(self) -> bool:
@@ -109,6 +117,10 @@ class _Share(_Inbox):
         while self._stopped:
             if task := self.tasks.get(self._stopped.popleft()):
                 task.stop()
+        while self._recalled:
+            if task := self.tasks.get(tag := self._recalled.popleft()):
+                task.forget()
+                task.channel.basic_ack(tag)  # only for kombu's accounts, as the job has been released
         self._hold_prefetched_tasks()
         if self._is_away():
             return None
@@ -136,9 +148,18 @@ class _Share(_Inbox):
 
     def hand_over(self, tag: str, message: Message, body: object) -> bool:
         assert isinstance(message, Job)
+        if not message._claim.start():
+            return False
         self.held[tag] = message
         message._claim.on_stop = functools.partial(self._note_stopped, tag)
         return True
+
+    def add_task(self, tag: str, request: Any, consumer: Any) -> None:
+        """A worker of Celery has received that message, which has not started after all."""
+        claim = self.held[tag]._claim
+        self.tasks[tag] = _Task(request, consumer, claim)
+        claim.on_recall = functools.partial(self._note_recalled, tag)
+        claim.postpone()
 
     def settle(self, tag: str, message: Message, requeue: bool) -> None:
         self.tasks.pop(tag, None)

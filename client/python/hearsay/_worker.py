@@ -11,7 +11,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._connection import _RETRY_PAUSE, _this_process
 from ._errors import Closed, Error, Refused, _log
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 _LEAVE_TIMEOUT = 5.0  # seconds for the daemon to answer the last confirmations
 _LOOK_PAUSE = 0.005   # seconds between two looks at replies, which another thread may be reading
+_RECALL_LAG = 0.001   # seconds for which a recall may lie unread; to look before each short job would slow it down
 _LIMIT_MAX = 8192
 _TIMEOUT_DEFAULT = 30.0  # the daemon's
 _PARKING_MAX = 60.0      # seconds for which a daemon that stops has a job kept for its worker
@@ -37,9 +38,13 @@ class _Claim:
     """One delivery of a job to a worker."""
 
     worker: _Worker | None
+    job: str = ""  # its id
     on_stop: Callable[[], object] | None = None  # any thread may call it
     deadline: float | None = None  # of its extension, from when the program has got it
+    on_recall: Callable[[], object] | None = None  # likewise, when it has been handed back
     is_settled: bool = False
+    is_started: bool = False    # the program has got it, so a recall leaves it alone
+    is_recalled: bool = False   # the daemon wants it back unless it has started
     is_stopped: bool = False    # by `queue cancel --stop`
     is_lost: bool = False       # the daemon no longer counts it as this worker's
     is_abandoned: bool = False  # the program has seen that it is cancelled, and may have stopped halfway
@@ -55,13 +60,31 @@ class _Claim:
         self.is_abandoned |= has_lapsed or self.is_lost or self.is_stopped or self.is_overdue()
         return self.is_abandoned
 
+    def postpone(self) -> None:
+        """For a job that waits in a further queue of this library. It can be recalled until start() is called."""
+        if self.worker is not None:
+            self.worker._postpone(self)
+
+    def start(self) -> bool:
+        """False: it has been handed back, and must not run."""
+        with self.worker._lock if self.worker is not None else contextlib.nullcontext():
+            self.is_started |= not self.is_settled
+            return self.is_started
+
     def send(self, request: dict[str, Any]) -> None:
         if not self.is_settled and (self.worker is None or not self.worker._send_for(self, request)):
             _log.warning("the job %s may be repeated: its connection has ended", request["message"])
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A job can be pickled for another process, which cannot settle it."""
-        return _Claim, (None, None, self.deadline)
+        return _Claim, (None, self.job, None, self.deadline)
+
+
+class _Order(NamedTuple):
+    """The event `job_recalled`, or `job_cancelled` if it `stops` the job."""
+
+    job: str
+    stops: bool
 
 
 class _Worker(_Feed["Job"]):
@@ -87,6 +110,8 @@ class _Worker(_Feed["Job"]):
         self._failure: Error | None = None  # what has ended it while the program was not reading
         self._on_change: Callable[[], None] = lambda: None  # it has lost the daemon, or has joined
         self._is_joined = self._is_leaving = self._can_resume = self._is_daemon_older = False
+        self._lacks_recalls = False  # the daemon is older than 0.6.0
+        self._looked_at = -math.inf  # for recalls
         self._may_repeat = False  # it has lost jobs while it was leaving
         super().__init__(request, self._jobs_in, path, ANSWER_TIMEOUT, True)
 
@@ -186,7 +211,7 @@ class _Worker(_Feed["Job"]):
             for claim in list(self._claims.values()):
                 claim.worker = None
             self._lose_all()
-        self._is_daemon_older = False
+        self._is_daemon_older = self._lacks_recalls = False
         self._unanswered = self._unanswered_results()
         self._to_resume = list(dict.fromkeys([*(each["message"] for each in self._unanswered.values()), *self._claims]))
         self._unsettled = set(self._claims)
@@ -202,9 +227,12 @@ class _Worker(_Feed["Job"]):
                 if not (self._is_daemon_older and key in _LEASE_OPTIONS)}
 
     def _request_now(self) -> dict[str, Any]:
-        if self._kind == "group" or self._is_daemon_older:
-            return self._subscription()
-        return {**self._request, "resume": self._to_resume[:PUBLISH_MAX]}  # more may not fit into a line
+        request = self._subscription()
+        if self._kind == "queue" and not self._is_daemon_older:
+            request["resume"] = self._to_resume[:PUBLISH_MAX]  # more may not fit into a line
+        if not (self._lacks_recalls or self._is_daemon_older):
+            request["recall"] = True
+        return request
 
     def _is_put_off(self, reply: dict[str, Any]) -> bool:
         """Also at first, while the host cannot tell yet whether the queue exists."""
@@ -218,6 +246,10 @@ class _Worker(_Feed["Job"]):
             super()._give_up_opening()
 
     def _note_join_reply(self, reply: dict[str, Any]) -> None:
+        if _refuses_key(reply, "recall"):
+            self._lacks_recalls = True
+            self._write(_line_of(self._request_now()))
+            return
         if _refuses_key(reply, "resume", *_LEASE_OPTIONS):
             if not self._request.get("topics"):
                 reply["error"]["message"] = "hearsayd of this host is too old for a worker that gives no topics"
@@ -289,8 +321,8 @@ class _Worker(_Feed["Job"]):
             _log.warning("%s: %s has not done %d job(s), such as %s of %r%s",
                          kind, self._title, line.get("count", 1), line.get("message"), line.get("text"),
                          f"; {line['why']}" if "why" in line else "")
-        if kind == "job_cancelled":
-            return [line["id"]]
+        if kind in ("job_recalled", "job_cancelled"):
+            return [_Order(line["id"], kind == "job_cancelled")]
         return [self._job_of(line, payloads[0])] if kind == "message" else _messages_in(line, payloads)
 
     def _collect(self) -> None:
@@ -298,8 +330,8 @@ class _Worker(_Feed["Job"]):
         taken: list[Any] = []
         try:
             while super()._take(taken, False):
-                if isinstance(taken[0], str):
-                    self._note_stopped(taken[0])
+                if isinstance(order := taken[0], _Order):
+                    self._note_stopped(order.job) if order.stops else self._note_recalled(order.job)
                 else:
                     self._note_job(taken[0])
                 taken.clear()
@@ -326,12 +358,37 @@ class _Worker(_Feed["Job"]):
             elif claim.on_stop is not None:
                 claim.on_stop()
 
+    def _note_recalled(self, job: str) -> None:
+        if claim := self._claims.get(job):
+            claim.is_recalled = True
+            self._hand_back_if_recalled(claim)
+
+    def _postpone(self, claim: _Claim) -> None:
+        with self._lock:
+            claim.is_started = False
+            self._hand_back_if_recalled(claim)
+
+    def _hand_back_if_recalled(self, claim: _Claim) -> None:
+        if claim.is_recalled and not (claim.is_started or claim.is_settled):
+            self._send_for(claim, {"op": "release", "message": claim.job, "failed": False})
+            if claim.on_recall is not None:
+                claim.on_recall()
+
+    def _look_for_recalls(self) -> None:
+        """They come behind the jobs that wait, and nobody may have read while the program was busy."""
+        if self._waiting and time.monotonic() >= self._looked_at + _RECALL_LAG:
+            while (connection := self._connection) and connection.wait(select.POLLIN, 0.0):
+                self._read(math.inf)
+                self._collect()
+            self._looked_at = time.monotonic()
+
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
         with self._lock if self._process == _this_process() else self._new_lock():
             if self._failure is not None:
                 raise self._failure
             if self._is_ours():
                 self._collect()
+                self._look_for_recalls()
             if self._is_leaving:
                 raise Closed("this worker has been drained")
             if self._is_joined and self._is_ours():  # until then, the jobs that wait may be another worker's
@@ -339,6 +396,7 @@ class _Worker(_Feed["Job"]):
                     taken.append(True)
                 elif self._waiting:
                     taken.extend(map(self._waiting.pop, list(itertools.islice(self._waiting, 1))))
+                    taken[0]._claim.is_started = True
             return bool(taken)
 
     def _put_back(self, taken: list[Any]) -> None:
@@ -346,6 +404,7 @@ class _Worker(_Feed["Job"]):
             if taken and (job := taken.pop()) is not True and not job._claim.is_lost:
                 self._waiting[job.id] = job
                 self._waiting.move_to_end(job.id, last=False)
+                self._postpone(job._claim)
 
     def _catch_up(self) -> bool:
         """Reads or connects, without waiting, for a program that is busy. False: no reply can come."""

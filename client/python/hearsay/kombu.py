@@ -37,7 +37,7 @@ from . import Client, Closed, Job, Jobs, Message, NoAnswer, NotRunning, Refused,
 from ._connection import _socket_path
 from ._errors import _log
 from ._jobs import _DELAY_MAX
-from ._kombu_celery import _delay_of, _is_for_results, _prepare_worker, _Task
+from ._kombu_celery import _delay_of, _is_for_results, _prepare_worker
 from ._kombu_daemon import _Daemon, _Result
 from ._kombu_inboxes import _Inbox, _Polled, _Share, _Transient
 from ._operations import _JOBS_MAX
@@ -347,10 +347,10 @@ class Channel(virtual.Channel):
             inbox, message = delivery
             inbox.settle(delivery_tag, message, requeue)
 
-    def note_task(self, delivery_tag: str, task: _Task) -> None:
+    def note_task(self, delivery_tag: str, request: Any, consumer: Any) -> None:
         for share in self._shares:
             if delivery_tag in share.held:
-                share.tasks[delivery_tag] = task
+                share.add_task(delivery_tag, request, consumer)
 
     def deliver(self) -> bool:
         """One message to each consumer. False: there was none."""
