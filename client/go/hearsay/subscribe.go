@@ -49,7 +49,7 @@ type SubscribeOptions struct {
 	// After first replays what this host has received after the message with this id.
 	// It does not go with Since.
 	After string
-	// Ordered delivers each publisher's messages in the order of publishing.
+	// Ordered delivers the messages of each publishing connection in the order in which it sent them.
 	Ordered bool
 	// OnGap is called within Next. By default gaps are logged.
 	OnGap func(Gap)
