@@ -27,6 +27,7 @@ enum class Extra : std::uint8_t {
     short_paths = 11,
     fragment = 12,  // of a bundle: wire/bundle.h
     hints = 13,     // about the packet that it is in: u8, see kHintAckMayWait
+    window = 14,    // beside each ack of a host with kFlagSmallBuffer: u16, in packets
     // A new secret of the network (gossip::Secrets):
     secret_wanted = 16,  // its print[16] | u64, the digest of the decisions held
     secret = 17,
@@ -114,6 +115,10 @@ inline constexpr std::uint16_t kFlagDirect = 256;
 inline constexpr std::uint16_t kFlagTakesUnsigned = 512;
 // With that: and the questions of programs.
 inline constexpr std::uint16_t kFlagTakesUnsignedQuestions = 1024;
+// In the flags of an AuthPayload: its sender obeys Extra::window.
+inline constexpr std::uint16_t kFlagReadsWindow = 2048;
+// Likewise: its sender has a small receive buffer, and sends Extra::window to those who obey it.
+inline constexpr std::uint16_t kFlagSmallBuffer = 4096;
 
 class PlaintextWriter {
 public:

@@ -247,6 +247,7 @@ void Node::Parts::start_engine(bool is_joining) {
     setup.expects_others = !keeper && (is_new || !discovery.seeds.empty());
     name = node_name(config);
     setup.self = {name, tags, software_name(), sockets.port()};
+    setup.receive_buffer = sockets.receive_buffer();
     setup.saved = std::move(saved.bytes);
     setup.saved_deliveries = std::move(saved.deliveries);
     setup.saved_topics = std::move(saved.topics);

@@ -11,6 +11,7 @@
 #include "crypto/short_hash.h"
 #include "crypto/signing.h"
 #include "daemon/gossip/core/outbox.h"
+#include "daemon/gossip/core/receive_budget.h"
 #include "daemon/gossip/types/counters.h"
 #include "daemon/gossip/types/inputs.h"
 #include "daemon/gossip/types/sync.h"
@@ -87,6 +88,7 @@ struct Core {
     bool is_auto_leaf = false;   // see AutoLeaf
     bool was_auto_leaf = false;  // now or earlier in this process
     bool needs_signed_questions = false;  // see Engine
+    ReceiveBudget receive_budget{};
 
     bool is_leaf() const { return config.flood.leaf || is_auto_leaf; }
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {

@@ -70,6 +70,8 @@ void DirectLink::handle_packet(const wire::Sealed& packet, std::size_t room, con
                                     reader.extra() == wire::Extra::unsigned_segment)) {
             has_segments = true;
             is_taken &= handle_segment(reader.extra(), reader.extra_bytes(), room, take);
+        } else if (step == Step::extra && reader.extra() == wire::Extra::window) {
+            channel_.handle_window(reader.extra_bytes(), round_trip_, now);
         } else if (step == Step::frame) {
             if (const auto* ack = std::get_if<wire::Ack>(&frame)) handle_ack(*ack, now);
             is_closed_ |= std::holds_alternative<wire::Close>(frame);
@@ -155,8 +157,7 @@ std::optional<Instant> DirectLink::send_at() const {
 }
 
 void DirectLink::add_ack(wire::PlaintextWriter& writer, Instant now) {
-    std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
-    if (channel_.has_ack_pending()) writer.add(*facts().codec, channel_.take_ack(ranges, now));
+    if (channel_.has_ack_pending()) channel_.write_ack(writer, now);
 }
 
 std::uint64_t DirectLink::send(ByteView plaintext) {
@@ -170,6 +171,7 @@ void DirectLink::handle_timeout(Instant now) {
     segments_.clear();
     recovery.handle_timeout(round_trip_, now, segments_);
     may_probe_ |= !segments_.empty();
+    if (recovery.in_flight() == 0) recovery.flow_control().note_idle(now);
     sender_.handle_lost(segments_);
     if (!segments_.empty()) core_.count(Counter::packets_lost);
     if (const auto auth = channel_.auth_deadline(); auth && *auth <= now)

@@ -59,6 +59,7 @@ public:
     void send(const crypto::NodeId& host, DirectLetter&& letter);
     // The link on which send() would queue; null: there is none.
     const DirectLink* find(const crypto::NodeId& host) const;
+    std::size_t size() const { return links_.size(); }
     bool is_sending() const { return sending_bytes_ > 0; }
 
     void establish(Established established, Instant now);

@@ -56,6 +56,7 @@ struct EngineSetup {
     // The hosts that were there before this start, and whether each has said goodbye.
     std::map<crypto::NodeId, bool> last_seen_hosts;
     bool expects_others = false;         // also if it has never met any
+    std::uint64_t receive_buffer = UINT64_MAX;  // bytes, as the kernel has granted them
     std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
 };

@@ -32,6 +32,7 @@ Core make_core(EngineSetup setup, Now now) {
               {},
               setup.record_pool};
     core.random.fill(core.hash_key);
+    core.receive_budget.set_buffer_size(setup.receive_buffer);
     return core;
 }
 
@@ -207,6 +208,7 @@ void Engine::Parts::handle_timeout(Now now) {
     settle(now);
     backpressure.update(now.monotonic);
     congestion.update(now.monotonic);
+    core.receive_budget.set_session_count(links.size() + direct_links.size());
     links.flush(now);
     direct_links.handle_timeout(now.monotonic, gate.paid_up_at());
     queue_watch.update(now.monotonic);
@@ -387,6 +389,8 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
             is_acknowledged &= handle_fragment(link, *codec, reader.extra_bytes(), now);
         } else if (reader.extra() == wire::Extra::hints) {
             hints |= reader.extra_bytes().front();
+        } else if (reader.extra() == wire::Extra::window) {
+            link.handle_window(channel, reader.extra_bytes(), now.monotonic);
         } else {
             handle_extra(link, reader.extra(), reader.extra_bytes(), now);
         }

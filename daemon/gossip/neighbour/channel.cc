@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "base/byte_io.h"
 #include "base/insist.h"
-#include "wire/plaintext.h"
 
 namespace hearsay::gossip {
 
@@ -12,7 +12,9 @@ Channel::Channel(Established established, Instant now)
       session_(*facts_.sealer, facts_.send_key.clone(), facts_.receive_key.clone()),
       opened_at_(now),
       is_confirmed_(!facts_.is_initiator),
-      auth_again_at_(now + kAuthRetry) {}
+      auth_again_at_(now + kAuthRetry) {
+    recovery_.flow_control() = FlowControl(facts_.has_small_buffer);
+}
 
 Result<std::size_t, crypto::OpenError> Channel::open(const wire::Sealed& packet,
                                                      MutableBytes scratch) {
@@ -39,7 +41,14 @@ void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now,
     if (is_gap || (elicits_ack && (hints & wire::kHintAckMayWait) == 0))
         ack_due_at_ = std::min(ack_due_at_, now + kAckDelay);
     if (elicits_ack) unacked_ += opened_weight_;
-    if (unacked_ >= kAckEvery) ack_due_at_ = std::min(ack_due_at_, now);
+    if (unacked_ >= ack_threshold(now)) ack_due_at_ = std::min(ack_due_at_, now);
+}
+
+// A peer that has used half of a small window must not wait for the ack's timer.
+std::size_t Channel::ack_threshold(Instant now) const {
+    if (facts_.receive_budget == nullptr) return kAckEvery;
+    const bool has_lapsed = now - window_granted_at_ >= ReceiveBudget::kLease;
+    return std::min(kAckEvery, (has_lapsed ? ReceiveBudget::kIdleWindow : window_granted_) / 2);
 }
 
 void Channel::note_ack(const wire::Ack& ack, Instant now) {
@@ -79,6 +88,25 @@ wire::Ack Channel::take_ack(std::span<wire::NumberRange> ranges, Instant now) {
     lowest_arrived_.front() = UINT64_MAX;
     unacked_ = 0;
     return ack;
+}
+
+void Channel::write_ack(wire::PlaintextWriter& writer, Instant now,
+                        std::span<const wire::Credit> credits) {
+    const std::size_t arrived = unacked_;
+    std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
+    wire::Ack ack = take_ack(ranges, now);
+    ack.credits = credits;
+    writer.add(*facts_.codec, ack);
+    if (facts_.receive_budget == nullptr) return;
+    window_granted_ = facts_.receive_budget->grant(facts_.our_session, arrived, now);
+    window_granted_at_ = now;
+    Bytes window;
+    ByteWriter(window).u16(static_cast<std::uint16_t>(window_granted_));
+    writer.add_extra(wire::Extra::window, window);
+}
+
+void Channel::handle_window(ByteView bytes, const RoundTrip& round_trip, Instant now) {
+    recovery_.flow_control().handle_window(ByteReader(bytes).u16(), round_trip.least(), now);
 }
 
 std::optional<Instant> Channel::auth_deadline() const {

@@ -10,6 +10,7 @@
 #include "wire/frame.h"
 #include "wire/limits.h"
 #include "wire/packet.h"
+#include "wire/plaintext.h"
 
 namespace hearsay::gossip {
 
@@ -70,6 +71,8 @@ struct Established {
     bool is_direct = false;             // wire::kFlagDirect: for DirectLinks, and no neighbour
     bool takes_unsigned = false;        // wire::kFlagTakesUnsigned
     bool takes_unsigned_questions = false;  // wire::kFlagTakesUnsignedQuestions
+    bool has_small_buffer = false;          // wire::kFlagSmallBuffer
+    ReceiveBudget* receive_budget = nullptr;  // that grants the peer its window; null: it has none
     std::size_t secret_place = 0;       // which network secret it was made under
     crypto::Secret network_secret;      // a copy, to see when that one is removed
     Bytes auth_i;                       // initiator: to send until the peer is heard
@@ -125,6 +128,11 @@ public:
     std::optional<Instant> ack_deadline() const;
     // The pending ack, its ranges in `ranges`; nothing is pending afterwards.
     wire::Ack take_ack(std::span<wire::NumberRange> ranges, Instant now);
+    // Writes the pending ack with these credits, and the peer's window if it has one.
+    void write_ack(wire::PlaintextWriter& writer, Instant now,
+                   std::span<const wire::Credit> credits = {});
+    // `bytes`: of wire::Extra::window.
+    void handle_window(ByteView bytes, const RoundTrip& round_trip, Instant now);
 
     LossRecovery& recovery() { return recovery_; }
     const LossRecovery& recovery() const { return recovery_; }
@@ -145,6 +153,8 @@ public:
     static constexpr Duration kGapsCountAfter = std::chrono::milliseconds(500);
 
 private:
+    std::size_t ack_threshold(Instant now) const;
+
     Established facts_;
     crypto::Session session_;
     Instant opened_at_;
@@ -162,6 +172,8 @@ private:
     std::size_t unacked_ = 0;         // ack-eliciting packets since the last ack, by weight
     Instant ack_due_at_;
     Instant largest_at_;              // when the largest number arrived
+    std::size_t window_granted_ = ReceiveBudget::kIdleWindow;
+    Instant window_granted_at_{};
     LossRecovery recovery_;
 };
 

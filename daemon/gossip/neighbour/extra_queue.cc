@@ -37,7 +37,7 @@ bool ExtraQueue::push(wire::Extra extra, Bytes bytes) {
 }
 
 bool ExtraQueue::fill(wire::PlaintextWriter& writer, wire::SessionId session, std::uint64_t number,
-                      Instant now) {
+                      Instant now, bool has_room) {
     const std::size_t before = sent_.size();
     const auto fill_from = [&](std::deque<Held>& waiting) {
         while (!waiting.empty() && writer.add_extra(waiting.front().extra, waiting.front().bytes)) {
@@ -49,7 +49,8 @@ bool ExtraQueue::fill(wire::PlaintextWriter& writer, wire::SessionId session, st
         }
     };
     fill_from(urgent_);
-    if (sent_bytes_ < window_) fill_from(bulk_);
+    if (has_room && sent_bytes_ < window_) fill_from(bulk_);
+    if (sent_.size() > before) ++in_flight_;
     return sent_.size() > before;
 }
 
@@ -73,6 +74,9 @@ void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack, Insta
         probe_count_ = 0;
     }
     std::erase_if(sent_, is_acked);
+    in_flight_ = 0;
+    for (std::size_t i = 0; i < sent_.size(); ++i)
+        if (i == 0 || !sent_[i].shares_packet(sent_[i - 1])) ++in_flight_;
 }
 
 // In each round trip it is halved if the queue has grown, and else doubled while extras wait for
@@ -97,9 +101,9 @@ void ExtraQueue::handle_timeout(const RoundTrip& round_trip, Instant now) {
 }
 
 void ExtraQueue::take_back_oldest_packet() {
-    const auto end = std::ranges::find_if(sent_, [&](const Held& held) {
-        return held.session != sent_.front().session || held.number != sent_.front().number;
-    });
+    const auto end = std::ranges::find_if(
+        sent_, [&](const Held& held) { return !held.shares_packet(sent_.front()); });
+    --in_flight_;
     for (auto held = std::make_reverse_iterator(end); held != sent_.rend(); ++held) {
         sent_bytes_ -= held->size();
         if (held->tries < kTriesMax)

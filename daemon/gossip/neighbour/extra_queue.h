@@ -36,13 +36,18 @@ public:
 
     // False: no room.
     bool push(wire::Extra extra, Bytes bytes);
-    bool may_send() const { return !urgent_.empty() || (!bulk_.empty() && sent_bytes_ < window_); }
+    // `has_room`: in the neighbour's receive buffer. Urgent extras leave without it.
+    bool may_send(bool has_room = true) const {
+        return !urgent_.empty() || (has_room && !bulk_.empty() && sent_bytes_ < window_);
+    }
+    // The packets with extras that are on their way.
+    std::size_t in_flight() const { return in_flight_; }
     bool is_empty() const { return urgent_.empty() && bulk_.empty() && sent_.empty(); }
     // So many were never acknowledged.
     std::uint64_t given_up() const { return given_up_; }
     // As many as fit into the packet that is going to have this number. False: none.
     bool fill(wire::PlaintextWriter& writer, wire::SessionId session, std::uint64_t number,
-              Instant now);
+              Instant now, bool has_room = true);
 
     void handle_ack(wire::SessionId session, const wire::Ack& ack, Instant now);
     // Of a heartbeat. RoundTrip is measured only with chunks, so it can be long out of date.
@@ -61,6 +66,9 @@ private:
         bool is_overtaken = false;  // a later packet has been acknowledged
 
         std::size_t size() const { return wire::kFrameHeaderSize + bytes.size(); }
+        bool shares_packet(const Held& other) const {
+            return session == other.session && number == other.number;
+        }
     };
 
     bool is_waiting(wire::Extra extra, const Bytes& bytes) const;
@@ -71,6 +79,7 @@ private:
     std::deque<Held> bulk_;
     std::deque<Held> sent_;  // oldest first
     std::size_t sent_bytes_ = 0;
+    std::size_t in_flight_ = 0;
     std::size_t window_ = kWindowMin;
     Duration quickest_ = Duration::max();  // of the acks since the queue was last empty
     Duration echo_time_{};

@@ -467,7 +467,18 @@ bool Link::is_flush_due(Instant now) const {
 
 bool Link::may_send_chunks(Instant now) const {
     return preferred().is_confirmed() && chunks_.may_send(preferred().recovery()) &&
-           pacer_.has_room(now);
+           pacer_.has_room(now) && receive_room() > 0;
+}
+
+std::size_t Link::receive_room() const {
+    const LossRecovery& recovery = preferred().recovery();
+    return recovery.flow_control().room(recovery.weight() + extras_.in_flight());
+}
+
+// Extras are written first, so they leave a part of the window to chunks.
+bool Link::has_room_for_extras() const {
+    return receive_room() > 0 &&
+           extras_.in_flight() < preferred().recovery().flow_control().window() * 3 / 4;
 }
 
 // The first interval is drawn wide, the later ones narrow: links opened in one moment spread
@@ -509,15 +520,11 @@ bool Link::ask_whole_paths(Instant now) {
 
 void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
     Channel& channel = preferred();
-    wire::Codec& codec = *channel.facts().codec;
     const bool is_silent = now.monotonic - last_received_ >= core_.config.link.probe_after;
     const bool is_asking_due = is_silent && next_asking_ <= now.monotonic;
     if (channel.follows_probe()) add_hint(writer, wire::kHintFollowsProbe);
     if (channel.has_ack_pending()) {
-        std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
-        wire::Ack ack = channel.take_ack(ranges, now.monotonic);
-        ack.credits = credits_;
-        writer.add(codec, ack);
+        channel.write_ack(writer, now.monotonic, credits_);
         credits_.clear();
     }
     if (reply_due_ || reply_asked_ || is_asking_due || is_heartbeat_due(now.monotonic)) {
@@ -528,8 +535,8 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
         if (is_heartbeat_due(now.monotonic)) set_next_heartbeat(now.monotonic);
     }
     if (may_send_extras())
-        wants_ack_ |=
-            extras_.fill(writer, channel.facts().our_session, channel.next_number(), now.monotonic);
+        wants_ack_ |= extras_.fill(writer, channel.facts().our_session, channel.next_number(),
+                                   now.monotonic, has_room_for_extras());
     while (!controls_.empty() && writer.add_encoded(controls_.front())) controls_.pop_front();
 }
 
@@ -538,7 +545,7 @@ void Link::elicit_ack(wire::PlaintextWriter& writer) {
     const bool has_room = writer.size() + wire::kFrameHeaderSize <= wire::kPlaintextSizeDefault;
     if (sending_bytes_ == 0 && has_room) writer.pad(wire::kFrameHeaderSize);
     wants_ack_ = sending_bytes_ == 0 && !has_room;
-    reply_due_ |= wants_ack_ && !extras_.may_send();  // a packet more, which has room
+    reply_due_ |= wants_ack_ && !may_send_extras();  // a packet more, which has room
 }
 
 bool Link::add_hint(wire::PlaintextWriter& writer, std::uint8_t hint) const {
@@ -654,13 +661,14 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         if (channel.get() == &preferred() || !channel->has_ack_pending()) continue;
         if (*channel->ack_deadline() > now.monotonic || !core_.outbox.has_room()) continue;
         alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax> plain;
-        std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
         wire::PlaintextWriter writer(plain);
-        writer.add(*channel->facts().codec, channel->take_ack(ranges, now.monotonic));
+        channel->write_ack(writer, now.monotonic);
         std::uint64_t number = 0;
         const std::size_t size = channel->seal(writer.written(), core_.outbox.datagram(), number);
         core_.outbox.send(channel->facts().at, size);
     }
+    if (preferred().recovery().in_flight() + extras_.in_flight() == 0)
+        preferred().recovery().flow_control().note_idle(now.monotonic);
     preferred().recovery().cross_traffic().pause_if_due(now, clock_offset_ms_);
     if (path_.probe_due() > 0 && core_.outbox.has_room()) send_size_probe(now);
     while (is_flush_due(now.monotonic)) {
@@ -675,7 +683,9 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         is_sending_lone_ = true;
         if (may_send_chunks(now.monotonic)) {
             // Only chunks are acknowledged: whatever is larger holds some, or its loss went unseen.
-            writer.widen(MutableBytes(plain).first(path_.size() - wire::kSealedOverhead));
+            const std::size_t size_max =
+                std::min(path_.size(), receive_room() * wire::kDatagramSizeDefault);
+            writer.widen(MutableBytes(plain).first(size_max - wire::kSealedOverhead));
             fill_chunks(writer, store, encodings, now.monotonic);
         }
         if (writer.is_empty()) continue;

@@ -108,6 +108,9 @@ public:
     // acks and announcements that would only speed up a repair (docs/decisions/links.md).
     bool is_clean(Instant now) const;
     void handle_ack(Channel& channel, const wire::Ack& ack, Instant now);
+    void handle_window(Channel& channel, ByteView bytes, Instant now) {
+        channel.handle_window(bytes, round_trip_, now);
+    }
     void handle_heartbeat(const wire::Heartbeat& heartbeat, Now now);
     // The kernel would not send a datagram of that size to it.
     void handle_refused_size(std::size_t size, Instant now);
@@ -262,8 +265,14 @@ private:
     void watch_progress(ChunkStore& store, Instant now);
     bool is_flush_due(Instant now) const;
     bool may_send_chunks(Instant now) const;
+    // How many more packets the neighbour's receive buffer takes.
+    std::size_t receive_room() const;
+    bool has_room_for_extras() const;
     // Before that the neighbour may not have the keys.
-    bool may_send_extras() const { return extras_.may_send() && preferred().is_confirmed(); }
+    bool may_send_extras() const {
+        return !extras_.is_empty() && extras_.may_send(has_room_for_extras()) &&
+               preferred().is_confirmed();
+    }
     void set_next_heartbeat(Instant now);
     void add_heartbeat(wire::PlaintextWriter& writer, Now now, bool wants_reply);
     void fill_control(wire::PlaintextWriter& writer, Now now);

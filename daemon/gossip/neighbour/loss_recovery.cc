@@ -114,6 +114,7 @@ void LossRecovery::note_sent(const SentPacket& packet) {
                      static_cast<std::uint16_t>(packet.size), packet.ends_bundle, packet.may_wait});
     chunks_.insert(chunks_.end(), packet.chunks.begin(), packet.chunks.end());
     weight_ += weight_of(packet.size);
+    flow_control_.note_sent(weight_of(packet.size));
     losses_.note_packet();
 }
 
@@ -121,6 +122,7 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
                               std::vector<ChunkRef>& lost) {
     fates_ = {};
     own_acked_.clear();
+    flow_control_.note_ack();
     const auto is_acked = [&](const Sent& packet) {
         return std::any_of(ack.ranges.begin(), ack.ranges.end(), [&](const auto& range) {
             return range.first <= packet.number && packet.number <= range.last;
@@ -264,6 +266,7 @@ void LossRecovery::handle_timeout(const RoundTrip& round_trip, Instant now,
     if (sent_.empty() || probe_deadline(round_trip) > now) return;
     ++probe_count_;
     probed_at_ = now;
+    flow_control_.note_probe_timeout();
     losses_.note_loss();
     const std::size_t before = lost.size();
     for (int i = 0; (i < 2 || lost.size() == before) && !sent_.empty(); ++i) {
@@ -276,6 +279,7 @@ void LossRecovery::take_all(std::vector<ChunkRef>& chunks) {
     for (const Sent& packet : sent_) copy_chunks(packet, chunks);
     forget_first(sent_.size());
     weight_ = 0;
+    flow_control_.note_ack();  // none is awaited any more
 }
 
 }  // namespace hearsay::gossip

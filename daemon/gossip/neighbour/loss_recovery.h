@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "daemon/gossip/neighbour/cross_traffic.h"
+#include "daemon/gossip/neighbour/flow_control.h"
 #include "daemon/gossip/neighbour/loss_meter.h"
 #include "daemon/gossip/store/chunk_ref.h"
 #include "wire/frame.h"
@@ -173,7 +174,9 @@ public:
         std::size_t largest_acked = 0;
     };
 
-    bool has_room() const { return weight_ < window_.size(); }
+    bool has_room() const { return weight_ < window_.size() && flow_control_.room(weight_) > 0; }
+    FlowControl& flow_control() { return flow_control_; }
+    const FlowControl& flow_control() const { return flow_control_; }
     CrossTraffic& cross_traffic() { return delay_window_.others(); }
     void keep_queues_short(bool is_on) { delay_window_.set_strict(is_on); }
     void set_narrow(bool is_narrow) {
@@ -189,7 +192,7 @@ public:
         return weight_ >= delay_window_.size() ||
                (delay_window_.is_sharing() && weight_ >= window() - window() / 4);
     }
-    std::size_t window() const { return window_.size(); }
+    std::size_t window() const { return std::min(window_.size(), flow_control_.window()); }
     // When an ack last settled something, or the first packet in flight was sent.
     Instant progress_at() const { return progress_at_; }
     std::size_t in_flight() const { return sent_.size(); }
@@ -237,6 +240,7 @@ private:
 
     CongestionWindow window_;
     DelayWindow delay_window_;
+    FlowControl flow_control_;
     Instant progress_at_;
     std::deque<Sent> sent_;  // by number, rising
     std::size_t weight_ = 0;  // of all of them
