@@ -7,10 +7,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
-#include <fstream>
 #include <memory>
 #include <utility>
 #include <vector>
+
+#include "daemon/loop/memory_limit.h"
 
 namespace hearsay::host {
 namespace {
@@ -21,6 +22,8 @@ constexpr int kRoom = 96 * kMiB;
 // The tables of a daemon at rest: 7.5 MB, of which it uses 0.5. Small pages keep that so.
 constexpr std::uintptr_t kAtRest = 10 * kMiB;
 constexpr std::uintptr_t kHugePage = 2 * kMiB;
+// Below this memory limit, kRoom would be too large a part of it to leave unused.
+constexpr std::uint64_t kRoomyLimitMin = 512 * kMiB;
 constexpr int kUsualPad = 128 << 10;
 // Less is not worth giving back: a message of 1 MiB passes through half as much.
 constexpr std::int64_t kSpareMin = 8 * kMiB;
@@ -44,13 +47,6 @@ HeapUse heap_use() {
 #else
     return {};
 #endif
-}
-
-// Without files that are mapped.
-std::int64_t resident_bytes() {
-    std::int64_t size = 0, resident = 0, shared = 0;
-    std::ifstream("/proc/self/statm") >> size >> resident >> shared;
-    return (resident - shared) * sysconf(_SC_PAGESIZE);
 }
 
 // For the whole pages between the two.
@@ -95,6 +91,12 @@ void prepare_heap() {
     // Freed memory is kept for the next message: to get each page of it from the system again took
     // a fifth of the time in which 1 MiB reaches 15 hosts.
     mallopt(M_MMAP_THRESHOLD, 8 * kMiB);
+    if (memory_limit().value_or(kRoomyLimitMin) < kRoomyLimitMin) {
+        // Otherwise each thread that works on a queue would keep megabytes in a heap of its own.
+        mallopt(M_ARENA_MAX, 1);
+        mallopt(M_TRIM_THRESHOLD, kSpareMin);
+        return;
+    }
     mallopt(M_TRIM_THRESHOLD, kRoom + 16 * kMiB);
     // Addresses for all of it at once, which cost nothing until they are used: only a heap that
     // does not grow in small steps gets huge pages, and with them a store fills a fifth quicker.

@@ -7,6 +7,7 @@
 namespace hearsay::host {
 
 // Sets up the C library's heap for messages that come and go. Before the first thread begins.
+// Under a small memory limit the heap gets no huge pages, and MemoryWatch keeps it small.
 void prepare_heap();
 
 // Keeps that heap fit: memory that has been free for two looks goes back to the system.

@@ -15,12 +15,19 @@ namespace {
 constexpr std::uint64_t kStorePart = 4;
 constexpr std::uint64_t kQueuePart = 16;
 
-// As cgroups(7) has it: "0::/system.slice/hearsay.service". Those of version 1 have other numbers.
-std::optional<std::string> path_in(const std::string& own_group) {
-    std::ifstream lines(own_group);
-    for (std::string line; std::getline(lines, line);)
-        if (line.starts_with("0::/")) return line.substr(3);
-    return std::nullopt;
+// Version 1 of control groups writes "no limit" as a number of about 2^63.
+constexpr std::uint64_t kUnlimitedFrom = std::uint64_t{1} << 62;
+
+// Of the group at `path` below `root`, and of all groups above it. A container may see the path of
+// its group, although that group is its root.
+std::uint64_t lowest_limit(const std::string& root, std::string path, const char* file) {
+    std::uint64_t lowest = kUnlimitedFrom;
+    for (;; path.resize(path.rfind('/'))) {
+        // Version 2 writes "no limit" as "max".
+        if (std::uint64_t limit = 0; std::ifstream(root + path + file) >> limit)
+            lowest = std::min(lowest, limit);
+        if (path.empty()) return lowest;
+    }
 }
 
 bool lower(std::uint64_t& value, const char* key, std::uint64_t most) {
@@ -32,29 +39,37 @@ bool lower(std::uint64_t& value, const char* key, std::uint64_t most) {
 
 }  // namespace
 
+// A line of cgroups(7) is "0::/system.slice/hearsay.service", or in version 1
+// "4:memory:/docker/1f".
 std::optional<std::uint64_t> memory_limit(const std::string& own_group, const std::string& groups) {
-    std::optional<std::uint64_t> lowest;
-    auto path = path_in(own_group);
-    while (path) {
-        std::uint64_t limit = 0;  // the file says "max" where there is none
-        if (std::ifstream(groups + *path + "/memory.max") >> limit)
-            lowest = std::min(limit, lowest.value_or(limit));
-        if (path->empty()) break;
-        path->resize(path->rfind('/'));
+    std::uint64_t lowest = kUnlimitedFrom;
+    std::ifstream lines(own_group);
+    for (std::string line; std::getline(lines, line);) {
+        const std::size_t colon = line.find(":/");
+        if (colon == line.npos) continue;
+        const std::string hierarchy = line.substr(0, colon);
+        const std::string path = line.substr(colon + 1);
+        if (hierarchy == "0:")
+            lowest = std::min(lowest, lowest_limit(groups, path, "/memory.max"));
+        else if (hierarchy.ends_with(":memory"))
+            lowest =
+                std::min(lowest, lowest_limit(groups + "/memory", path, "/memory.limit_in_bytes"));
     }
-    return lowest;
+    return lowest < kUnlimitedFrom ? std::optional(lowest) : std::nullopt;
 }
 
-// Under version 1 of control groups, a container sees its own limit in that file.
 std::uint64_t usable_memory() {
     std::uint64_t usable = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
                            static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-    if (std::uint64_t limit = 0;
-        std::ifstream("/sys/fs/cgroup/memory/memory.limit_in_bytes") >> limit)
-        usable = std::min(usable, limit);
     // A process of 32 bits has 3 GiB of addresses.
     if (sizeof(void*) == 4) usable = std::min(usable, std::uint64_t{2} << 30);
     return std::min(usable, memory_limit().value_or(usable));
+}
+
+std::int64_t resident_bytes() {
+    std::int64_t size = 0, resident = 0, shared = 0;
+    std::ifstream("/proc/self/statm") >> size >> resident >> shared;
+    return (resident - shared) * sysconf(_SC_PAGESIZE);
 }
 
 bool fit_into_memory(config::Config& config, std::uint64_t limit) {

@@ -35,6 +35,18 @@ TEST_CASE("the lowest limit of the control groups above counts", "[host][memory]
     CHECK(limit() == 16'000'000);
 }
 
+TEST_CASE("a limit in version 1 of control groups counts too", "[host][memory]") {
+    const TemporaryFolder folder;
+    const auto limit = [&] { return memory_limit(folder / "cgroup", folder / "fs"); };
+    write_to(folder / "cgroup", "5:cpu:/other\n4:memory:/docker/1f\n0::/\n");
+    write_to(folder / "fs/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    CHECK_FALSE(limit());
+    write_to(folder / "fs/memory/memory.limit_in_bytes", "64000000\n");  // as a container sees it
+    CHECK(limit() == 64'000'000);
+    write_to(folder / "fs/memory/docker/1f/memory.limit_in_bytes", "32000000\n");
+    CHECK(limit() == 32'000'000);
+}
+
 TEST_CASE("bounds are lowered to what fits into little memory, and no others", "[host][memory]") {
     config::Config config;
     CHECK_FALSE(fit_into_memory(config, std::uint64_t{512} << 20));
