@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstring>
 #include <functional>
+#include <list>
 #include <optional>
 #include <utility>
 
@@ -20,15 +21,21 @@
 #include "daemon/api/places.h"
 #include "daemon/api/queue_threads.h"
 #include "daemon/api/runs/runs_file.h"
+#include "daemon/api/socket_buffer.h"
 #include "daemon/api/state_transfer.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/memory_limit.h"
+#include "daemon/loop/memory_watch.h"
 #include "daemon/loop/startup_error.h"
 
 namespace hearsay::host {
 namespace {
 
 constexpr std::size_t kReadSize = std::size_t{64} << 10;
+// While the user is short of memory. What has been read may have to wait in a buffer.
+constexpr std::size_t kShortReadSize = MemoryAccount::kAssuredBytes / 2;
+// Each keeps a descriptor. Further ones are closed, and no longer charged.
+constexpr std::size_t kUnreadSocketsMax = 1024;
 
 constexpr int kAcceptsPerTurn = 16;
 constexpr Duration kRatesInterval = Messaging::kHousekeepingInterval;
@@ -63,6 +70,7 @@ struct Connection {
                std::function<void(Connection&)> on_dirty)
         : fd(std::move(socket)),
           conversation(hub, std::move(peer)),
+          buffer(fd.get(), conversation.output().memory()),
           mark_dirty(std::move(on_dirty)),
           poll(loop, fd.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
         conversation.output().on_ready = [this] { touch(); };
@@ -78,6 +86,7 @@ struct Connection {
     // Until the socket or the backlog is at its end.
     void write_some();
     void notice_end();
+    void notice_hangup();
     void stop_input();
     bool wants_turn() {
         return takes_input ? conversation.wants_turn() : conversation.has_more_to_send();
@@ -91,14 +100,22 @@ struct Connection {
 
     os::FileDescriptor fd;
     Conversation conversation;
+    SocketBuffer buffer;
     std::function<void(Connection&)> mark_dirty;
     bool takes_input = true;
     bool is_input_stopped = false;  // see stop_input()
     bool is_dirty = false;
-    bool is_broken = false;  // nobody reads any more, so all output is discarded
+    bool is_starved = false;  // see Control::Parts::starved
+    bool is_broken = false;   // nobody reads any more, so all output is discarded
     bool watches_readable = false;
     bool watches_writable = false;
     Poll poll;
+};
+
+// The socket of a connection that has ended, while its program has yet to read the rest.
+struct UnreadSocket {
+    os::FileDescriptor fd;
+    SocketBuffer buffer;
 };
 
 void Connection::watch(bool readable, bool writable) {
@@ -115,10 +132,11 @@ void Connection::handle_ready(Poll::Ready ready) {
 }
 
 void Connection::read_some() {
-    static std::array<std::uint8_t, kReadSize> buffer;  // one thread
-    const ssize_t size = recv(fd.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+    static std::array<std::uint8_t, kReadSize> input;  // one thread
+    const std::size_t wanted = conversation.takes_bulk_input() ? kReadSize : kShortReadSize;
+    const ssize_t size = recv(fd.get(), input.data(), wanted, MSG_DONTWAIT);
     if (size > 0) {
-        conversation.receive(ByteView(buffer).first(static_cast<std::size_t>(size)));
+        conversation.receive(ByteView(input).first(static_cast<std::size_t>(size)));
         return;
     }
     const int error = size == 0 ? 0 : errno;
@@ -132,21 +150,29 @@ void Connection::read_some() {
 void Connection::write_some() {
     conversation.flush();
     ApiBacklog& backlog = conversation.output().backlog();
+    if (!backlog.empty()) buffer.fit();
     while (!is_broken && !backlog.empty()) {
         const ssize_t size = send_some(fd.get(), backlog);
         if (size < 0) {
             is_broken = !would_block(errno);
             break;
         }
+        buffer.note_written(static_cast<std::size_t>(size));
         backlog.consume(static_cast<std::size_t>(size));
     }
     conversation.trim();
-    // The rest of a program that has gone is read in any case, since its end frees what it holds.
-    pollfd hangup{fd.get(), POLLRDHUP, 0};
-    if (!conversation.has_input_room() && ::poll(&hangup, 1, 0) > 0) conversation.charge_input();
+    if (conversation.lacks_memory()) notice_hangup();
     if (!is_broken) return;
     notice_end();
     conversation.discard_output();
+}
+
+// The rest of a program that has gone is read in any case, since its end frees what it holds.
+void Connection::notice_hangup() {
+    pollfd hangup{fd.get(), POLLRDHUP, 0};
+    if (::poll(&hangup, 1, 0) <= 0) return;
+    conversation.charge_input();
+    is_broken |= (hangup.revents & POLLHUP) != 0;
 }
 
 // In this turn, since the next may bring the program's new connection, which needs the same name.
@@ -191,6 +217,9 @@ struct Control::Parts {
     void warn_once(const std::string& problem);
     std::optional<Finding> crowd();
     void end_turn();
+    void close(Connection& connection);
+    void measure_sockets();
+    void follow_memory();
     void resume_soon();
     void resume_all();
     void leave_soon();
@@ -213,6 +242,9 @@ struct Control::Parts {
     std::string warned;  // of, since the last connection was accepted
     std::vector<std::unique_ptr<Connection>> connections;
     std::vector<Connection*> dirty;
+    std::vector<Connection*> starved;  // those that wait for memory, the earliest first
+    std::list<UnreadSocket> unread_sockets;
+    MemoryWatch memory_watch{memory_limit()};
     bool is_resume_posted = false;
     bool are_letters_posted = false;
     bool is_leave_wanted = false;
@@ -241,7 +273,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       user_names(loop),
       sealer(loop),
       spooler(loop),
-      queue_threads(loop, config.node.state_dir),
+      queue_threads(loop, config.node.state_dir, usable_memory()),
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
                  [this](auto work) { return sealer.run(std::move(work)); },
@@ -259,6 +291,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       file_timer(loop,
                  [this] {
                      keep_file();
+                     measure_sockets();
                      hub.watch_memory();
                  }),
       rates_timer(loop,
@@ -276,6 +309,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                   }),
       turn_end(loop, [this] { end_turn(); }) {
     hub.transfer = &transfer;
+    queue_threads.memory = hub.memory().common_account().transient();
     hub.workers().on_warning = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon
     for (const std::string& problem : hub.access().rights().problems())
@@ -390,27 +424,52 @@ void Control::Parts::end_turn() {
     queues_file.save_if_due();
     serve_letters_soon();
     hub.messaging().end_turn();
-    if (dirty.empty()) return;
+    if (dirty.empty()) return follow_memory();
     const auto touched = std::exchange(dirty, {});
     for (Connection* const connection : touched) {
         connection->is_dirty = false;
         connection->write_some();
         const Conversation& conversation = connection->conversation;
         if (connection->is_over()) {
-            places.leave(conversation.caller().peer().uid);
-            std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
-            std::erase(dirty, connection);  // writing and ending can wake it again
-            // The backlog may have waited for this descriptor.
-            if (listening && retry_timer.due()) listening->watch(true, false);
+            close(*connection);
             continue;
         }
         connection->settle();
+        if (conversation.lacks_memory() && !std::exchange(connection->is_starved, true))
+            starved.push_back(connection);
         if (connection->wants_turn()) resume_soon();
         if (conversation.is_waiting_for_room() && !retry_timer.due())
             retry_timer.start_in(kRetryInterval);
     }
     serve_letters_soon();  // a worker may have room again, or have gone
     if (is_leave_wanted) leave_soon();
+    follow_memory();
+}
+
+void Control::Parts::close(Connection& connection) {
+    places.leave(connection.conversation.caller().peer().uid);
+    if (connection.buffer.measure() > MemoryAccount::kAssuredBytes &&
+        unread_sockets.size() < kUnreadSocketsMax && shutdown(connection.fd.get(), SHUT_RDWR) == 0)
+        unread_sockets.push_back({std::move(connection.fd), std::move(connection.buffer)});
+    Connection* const closed = &connection;
+    std::erase(starved, closed);
+    std::erase_if(connections, [&](const auto& own) { return own.get() == closed; });
+    std::erase(dirty, closed);  // writing and ending can wake it again
+    // The backlog may have waited for this descriptor.
+    if (listening && retry_timer.due()) listening->watch(true, false);
+}
+
+// Nothing tells the daemon when a program reads from a socket that is not full.
+void Control::Parts::measure_sockets() {
+    for (const auto& connection : connections) connection->buffer.measure();
+    unread_sockets.remove_if([](UnreadSocket& one) { return one.buffer.measure() == 0; });
+}
+
+void Control::Parts::follow_memory() {
+    if (const auto headroom = memory_watch.measure_headroom(Loop::now()))
+        hub.memory().set_headroom(*headroom);
+    if (!std::ranges::all_of(starved, [](auto* one) { return one->conversation.lacks_memory(); }))
+        resume_soon();
 }
 
 void Control::Parts::serve_letters_soon() {
@@ -434,6 +493,13 @@ void Control::Parts::resume_soon() {
 }
 
 void Control::Parts::resume_all() {
+    std::erase_if(starved, [](Connection* connection) {
+        if (connection->conversation.lacks_memory()) return false;
+        connection->is_starved = false;
+        if (connection->takes_input) connection->conversation.resume();
+        connection->touch();
+        return true;
+    });
     for (const auto& connection : connections) {
         if (!connection->wants_turn() && !connection->conversation.is_waiting_for_room()) continue;
         if (connection->takes_input) connection->conversation.resume();

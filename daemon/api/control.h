@@ -15,9 +15,8 @@ class NodeCommands;
 // The local API of API.md on its Unix socket: accepts, reads, writes, closes. What requests
 // mean is conversation.h's and hub.h's. Everything on the loop's thread.
 //
-// Memory: [api] clients connections, each with at most one payload (1 MiB) and one read (64 KiB)
-// on its way in; on its way out [api] subscriber_queue bytes, one more reply, and at most 1 MiB of
-// replies it has not read.
+// Memory: all that connections hold, in the process and in their sockets, is charged to their
+// users. See MemoryBudget.
 class Control {
 public:
     using Warn = std::function<void(std::string_view sentence)>;

@@ -6,6 +6,7 @@
 
 #include "api/json/reader.h"
 #include "config/text/hint.h"
+#include "daemon/api/request_cost.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {
@@ -88,30 +89,48 @@ Conversation::Conversation(ApiHub& hub, Peer peer)
     : hub_(hub), caller_(hub.access(), std::move(peer)) {}
 
 void Conversation::receive(ByteView bytes) {
-    reader_.feed(bytes);
     charge_input();
+    reader_.feed(bytes);
+    input_charge_.set(std::max(input_charge_.size(), reader_.capacity()));
     advance();
 }
 
 void Conversation::charge_input() {
-    input_charge_.set(std::max({input_charge_.size(), input_wanted(), reader_.capacity()}));
+    input_charge_.set(std::max(input_charge_.size(), input_wanted()));
 }
 
-// A buffer doubles as it grows.
-std::size_t Conversation::input_wanted() const { return 2 * reader_.awaited(); }
+// A buffer doubles as it grows. A line that is already long may become as long as any.
+std::size_t Conversation::input_wanted() const {
+    if (reader_.awaited() > 0) return 2 * reader_.awaited();
+    const bool is_long = !has_stopped_ && 2 * reader_.buffered() > MemoryAccount::kAssuredBytes;
+    return is_long ? 2 * kApiLineSizeMax : 0;
+}
 
 // The memory for a payload is charged as a whole when it begins, so that connections cannot hold
-// each other up with halves. A small one is within what any connection may have read.
+// each other up with halves.
 bool Conversation::has_input_room() const {
-    return input_wanted() <= std::max(input_charge_.size(), ApiBacklog::kOwnBytesMax) ||
-           output_.memory().has_room(input_wanted(), MemoryNeed::prompt);
+    return input_wanted() <= input_charge_.size() || output_.memory().admits(input_wanted());
+}
+
+bool Conversation::takes_bulk_input() const {
+    return input_wanted() > MemoryAccount::kSmallBytesMax ||
+           output_.memory().has_room(0, MemoryNeed::spare);
+}
+
+bool Conversation::is_request_short_of_memory() const {
+    return parked_ && !is_unread_ && !output_.memory().admits(awaited_memory_);
+}
+
+bool Conversation::lacks_memory() const {
+    return !has_input_room() || is_request_short_of_memory() ||
+           (current_publisher() != nullptr && current_publisher()->lacks_memory());
 }
 
 void Conversation::trim() {
     output_.backlog().end_writing();
     output_.trim();
     // One that waits for memory must not keep that of its last payload.
-    if (reader_.awaited() > 0 && has_input_room()) return;
+    if (input_wanted() > 0 && has_input_room()) return;
     reader_.trim(output_.memory().has_room(0, MemoryNeed::spare));
     input_charge_.set(reader_.capacity());
 }
@@ -146,6 +165,7 @@ void Conversation::flush() {
 void Conversation::discard_output() {
     ApiBacklog& backlog = output_.backlog();
     while (!backlog.empty()) backlog.consume(backlog.size());
+    is_unread_ = true;
     if (!is_waiting_for_room() || std::exchange(has_let_go_, true)) return;
     const auto let_go = [this](ApiChannel& channel) {
         channel.stop_listening();
@@ -198,7 +218,8 @@ bool Conversation::is_full() const {
 
 bool Conversation::is_blocked() const {
     return (current_ != nullptr && current_->is_blocked()) || is_out_of_turn_ || is_full() ||
-           (parked_ && (saving_count_ > 0 || hub_.values().is_delayed(output_)));
+           (parked_ && (saving_count_ > 0 || hub_.values().is_delayed(output_))) ||
+           is_request_short_of_memory();
 }
 
 // Input that ends within a request is an error, but the requests before it still get their replies.
@@ -217,7 +238,8 @@ void Conversation::advance() {
         }
         const ApiReader::Step step =
             parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
-        if (must_wait_for_disk(step) || delay_if_early_watch(step)) {
+        awaited_memory_ = 0;
+        if (must_wait_for_disk(step) || delay_if_early_watch(step) || must_wait_for_memory(step)) {
             parked_ = step;
             continue;
         }
@@ -255,14 +277,26 @@ bool Conversation::delay_if_early_watch(ApiReader::Step step) {
     return was_delayed_;
 }
 
+// A channel is refused its patterns instead, as it would hold up the other channels.
+bool Conversation::must_wait_for_memory(ApiReader::Step step) {
+    if (step != ApiReader::Step::request || is_unread_) return false;
+    const ApiRequest& request = reader_.request();
+    if (request.op->payloads != ApiOperation::Payloads::none) return false;
+    awaited_memory_ = cost_until_reply(request);
+    if (has_patterns(request) && channel_of(request) == nullptr)
+        awaited_memory_ +=
+            patterns_charge_.size() + subjects_of(request).size() * ApiChannels::kPatternBytes;
+    return !output_.memory().admits(awaited_memory_);
+}
+
 void Conversation::handle_problem() {
     const ApiProblem& problem = reader_.problem();
-    scratch_.clear();
-    append_error(scratch_, problem.id, {problem.code, problem.message});
+    std::string line;
+    append_error(line, problem.id, {problem.code, problem.message});
     is_closing_ = problem.is_fatal;
     const std::uint64_t* const number = problem.is_fatal ? nullptr : channel_of(reader_.request());
     ApiChannel* const channel = number == nullptr ? nullptr : channels_.find(*number);
-    (channel == nullptr ? output_ : channel->output()).reply(scratch_);
+    (channel == nullptr ? output_ : channel->output()).reply(line);
 }
 
 bool Conversation::choose_channel(const ApiRequest& request) {
@@ -292,13 +326,34 @@ void Conversation::handle_request() {
     has_only_called_ &= leaves_no_state(*request.op);
     Output& output = current_->output();
     output.set_warning(request.warning);
-    if (request.op->saves.empty())
+    output.set_cost(cost_until_reply(request));
+    if (only_lists(request) && !output.memory().admits(SIZE_MAX))
+        list_without_memory(request);
+    else if (request.op->saves.empty())
         serve_if_allowed(request);
     else
         reply_when_saved(request, output.divert([&] { serve_if_allowed(request); }));
     output.set_warning("");
-    if (current_ != &own_ && (has_patterns(request) || request.op->name == "unsubscribe"))
-        channels_.recount_patterns(*channel_of(request));
+    output.set_cost(0);
+    if (!has_patterns(request) && request.op->name != "unsubscribe") return;
+    current_ == &own_ ? recount_own_patterns() : channels_.recount_patterns(*channel_of(request));
+}
+
+// A short listing is sent all the same, so `status` works for a user whose programs leak.
+void Conversation::list_without_memory(const ApiRequest& request) {
+    if (is_unread_) return;
+    Output& output = current_->output();
+    const std::string reply = output.divert([&] { serve_if_allowed(request); });
+    if (output.memory().admits(reply.size())) return output.reply(reply);
+    if (request.value_or("watch", false)) hub_.values().stop_watching(output);
+    awaited_memory_ = reply.size();
+    parked_ = ApiReader::Step::request;
+}
+
+// A watch is charged for its values itself.
+void Conversation::recount_own_patterns() {
+    const std::size_t count = own_.count_patterns() - hub_.values().count_told(output_);
+    patterns_charge_.set(count * ApiChannels::kPatternBytes);
 }
 
 void Conversation::reply_when_saved(const ApiRequest& request, std::string reply) {
@@ -351,14 +406,14 @@ void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
         return (*method)(*this, request);
     if (const auto* method = std::get_if<ApiOperation::ByChannel>(&request.op->handler.serve))
         return (*method)(*current_, request);
-    write_answer(request, audit);
-    current_->output().reply(scratch_);
+    current_->output().reply(write_answer(request, audit));
 }
 
-void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
-    scratch_.clear();
+std::string Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
+    std::string line;
     std::get<ApiOperation::ByNode>(request.op->handler.serve)(
-        {hub_.context(), request, scratch_, caller_, plan_, audit});
+        {hub_.context(), request, line, caller_, plan_, audit});
+    return line;
 }
 
 // Grants are suspended on disk before the change, so that no crash can leave them in force for a
@@ -376,7 +431,7 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
         return current_->output().reply_result(request, refusal);
     }
     const auto former = authority();
-    write_answer(request, audit);
+    std::string line = write_answer(request, audit);
     NetworkTrust after = before;
     const bool is_changed = authority() != former;
     if (is_changed) after = {before.is_pinned, is_trusted ? "" : caller_.user()};
@@ -384,14 +439,14 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
     if (after != target.trust()) target.set_trust(after);
     if (target.trust().suspends_grants()) {
         audit.add("grants", "suspended");
-        add_warning(scratch_, sentence_of(untrusted_finding(target.trust())));
+        add_warning(line, sentence_of(untrusted_finding(target.trust())));
     } else if (is_changed && !is_trusted && target.status().network) {
-        add_warning(scratch_,
+        add_warning(line,
                     "this was not done by root, so roles and names in `from` of handlers and in "
                     "`files.senders` will grant nothing on this host until: " +
                         config::hint::sudo() + "hearsay network trust");
     }
-    current_->output().reply(scratch_);
+    current_->output().reply(line);
 }
 
 }  // namespace hearsay::host

@@ -62,10 +62,14 @@ public:
     bool has_served_all() const { return is_ended_ && !has_stopped_; }
 
     bool is_waiting_for_room() const;
-    // Whether its user has memory for the payload that it waits for.
+    // A request or a payload waits until its user has memory for it.
+    bool lacks_memory() const;
+    // Whether its user has memory for the payload or the long line that it waits for.
     bool has_input_room() const;
     // Takes that memory, also if there is no room.
     void charge_input();
+    // Whether it may be given much input at once.
+    bool takes_bulk_input() const;
 
     const Caller& caller() const { return caller_; }
     ApiChannels& channels() { return channels_; }
@@ -83,6 +87,7 @@ private:
     }
     bool is_full() const;
     std::size_t input_wanted() const;
+    bool is_request_short_of_memory() const;
     bool is_blocked() const;
     // A payload is in hand.
     bool is_busy() const;
@@ -92,12 +97,14 @@ private:
     bool choose_channel(const ApiRequest& request);
     bool must_wait_for_disk(ApiReader::Step step) const;
     bool delay_if_early_watch(ApiReader::Step step);
+    bool must_wait_for_memory(ApiReader::Step step);
     void handle_request();
+    void list_without_memory(const ApiRequest& request);
+    void recount_own_patterns();
     void reply_when_saved(const ApiRequest& request, std::string reply);
     void serve_if_allowed(const ApiRequest& request);
     void serve(const ApiRequest& request, AuditEntry& audit);
-    // Into scratch_.
-    void write_answer(const ApiRequest& request, AuditEntry& audit);
+    std::string write_answer(const ApiRequest& request, AuditEntry& audit);
     // Of a request that may change the network or its keeper.
     void serve_minding_trust(const ApiRequest& request, AuditEntry& audit);
     void handle_problem();
@@ -108,22 +115,24 @@ private:
     ApiChannel own_{hub_, caller_, reader_};
     Output& output_ = own_.output();
     MemoryCharge input_charge_{output_.memory()};
+    MemoryCharge patterns_charge_{output_.memory()};  // channels have their own
     ApiChannels channels_{hub_, caller_, reader_, output_};
     // Of the last request. Null: it was refused or its channel is gone, so its payloads are
     // skipped.
     ApiChannel* current_ = &own_;
     bool has_only_called_ = true;
     PlannedNetwork plan_;
-    std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for
     std::size_t saving_count_ = 0;
     std::optional<ApiReader::Step> parked_;  // in the reader, until they are sent or a delay ends
+    std::size_t awaited_memory_ = 0;         // by that step
     int turns_left_ = kRequestsPerTurn;
     bool was_delayed_ = false;
     bool is_ended_ = false;
     bool is_end_own_ = false;
     bool is_closing_ = false;
-    bool has_let_go_ = false;  // see discard_output()
+    bool is_unread_ = false;   // see discard_output()
+    bool has_let_go_ = false;  // likewise
     bool is_out_of_turn_ = false;
     bool has_stopped_ = false;  // there may be more to do once nothing blocks it
 };

@@ -20,8 +20,11 @@ public:
     // SqliteJobStore::kFreeBytesMin has to cover them.
     static constexpr std::size_t kThreadsMax = 12;
 
-    QueueThreads(Loop& loop, const std::string& state_folder)
-        : files_(state_folder), wakeup_(loop, [this] { report(); }) {}
+    // The caches of all databases together get a sixteenth of the daemon's `usable_memory`.
+    QueueThreads(Loop& loop, const std::string& state_folder, std::uint64_t usable_memory)
+        : files_(state_folder), wakeup_(loop, [this] { report(); }) {
+        files_.limit_caches(usable_memory / 16, kThreadsMax);
+    }
     ~QueueThreads() { finish(); }
     QueueThreads(const QueueThreads&) = delete;
     QueueThreads& operator=(const QueueThreads&) = delete;

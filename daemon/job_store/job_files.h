@@ -16,6 +16,10 @@ public:
     explicit JobFiles(const std::string& state_folder,
                       std::function<std::uint64_t()> free_bytes = nullptr);
 
+    // The caches of idle databases together keep at most `bytes`, and so do those of the databases
+    // on which `threads` work at once. To be called before any work.
+    void limit_caches(std::uint64_t bytes, std::size_t threads);
+
     QueueDisk::Outcome run(const QueueFile& file, const QueueDisk::Work& work);
     std::string path_of(const QueueFile& file) const;
     // Null: it is not open.
@@ -34,18 +38,25 @@ private:
 
         std::mutex mutex;  // freezing comes from other threads
         JobFile file;
+        // Both are guarded by JobFiles::mutex_.
+        std::size_t cached_bytes = 0;
+        std::uint64_t last_use = 0;
     };
 
     std::shared_ptr<Entry> entry_at(const std::string& path);
+    void shrink_caches(Entry& used, std::size_t cached_bytes);
     // Returns the state before.
     bool set_frozen(bool is_on);
 
     std::string folder_;
     std::function<std::uint64_t()> free_bytes_;
+    std::size_t all_caches_max_ = SIZE_MAX;
+    std::size_t one_cache_max_ = SIZE_MAX;
     std::mutex freezing_;       // is held for all of set_frozen()
-    mutable std::mutex mutex_;  // for changes of the two below; never held while the disk works
+    mutable std::mutex mutex_;  // for changes of all below; never held while the disk works
     std::map<std::string, std::shared_ptr<Entry>> files_;  // by path
     std::atomic<bool> is_frozen_ = false;
+    std::uint64_t uses_ = 0;
 };
 
 }  // namespace hearsay::host

@@ -11,6 +11,8 @@ namespace {
 
 // SQLite's default.
 constexpr int kLogPagesMax = 1000;
+// A guess at the mean, as SQLite can only measure statements by walking through all of them.
+constexpr std::size_t kStatementBytes = 4096;
 
 SqliteError last_error_of(sqlite3* database) {
     using enum SqliteError::Cause;
@@ -111,6 +113,25 @@ void Sqlite::freeze(bool is_on) {
 
 void Sqlite::empty_log() {
     sqlite3_wal_checkpoint_v2(database_, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+}
+
+void Sqlite::limit_cache(std::size_t bytes) {
+    if (bytes >= cache_limit_) return;
+    const std::string sql = "PRAGMA cache_size = -" + std::to_string(bytes >> 10);
+    if (sqlite3_exec(database_, sql.c_str(), nullptr, nullptr, nullptr) == SQLITE_OK)
+        cache_limit_ = bytes;
+}
+
+std::size_t Sqlite::cached_bytes() const {
+    int pages = 0;
+    int highest = 0;
+    sqlite3_db_status(database_, SQLITE_DBSTATUS_CACHE_USED, &pages, &highest, 0);
+    return static_cast<std::size_t>(pages) + statements_.size() * kStatementBytes;
+}
+
+void Sqlite::release_cache() {
+    for (const auto& [sql, statement] : std::exchange(statements_, {})) sqlite3_finalize(statement);
+    sqlite3_db_release_memory(database_);
 }
 
 void Sqlite::run_script(const char* sql) {

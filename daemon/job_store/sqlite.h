@@ -87,6 +87,14 @@ public:
     // Moves the log into the file, if the disk allows.
     void empty_log();
 
+    // Lowers the size to which the cache of pages may grow.
+    void limit_cache(std::size_t bytes);
+    std::size_t cache_limit() const { return cache_limit_; }
+    // The memory of its cached pages and compiled statements.
+    std::size_t cached_bytes() const;
+    // Frees that memory. Precondition: it has no rows and no transaction.
+    void release_cache();
+
     // Any number of statements, without parameters.
     void run_script(const char* sql);
 
@@ -118,6 +126,7 @@ private:
 
     sqlite3* database_ = nullptr;
     bool is_frozen_ = false;
+    std::size_t cache_limit_ = std::size_t{2} << 20;  // SQLite's default, rounded
     std::unordered_map<const char*, sqlite3_stmt*> statements_;
 };
 

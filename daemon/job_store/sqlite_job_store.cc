@@ -49,7 +49,8 @@ constexpr std::uint64_t kDelayMsMax =
 // Of 4 KiB each. Fewer free pages are left for the next jobs.
 constexpr std::uint64_t kFreePagesMin = 1024;
 // Shrinking copies the pages in use, in memory and then on the disk, which may be nearly full.
-constexpr std::uint64_t kCopiedPagesMax = 4096;
+// The copy is at most so many times as large as the cache, which makes 16 MiB by default.
+constexpr std::uint64_t kCopiedCachesMax = 8;
 constexpr std::uint64_t kCopiedPagesOnFullDiskMax = 256;
 
 }  // namespace
@@ -771,8 +772,8 @@ void SqliteJobStore::shrink_if_mostly_free() {
     if (unused <= kFreePagesMin || database_.is_frozen()) return;
     const std::uint64_t used = *database_.number("PRAGMA page_count") - unused;
     if (unused <= 3 * used || used >= shrink_below_ ||
-        used >
-            (options_.free_bytes() >= kFreeBytesMin ? kCopiedPagesMax : kCopiedPagesOnFullDiskMax))
+        used > kCopiedCachesMax * database_.cache_limit() / Sqlite::kPageSize ||
+        (used > kCopiedPagesOnFullDiskMax && options_.free_bytes() < kFreeBytesMin))
         return;
     try {
         database_.run_script("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");

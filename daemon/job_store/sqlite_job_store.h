@@ -49,6 +49,9 @@ public:
     // See Sqlite.
     void freeze(bool is_on) { database_.freeze(is_on); }
     void empty_log() { database_.empty_log(); }
+    void limit_cache(std::size_t bytes) { database_.limit_cache(bytes); }
+    std::size_t cached_bytes() const { return database_.cached_bytes(); }
+    void release_cache() { database_.release_cache(); }
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
     Added add(const JobBatch& batch) override;

@@ -7,8 +7,7 @@
 namespace hearsay::host {
 namespace {
 
-// So much may wait for a connection whatever its user holds, so that leaks do not stop failover.
-constexpr std::size_t kAssuredBytes = std::size_t{32} << 10;
+constexpr std::size_t kAssuredBytes = MemoryAccount::kAssuredBytes;
 // A reader keeps up if it has taken all of the last turn, and this one has brought no more than
 // this.
 constexpr std::size_t kPromptBytesMax = std::size_t{256} << 10;

@@ -6,6 +6,9 @@
 namespace hearsay::host {
 namespace {
 
+// What any deferred request holds: its id, its callbacks and a short reply.
+constexpr std::size_t kDeferredBytes = 512;
+
 std::string with_warning(std::string reply, const std::string& warning) {
     if (!warning.empty()) add_warning(reply, warning);
     return reply;
@@ -16,6 +19,7 @@ std::string with_warning(std::string reply, const std::string& warning) {
 Output::~Output() {
     if (carrier_ == nullptr) return;
     backlog_.reserve(0);
+    carrier_->reserved_ -= deferred_charge_.size();
     for (; pending_ > 0; --pending_) carrier_->end_pending();
 }
 
@@ -38,7 +42,8 @@ bool Output::has_room(std::size_t queued_max) const {
 bool Output::is_full(std::size_t more_room) const {
     const std::size_t load = backlog_.load();
     const MemoryNeed need = more_room == 0 ? MemoryNeed::backlog : MemoryNeed::prompt;
-    return pending_ >= kPendingMax || load >= kUnreadMax + more_room ||
+    return pending_ >= kPendingMax || load >= kUnreadMax + more_room || reserved_ >= kReservedMax ||
+           !memory().admits(std::min(load + reserved_, MemoryAccount::kSmallBytesMax)) ||
            (load >= ApiBacklog::kOwnBytesMax && !memory().has_room(0, need));
 }
 
@@ -67,13 +72,18 @@ void Output::reply_result(const ApiRequest& request, std::optional<Refusal> refu
 
 Output::Later Output::defer() {
     begin_pending();
-    return
-        [this, alive = lifetime(), warning = std::exchange(warning_, {})](const std::string& line) {
-            if (alive.expired()) return;
-            end_pending();
-            backlog_.add_reply(with_warning(line, warning));  // never diverted
-            wake();
-        };
+    const std::size_t size = kDeferredBytes + std::exchange(cost_, 0);
+    deferred_charge_.set(deferred_charge_.size() + size);
+    connection().reserved_ += size;
+    return [this, size, alive = lifetime(),
+            warning = std::exchange(warning_, {})](const std::string& line) {
+        if (alive.expired()) return;
+        deferred_charge_.set(deferred_charge_.size() - size);
+        connection().reserved_ -= size;
+        end_pending();
+        backlog_.add_reply(with_warning(line, warning));  // never diverted
+        wake();
+    };
 }
 
 std::string Output::divert(const std::function<void()>& serve) {

@@ -20,6 +20,8 @@ public:
     static constexpr std::size_t kUnreadMax = std::size_t{1} << 20;
     // or while so many messages and requests wait for their reply.
     static constexpr std::size_t kPendingMax = 1024;
+    // Nor are they while so many bytes are reserved for deferred replies.
+    static constexpr std::size_t kReservedMax = std::size_t{32} << 20;
 
     // Sends the reply. It is called once, and does nothing if the connection has gone by then.
     using Later = std::function<void(const std::string& line)>;
@@ -30,7 +32,8 @@ public:
         : caller_(caller),
           carrier_(carrier),
           backlog_(limit, memory, carrier == nullptr ? nullptr : &carrier->backlog_),
-          batch_charge_(memory) {}
+          batch_charge_(memory),
+          deferred_charge_(memory) {}
     ~Output();
     Output(const Output&) = delete;
     Output& operator=(const Output&) = delete;
@@ -55,10 +58,13 @@ public:
 
     // For the reply to the request that is being served, whether that is sent at once or deferred.
     void set_warning(const std::string& warning) { warning_ = warning; }
+    // The most memory that the request which is being served needs until its reply is sent.
+    void set_cost(std::size_t bytes) { cost_ = bytes; }
     void reply(const std::string& line);
     void reply_error(const ApiRequest& request, const ApiError& error);
     void reply_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
                       const std::vector<std::string>& warnings = {});
+    // The cost of the request stays charged until the reply is sent.
     Later defer();
     // Returns the reply that `serve` gives, and does not send it.
     std::string divert(const std::function<void()>& serve);
@@ -95,11 +101,16 @@ public:
     void trim();
 
 private:
+    Output& connection() { return carrier_ == nullptr ? *this : *carrier_; }
+
     const Caller& caller_;
     Output* carrier_;
     ApiBacklog backlog_;
     ApiBatch batch_;
     MemoryCharge batch_charge_;
+    MemoryCharge deferred_charge_;
+    std::size_t reserved_ = 0;  // of a connection: its deferred_charge_ and those of its channels
+    std::size_t cost_ = 0;
     std::optional<std::string> diverted_;
     std::string warning_;
     std::size_t pending_ = 0;

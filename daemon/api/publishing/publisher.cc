@@ -19,6 +19,9 @@ constexpr Duration kHeldAfter = 50ms;
 // Enough for the reply to one message, which would otherwise grow in three steps.
 constexpr std::size_t kReplySize = 128;
 
+// What a message takes beside its payload, until it is accepted or stored.
+constexpr std::size_t kMessageOverhead = 256;
+
 // A connection with fewer open questions gets memory for another as one that keeps up.
 constexpr std::size_t kFewOpenQuestions = 64;
 
@@ -178,6 +181,22 @@ void Publisher::seal_payload() {
     });
 }
 
+// Questions and answers are charged elsewhere. A job is copied once more on its way to the disk.
+std::size_t Publisher::cost_of_payload() const {
+    if (publish_->kind != Kind::message) return 0;
+    const std::size_t size = reader_.payload().size() + kMessageOverhead;
+    return publish_->job.is_job ? 2 * size : size;
+}
+
+// A short message of an idle connection does not wait behind its user's bulk. Nor does a message
+// that may not wait, since the send queue has a bound of its own. Jobs have no other bound.
+bool Publisher::has_memory_for_payload() const {
+    const std::size_t cost = cost_of_payload();
+    return !(publish_->may_wait || publish_->job.is_job) ||
+           cost <= (output_.has_pending() ? 0 : MemoryAccount::kAssuredBytes) ||
+           output_.memory().may_begin(cost);
+}
+
 bool Publisher::publish_payload() {
     ApiPublish& publish = *publish_;
     if (publish.refusal) return refuse_message(*publish.refusal), true;
@@ -194,6 +213,10 @@ bool Publisher::publish_payload() {
         if (auto error = queues.refuse_job(publish.topic, reader_.payload().size(),
                                            publish.job.copies_wanted))
             return refuse_message(std::move(*error)), true;
+    if (!has_memory_for_payload()) {
+        room_deadline_ = now_().monotonic + kRoomWaitMax;  // this wait never ends in a refusal
+        return false;
+    }
 
     gossip::PublishTicket ticket = 0;
     const gossip::PublishOptions options{
@@ -224,6 +247,8 @@ bool Publisher::publish_payload() {
         publish.sealed.reset();
         --publish.unread;
         ++publish.unaccepted;
+        publish.unaccepted_cost += cost_of_payload();
+        unaccepted_charge_.set(unaccepted_charge_.size() + cost_of_payload());
         output_.begin_pending();
         shared_.await(ticket, *this, publish_, reader_.payload_index());
         return true;
@@ -312,10 +337,14 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
                        const gossip::Event& accepted) {
     publish->ids[index] = accepted.id;
     publish->is_direct = accepted.is_direct;
-    --publish->unaccepted;
+    const std::size_t cost = publish->unaccepted_cost / publish->unaccepted--;  // their mean
+    publish->unaccepted_cost -= cost;
+    unaccepted_charge_.set(unaccepted_charge_.size() - cost);
     JobPublish& job = publish->job;
     if (job.is_job && std::exchange(job.last_batch, accepted.id.uid) != accepted.id.uid)
         await_disks(publish, accepted.id);
+    if (const auto charge = job.is_job ? unstored_charge_.lock() : nullptr)
+        charge->set(charge->size() + cost);
     output_.end_pending();
     answer_if_complete(*publish);
 }
@@ -323,8 +352,11 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
 void Publisher::await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first) {
     ++publish->job.unstored;
     output_.begin_pending();
-    shared_.uses().queues.when_stored(first, [this, alive = output_.lifetime(), publish,
+    const auto charge = std::make_shared<MemoryCharge>(unaccepted_charge_.account());
+    unstored_charge_ = charge;
+    shared_.uses().queues.when_stored(first, [this, alive = output_.lifetime(), publish, charge,
                                               batch = first.uid](const StoredJobs& stored) {
+        charge->set(0);
         if (alive.expired()) return;
         const auto error = publish->job.note_stored(stored);
         for (std::optional<gossip::MessageId>& id : publish->ids) {

@@ -67,8 +67,9 @@ struct ApiPublish {
     std::optional<OneReplyQuestions::Request> for_one;
     JobPublish job;
     std::vector<std::optional<gossip::MessageId>> ids;
-    std::size_t unread = 0;      // payloads that have not come yet
-    std::size_t unaccepted = 0;  // tickets whose event has not come yet
+    std::size_t unread = 0;           // payloads that have not come yet
+    std::size_t unaccepted = 0;       // tickets whose event has not come yet
+    std::size_t unaccepted_cost = 0;  // the memory that is charged for them
     std::size_t refused = 0;
     ApiError error;  // why the first one was refused
     Instant began{};
@@ -99,6 +100,8 @@ public:
     // Takes up the payload in hand, if there is room for it now or it has been sealed.
     void resume();
     bool is_waiting_for_room() const { return room_deadline_.has_value(); }
+    // It waits for earlier messages of its user to be sent, or for earlier jobs to be stored.
+    bool lacks_memory() const { return is_waiting_for_room() && !has_memory_for_payload(); }
     // There is nothing to resume() yet.
     bool is_blocked() const { return room_deadline_ || is_sealing_; }
     bool is_busy() const { return is_blocked() || has_payload_due_; }
@@ -123,6 +126,8 @@ private:
     void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
+    std::size_t cost_of_payload() const;
+    bool has_memory_for_payload() const;
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
     void await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first);
     void refuse_message(ApiError error);
@@ -141,6 +146,9 @@ private:
     std::uint8_t program_;
     std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read
     MessageIdWriter ids_;
+    MemoryCharge unaccepted_charge_{output_.memory().transient()};
+    // Of the last batch of jobs. It lasts until they are stored, even if the connection ends.
+    std::weak_ptr<MemoryCharge> unstored_charge_;
     std::optional<Instant> room_deadline_;
     bool is_sealing_ = false;
     bool has_payload_due_ = false;  // sealing is over, and the payload in hand is yet to be taken

@@ -1,6 +1,7 @@
 #include "daemon/api/values/watched_values.h"
 
 #include <algorithm>
+#include <set>
 
 #include "api/json/writer.h"
 #include "api/names.h"
@@ -8,6 +9,12 @@
 #include "daemon/api/lines/sync.h"
 
 namespace hearsay::host {
+namespace {
+
+// An entry of WatchedValues::told_, beside its key.
+constexpr std::size_t kToldValueBytes = 160;
+
+}  // namespace
 
 std::vector<const gossip::Value*> find_values(const NodePort& target, const TopicPatterns& wanted,
                                               const Caller& caller) {
@@ -44,11 +51,17 @@ api::Value listed_value(const gossip::Value& value, MemberNames& names) {
 }
 
 void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told,
-                          std::optional<bool> was_complete) {
+                          std::optional<bool> was_complete, const MemoryAccount& memory) {
     was_complete_ = was_complete;
     wanted_ = std::move(wanted);
     told_.clear();
-    for (const gossip::Value* value : told) told_[{value->host, value->key}] = told_of(*value);
+    charge_ = MemoryCharge(memory);
+    for (const gossip::Value* value : told) note_told(*value);
+}
+
+void WatchedValues::note_told(const gossip::Value& value) {
+    if (told_.insert_or_assign({value.host, value.key}, told_of(value)).second)
+        charge_.set(charge_.size() + kToldValueBytes + value.key.size());
 }
 
 std::vector<std::string> WatchedValues::subjects() const {
@@ -66,7 +79,7 @@ bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& rea
         json.end_object();
         return reader.hand(line + '\n', {});
     };
-    std::map<Place, Told> now;
+    std::set<Place> now;
     std::vector<const gossip::Value*> values = find_values(target, wanted_, reader.caller());
     std::ranges::reverse(values);  // so that a reader ends on the newest of a key
     std::ranges::stable_sort(values, {}, &gossip::Value::key);
@@ -75,7 +88,8 @@ bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& rea
         const auto known = told_.find(place);
         if ((known == told_.end() || known->second != told_of(*value)) && !hand(*value))
             return false;
-        told_[place] = now[place] = told_of(*value);
+        note_told(*value);
+        now.insert(place);
     }
     for (auto told = told_.begin(); told != told_.end();) {
         if (now.contains(told->first)) {
@@ -88,6 +102,7 @@ bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& rea
         gone.is_set = false;
         gone.since_ms = told->second.first;
         if (!hand(gone)) return false;
+        charge_.set(charge_.size() - kToldValueBytes - gone.key.size());
         told = told_.erase(told);
     }
     // Last, so that the reader has every value before it concludes that the others are gone.

@@ -20,7 +20,7 @@ class WatchedValues {
 public:
     // `was_complete`: what the reply has said, if the reader wants to hear when that changes.
     void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told,
-               std::optional<bool> was_complete);
+               std::optional<bool> was_complete, const MemoryAccount& memory);
     // Its patterns, and the keys of the values that it has been told of.
     std::vector<std::string> subjects() const;
     std::size_t count_told() const { return told_.size(); }
@@ -30,15 +30,19 @@ public:
 
 private:
     using Place = std::pair<crypto::NodeId, std::string>;
-    // Signed anew it is the same.
-    using Told = std::pair<std::uint64_t, std::string>;
-    static Told told_of(const gossip::Value& value) { return {value.since_ms, value.text}; }
+    // When a value was set, and the hash of its text. Signed anew it is the same.
+    using Told = std::pair<std::uint64_t, std::size_t>;
+    static Told told_of(const gossip::Value& value) {
+        return {value.since_ms, std::hash<std::string>{}(value.text)};
+    }
 
+    void note_told(const gossip::Value& value);
     bool tell_completeness(bool is_now_complete, Output& reader);
 
     TopicPatterns wanted_;
     std::optional<bool> was_complete_;
     std::map<Place, Told> told_;
+    MemoryCharge charge_;  // for told_
 };
 
 }  // namespace hearsay::host

@@ -67,6 +67,7 @@ void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& q
     const auto progress = std::make_shared<Progress>();
     progress->waiters = std::move(accepted.waiters);
     const auto opened = node_.open_batch(std::move(accepted.batch), false);
+    std::shared_ptr<const Bytes> bytes;
     for (LocalQueue* const queue : opened == nullptr ? std::vector<LocalQueue*>() : queues) {
         auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
             return jobs_since(queue->record(), message.topic).has_value();
@@ -81,7 +82,8 @@ void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& q
         };
         progress->parts.push_back({queue->name(), queue->has_company(), std::move(takes)});
         ++progress->open;
-        queue->own_jobs().add(std::move(*batch), !opened->letter.to.empty(), on_stored, now);
+        if (!bytes) bytes = std::make_shared<const Bytes>(std::move(batch->bytes));
+        queue->own_jobs().add(std::move(*batch), bytes, !opened->letter.to.empty(), on_stored, now);
     }
     progress->end_one();
 }

@@ -6,6 +6,8 @@ namespace hearsay::host {
 namespace {
 
 constexpr std::size_t kRecentCommandsMax = 256;
+// A further one is dropped, and its sender asks again.
+constexpr std::size_t kWaitingListsMax = 4096;
 
 // With all its attempts again.
 JobState retried(const JobState& state) {
@@ -93,6 +95,8 @@ bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
 }
 
 void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm) {
+    for (; !lists_.empty() && database_.has_memory(); lists_.pop_front())
+        list(lists_.front().sender, lists_.front().command);
     for (; !pending_.empty(); pending_.pop_front()) {
         const Pending& first = pending_.front();
         const Instant until = first.since + (is_filling ? kChangePatience / 2 : kCatchUpWait);
@@ -134,18 +138,23 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
         recent_.emplace_back(sender, command.serial);
         if (recent_.size() > kRecentCommandsMax) recent_.pop_front();
         if (pending_.size() < kRecentCommandsMax) pending_.push_back({sender, command, now});
-        return;
+    } else if (lists_.size() < kWaitingListsMax) {
+        lists_.push_back({sender, command, now});
     }
+}
+
+void JobCommands::list(const crypto::NodeId& sender, const JobCommand& command) {
     JobQuery query = command.query;
     query.limit = std::min(query.limit, kListMax + 1);
-    const auto list = [query](JobStore& store) {
+    const auto read = [query](JobStore& store) {
         CommandResult result{.jobs = store.list(query)};
         if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
         if (query.ids.size() == 1 && result.jobs.empty())
             result.end = store.end_of(query.ids.front());
         return result;
     };
-    database_.query(list, [this, sender, serial = command.serial](auto found) {
+    database_.reserve(QueueDatabase::kReadBytesMax);
+    database_.query(read, [this, sender, serial = command.serial](auto found) {
         CommandResult result = found ? std::move(*found) : CommandResult{0, database_.problem()};
         result.serial = serial;
         add_leases(result);

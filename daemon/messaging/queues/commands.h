@@ -61,6 +61,7 @@ private:
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                 CommandResult result);
+    void list(const crypto::NodeId& sender, const JobCommand& command);
     bool ask_further(Asked& asked, const CommandResult& result);
     void add_leases(CommandResult& result) const;
 
@@ -70,6 +71,7 @@ private:
     SendToHost send_;
     std::map<std::uint64_t, Asked> asked_;
     std::deque<Pending> pending_;
+    std::deque<Pending> lists_;  // that wait for memory
     std::uint64_t last_serial_ = 0;
     // The flood may bring a command a second time.
     std::deque<std::pair<crypto::NodeId, std::uint64_t>> recent_;

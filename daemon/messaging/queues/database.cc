@@ -50,6 +50,11 @@ void QueueDatabase::run(QueueDisk::Work work, OnDone on_done, std::size_t size,
     backlog_ += size;
 }
 
+void QueueDatabase::reserve(std::size_t size) {
+    next_.reserved += size;
+    charge_ = MemoryCharge(disk_.memory, charge_.size() + size);
+}
+
 void QueueDatabase::apply(JobRanges jobs, JobFailures failures, Instant now, bool needs_room) {
     const bool is_stuck = has_failed() || (is_busy_ && now >= begun_at_ + kStuckAfter);
     if ((jobs.empty() && failures.empty()) || (is_known_ && !exists_ && !file_.may_create) ||
@@ -122,6 +127,7 @@ void QueueDatabase::begin(Now now, bool does_chores) {
 }
 
 void QueueDatabase::end(Transaction& transaction, const QueueDisk::Outcome& outcome) {
+    charge_.set(charge_.size() - transaction.reserved);
     is_busy_ = false;
     is_known_ = true;
     exists_ = outcome.is_saved || !outcome.problem.empty();

@@ -31,6 +31,9 @@ public:
     // Changes of jobs that wait for a disk that fails or hangs. Other holders bring the rest.
     static constexpr std::size_t kUnsavedMax = 100'000;
 
+    // What a piece of work returns at most: a page of jobs, and then a batch of any size.
+    static constexpr std::size_t kReadBytesMax = std::size_t{1400} << 10;
+
     // Whether a piece of work has to find the jobs gone that were confirmed before it.
     enum class Confirmed : std::uint8_t { first, any_time };
 
@@ -63,6 +66,11 @@ public:
             },
             size, confirmed);
     }
+    // Whether work that holds batches may begin. If not, a transaction of some queue will end and
+    // call its on_change.
+    bool has_memory() const { return disk_.memory.may_begin(0); }
+    // Charges so many bytes until the next transaction has ended.
+    void reserve(std::size_t size);
     // Nobody waits for these, and they are tried again if the disk fails.
     // `needs_room`: publishers wait for the room that jobs leave.
     void apply(JobRanges jobs, JobFailures failures, Instant now, bool needs_room = false);
@@ -100,6 +108,7 @@ private:
         JobFailures failures;
         std::vector<QueueDisk::Work> work;
         bool does_chores = false;
+        std::size_t reserved = 0;
         StoreStatus status;
         JobRanges news;
     };
@@ -112,6 +121,7 @@ private:
     Transaction next_;
     std::vector<OnDone> on_done_;  // of next_
     std::size_t backlog_ = 0;      // likewise
+    MemoryCharge charge_;          // for next_ and the transaction that is under way
     std::optional<Instant> lazy_until_;
     bool may_keep_jobs_ = true;  // the next transaction may leave next_.jobs to a later one
     bool is_busy_ = false;

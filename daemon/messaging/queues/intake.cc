@@ -17,6 +17,11 @@ QueueDatabase::Confirmed confirmed_for(std::span<const JobBatch> batches) {
     return QueueDatabase::Confirmed::any_time;
 }
 
+JobBatch with_bytes(JobBatch batch, const Bytes& bytes) {
+    batch.bytes = bytes;
+    return batch;
+}
+
 }  // namespace
 
 void OwnJobs::expect(std::size_t size) {
@@ -29,11 +34,14 @@ void OwnJobs::count(Waiting& waiting) {
     uncounted_bytes_ -= std::min(uncounted_bytes_, std::exchange(waiting.bytes, 0));
 }
 
-void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now) {
-    const std::size_t size = batch.bytes.size();
+void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_addressed,
+                  OnStored on_stored, Instant now) {
+    const std::size_t size = bytes->size();
+    batch.bytes = Bytes();
     waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
     for (const Holders::Holder& holder : holders_.all)
-        if (is_addressed && holder.is_other()) send_(holder.id, SyncPage{.batches = {batch}});
+        if (is_addressed && holder.is_other())
+            send_(holder.id, SyncPage{.batches = {with_bytes(batch, *bytes)}});
     database_.create();
     const auto on_saved = [this, uid = batch.uid](std::optional<StoredBatches> stored) {
         const auto waiting = std::ranges::find(waiting_, uid, &Waiting::uid);
@@ -46,9 +54,10 @@ void OwnJobs::add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant
     if (is_disk_stalled && database_.is_backed_up() && holders_.count_able_others() > 0)
         return on_saved(std::nullopt);
     const auto confirmed = confirmed_for({&batch, 1});
-    auto save = [batch = std::move(batch)](JobStore& store) {
+    auto save = [batch = std::move(batch), bytes = std::move(bytes)](JobStore& store) {
+        const JobBatch whole = with_bytes(batch, *bytes);
         StoredBatches stored;
-        if (store.add(batch) != JobStore::Added::no_room) stored.add(batch, store);
+        if (store.add(whole) != JobStore::Added::no_room) stored.add(whole, store);
         return stored;
     };
     database_.query(std::move(save), on_saved, size, confirmed);
@@ -109,7 +118,7 @@ void OwnJobs::give_up(const std::string& problem) {
 
 bool FloodedJobs::has_more() const {
     return cursor_ && !database_.is_backed_up() && !database_.is_failing() &&
-           node_.state_of(*cursor_) == gossip::ReplayState::readable;
+           database_.has_memory() && node_.state_of(*cursor_) == gossip::ReplayState::readable;
 }
 
 // It goes back for a pattern that it has heard of late, and for what the disk has refused.
@@ -200,6 +209,7 @@ void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awa
             replicator_.acknowledge(publisher, std::move(own));
     };
     database_.create();
+    database_.reserve(size);
     database_.query(std::move(save), on_saved, size, confirmed);
 }
 

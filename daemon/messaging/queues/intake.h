@@ -38,8 +38,10 @@ public:
     std::uint64_t uncounted_bytes() const { return uncounted_bytes_; }
 
     // `on_stored` is called in the order of these calls. A batch that `is_addressed` is sent to the
-    // holders, as they do not get it from the flood.
-    void add(JobBatch batch, bool is_addressed, OnStored on_stored, Instant now);
+    // holders, as they do not get it from the flood. All queues that have jobs in the batch share
+    // its `bytes`, which stand in for those of `batch`.
+    void add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_addressed,
+             OnStored on_stored, Instant now);
     bool waits_for(const crypto::Uid& batch) const;
     void note_stored(const crypto::NodeId& holder, const StoredBatches& stored);
     void serve(Instant now, Alarm& alarm);

@@ -5,6 +5,7 @@
 #include "api/queues.h"
 #include "base/time.h"
 #include "daemon/messaging/groups/update.h"
+#include "daemon/messaging/port/memory_budget.h"
 
 // One queue's database on one host, as daemon/messaging sees it. daemon/job_store implements it.
 //
@@ -238,6 +239,9 @@ public:
 
     // `on_done` follows in a later turn, once the work is on disk or has failed.
     virtual void run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) = 0;
+
+    // What the work of all queues brings and returns counts against this account.
+    MemoryAccount memory;
 
 protected:
     ~QueueDisk() = default;

@@ -368,7 +368,7 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
 }
 
 void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page) {
-    if (database_.is_backed_up()) return;
+    if (database_.is_backed_up() || (!page.batches.empty() && !database_.has_memory())) return;
     check_page(sender, epoch, page);
     if (page.is_emptied && is_stranded(record_, sender)) emptied_.insert(sender);
     if (page.serial != 0 && (page.wants_changes || peers_.contains(sender))) {
@@ -415,6 +415,7 @@ void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, 
                 lacking.push_back(head);
         return StoredBatches{std::move(lacking), std::move(stored.duplicates)};
     };
+    database_.reserve(size);
     database_.query(std::move(save), on_saved, size);
 }
 

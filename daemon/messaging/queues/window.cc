@@ -11,6 +11,15 @@ namespace {
 // Nothing tells a window when another user has freed memory, so it looks again after this.
 constexpr Duration kMemoryPause = std::chrono::seconds(1);
 
+// What a job takes in a JobTable, beside its batch.
+constexpr std::size_t kTableEntryBytes = 320;
+
+bool is_large(const JobPage& page) {
+    std::size_t size = 0;
+    for (const JobBatch& batch : page.batches) size += batch.bytes.size();
+    return size > MemoryAccount::kAssuredBytes;
+}
+
 JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
                       std::uint32_t index) {
     const gossip::Delivery& one = batch->messages[index];
@@ -159,9 +168,11 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
     if (queue == group_.jobs().queues().end() ||
         (reader.session != 0 && reader.session != page.session))
         return void(reader = {});
+    reader.asked_at.reset();
+    // Many readers may have asked while there was memory. This one asks again when there is more.
+    if (is_large(page) && !has_memory(queue->second, now.monotonic)) return;
     reader.session = page.session;
     reader.after = page.end;
-    reader.asked_at.reset();
     bool has_found = false;
     for (JobBatch& batch : page.batches)
         has_found |= add_jobs(queue->second, std::move(batch), sender == node_.identity().id, now);
@@ -196,10 +207,11 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
     const std::size_t size = opened->bytes.size() + opened->text.size() +
                              opened->messages.size() * sizeof(gossip::Delivery);
     *bytes_ += size;
+    const auto charge =
+        std::make_shared<MemoryCharge>(memory, size + opened->messages.size() * kTableEntryBytes);
     std::shared_ptr<const gossip::OpenedBatch> shared(
-        opened.release(), [total = bytes_, charge = std::make_shared<MemoryCharge>(memory, size)](
-                              const gossip::OpenedBatch* last) {
-            *total -= charge->size();
+        opened.release(), [total = bytes_, size, charge](const gossip::OpenedBatch* last) {
+            *total -= size;
             charge->set(0);  // a weak pointer may keep this deleter for long
             delete last;
         });
@@ -284,7 +296,7 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
                       bool serves_others) {
     for (auto entry = waiting_.begin(); entry != waiting_.end();) {
         auto& [name, waiting] = *entry++;
-        if (waiting.is_reading) continue;
+        if (waiting.is_reading || !database_.has_memory()) continue;
         if (!waiting.read.fetch.empty()) {
             fetch_for(name, waiting);
         } else if (now >= waiting.until) {
@@ -302,6 +314,7 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
 
 void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t session) {
     waiting.is_reading = true;
+    database_.reserve(QueueDatabase::kReadBytesMax);
     const auto read = [after = waiting.looked_to,
                        patterns = waiting.read.patterns](JobStore& store) {
         return store.read(after, [&](std::string_view topic) {
@@ -343,6 +356,7 @@ bool JobServer::add_outlines(const JobBatch& batch, JobPage& page) const {
 
 void JobServer::fetch_for(const Name& name, Waiting& waiting) {
     waiting.is_reading = true;
+    database_.reserve(kFetchedBytesMax + wire::kBodySizeMax);
     const auto load = [jobs = waiting.read.fetch](JobStore& store) {
         std::vector<JobBatch> batches;
         for (std::size_t size = 0; batches.size() < jobs.size() && size < kFetchedBytesMax;
