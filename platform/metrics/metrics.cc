@@ -11,6 +11,7 @@
 #include "api/status.h"
 #include "client/replies.h"
 #include "platform/json.h"
+#include "platform/metrics/counter_help.h"
 
 namespace hearsay::platform {
 namespace {
@@ -90,35 +91,41 @@ void write_figures(Page& page, const std::vector<Figure>& figures) {
 }
 
 void write_self(Page& page, const api::Status& status) {
-    page.gauge("up", "1 when the daemon of this host answers.");
+    page.gauge("up", "1 if the daemon of this host answers, otherwise 0.");
     page.sample(1);
-    page.gauge("build_info", "Always 1; the labels tell the daemon's release.");
+    page.gauge("build_info", "Always 1; the label gives the version of this host's daemon.");
     page.sample(1, {{"version", status.daemon.version}});
-    page.gauge("in_network", "1 when this host is in a network, which the label names.");
+    page.gauge("in_network", "1 if this host is in a network, which the label names, otherwise 0.");
     page.sample(status.network.has_value(),
                 {{"network", status.network ? status.network->name : ""}});
     write_figures(page, {{seconds_json(status.daemon.uptime), "uptime_seconds",
-                          "Time since the daemon's start."}});
-    write_figures(page, {{status.links, "links", "Neighbours this host is linked with."}});
-    page.gauge("members", "Members this host knows, itself included, by state.");
+                          "Time since this host's daemon started, in seconds."}});
+    write_figures(page,
+                  {{status.links, "links", "Number of neighbours to which this host has a link."}});
+    page.gauge("members", "Number of members that this host knows, itself included, by state.");
     for (const auto& [state, count] : status.members.by_state())
         page.sample(count, {{"state", name_of(state)}});
     if (status.sync)
         write_figures(page, {{status.is_synced(), "synced",
-                              "1 when this host has caught up with the others."}});
+                              "1 if this host has caught up with the members, rules, values and "
+                              "durable messages of the other hosts, otherwise 0."}});
 }
 
 void write_findings(Page& page, const api::Status& status) {
     std::map<std::pair<std::string, std::string>, int> counts;
     for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
         ++counts[{finding.severity, finding.code}];
-    page.gauge("findings", "What `hearsay status` finds wrong on this host, by severity and code.");
+    page.gauge(
+        "findings",
+        "Number of problems that `hearsay status` finds on this host, by severity and code.");
     for (const auto& [kind, count] : counts)
         page.sample(count, {{"severity", kind.first}, {"code", kind.second}});
 }
 
 void write_components(Page& page, const std::vector<api::Component>& components) {
-    page.gauge("component_up", "1 when a configured program of hearsay works on this host.");
+    page.gauge("component_up",
+               "1 if the add-on that the label names is running on this host, 0 if it is "
+               "configured and not running.");
     for (const api::Component& component : components)
         if (component.state != "unknown")
             page.sample(component.state == "running", {{"component", component.name}});
@@ -126,7 +133,8 @@ void write_components(Page& page, const std::vector<api::Component>& components)
     for (const api::Component& component : components)
         for (const api::ComponentProblem& problem : component.problems)
             ++counts[{component.name, problem.code}];
-    page.gauge("component_problems", "Problems that a program of hearsay reports, by code.");
+    page.gauge("component_problems",
+               "Number of problems that an add-on of this host reports, by code.");
     for (const auto& [kind, count] : counts)
         page.sample(count, {{"component", kind.first}, {"code", kind.second}});
 }
@@ -134,64 +142,91 @@ void write_components(Page& page, const std::vector<api::Component>& components)
 void write_tables(Page& page, const api::Status& status) {
     write_figures(
         page,
-        {{status.tables.batches_stored, "stored_batches", "Signed batches kept for neighbours."},
-         {status.tables.bytes_stored, "stored_bytes", "Memory that they take."},
-         {status.tables.streams, "streams", "Publishers whose messages are followed."},
+        {{status.tables.batches_stored, "stored_batches",
+          "Number of message batches that this host keeps in memory for neighbours and late "
+          "subscribers."},
+         {status.tables.bytes_stored, "stored_bytes",
+          "Memory used by the message batches that this host stores, in bytes (`limits.store`)."},
+         {status.tables.streams, "streams",
+          "Number of publishers whose sequence numbers this host tracks (`limits.streams`)."},
          {status.tables.verifications_pending, "pending_verifications",
-          "Signatures that wait to be checked."},
+          "Number of received message batches whose signatures wait to be checked."},
          {seconds_json(status.tables.loop_lag_max), "loop_lag_seconds",
-          "Longest delay of the event loop, lately."},
+          "Longest recent delay of the daemon's event loop, in seconds. A high value means that "
+          "the host is overloaded."},
          {seconds_json(status.tables.clock_offset), "clock_offset_seconds",
-          "The neighbours' clocks minus this host's."},
+          "Time by which the neighbours' clocks are ahead of this host's clock, in seconds."},
          {status.tables.receive_dropped, "receive_dropped",
-          "Datagrams that the kernel had no room for.", true}});
+          "Number of incoming datagrams that the kernel dropped because the receive buffer was "
+          "full.",
+          true}});
     if (status.kept)
         write_figures(
             page,
             {{status.kept->messages, "kept_messages",
-              "Messages kept on disk for hosts that are off."},
-             {status.kept->bytes, "kept_bytes", "Room that they take."},
-             {status.kept->bytes_max, "kept_limit_bytes", "Room that there is for them."},
+              "Number of durable messages that this host stores on disk for offline hosts."},
+             {status.kept->bytes, "kept_bytes",
+              "Size of the durable messages that this host stores, in bytes."},
+             {status.kept->bytes_max, "kept_limit_bytes",
+              "Maximum size of all durable messages that this host can store, in bytes."},
              {status.kept->own_messages, "kept_own_messages",
-              "Kept messages that this host has published."},
-             {status.kept->own_messages_max, "kept_own_limit_messages", "How many it may."},
+              "Number of stored durable messages that this host has published."},
+             {status.kept->own_messages_max, "kept_own_limit_messages",
+              "Maximum number of its own durable messages that this host may have stored at once."},
              {status.kept->own_bytes, "kept_own_bytes",
-              "Room that this host's kept messages take."},
-             {status.kept->own_bytes_max, "kept_own_limit_bytes", "This host's share of the room."},
+              "Size of the stored durable messages that this host has published, in bytes."},
+             {status.kept->own_bytes_max, "kept_own_limit_bytes",
+              "Maximum size of its own durable messages that this host may have stored at once, in "
+              "bytes."},
              {status.kept->payload_max, "kept_payload_limit_bytes",
-              "The largest payload that is kept."}});
+              "Maximum payload size of one durable message, in bytes."}});
     write_figures(
         page,
-        {{status.sockets.send_dropped, "send_dropped", "Datagrams the kernel did not take.", true},
-         {status.sockets.send_failed, "send_failed", "Datagrams that could not be sent.", true}});
+        {{status.sockets.send_dropped, "send_dropped",
+          "Number of outgoing datagrams dropped because the kernel's send buffer was full.", true},
+         {status.sockets.send_failed, "send_failed",
+          "Number of outgoing datagrams that the kernel refused with an error, such as a missing "
+          "route.",
+          true}});
     write_figures(
-        page, {{status.local_use.clients, "api_clients", "Local programs that are connected."},
-               {status.local_use.subscribers, "api_subscribers", "Of these, those that listen."},
-               {status.local_use.lagged, "api_lagged",
-                "Messages and events that slow local readers lost.", true},
-               {status.local_use.missed, "api_missed",
-                "Messages that were gone when a local reader came back.", true}});
+        page,
+        {{status.local_use.clients, "api_clients",
+          "Number of connections from local programs to this host's daemon."},
+         {status.local_use.subscribers, "api_subscribers",
+          "Number of local connections that subscribe to messages or events."},
+         {status.local_use.lagged, "api_lagged",
+          "Number of messages and events that local subscribers lost because they read too slowly.",
+          true},
+         {status.local_use.missed, "api_missed",
+          "Number of messages that were no longer stored when a local subscriber resumed.", true}});
     if (status.local_use.memory_limit == 0) return;
     write_figures(
-        page,
-        {{status.local_use.memory, "api_memory_bytes", "What the daemon holds for local programs."},
-         {status.local_use.memory_limit, "api_memory_limit_bytes", "The budget for that."}});
+        page, {{status.local_use.memory, "api_memory_bytes",
+                "Memory that the daemon currently uses for local programs, in bytes."},
+               {status.local_use.memory_limit, "api_memory_limit_bytes",
+                "Memory that the daemon may use for local programs, in bytes (`api.memory`)."}});
 }
 
 void write_delivery(Page& page, const api::Delivery& delivery) {
-    write_figures(page, {{delivery.is_leaf, "leaf", "1 when this host is a leaf."},
-                         {delivery.auto_leaf.has_value(), "auto_leaf",
-                          "1 when it has become one by itself, as its link is slow."},
-                         {seconds_json(delivery.congested_for), "congested_seconds",
-                          "For how long more has been published than this host can receive."}});
-    page.gauge("hubs", "Hubs that this leaf is linked with.");
+    write_figures(
+        page,
+        {{delivery.is_leaf, "leaf",
+          "1 if this host is a leaf, which receives only selected topics, otherwise 0."},
+         {delivery.auto_leaf.has_value(), "auto_leaf",
+          "1 if this host has become a leaf by itself because its link is too slow, otherwise 0."},
+         {seconds_json(delivery.congested_for), "congested_seconds",
+          "Time for which more has been published than this host can receive, in seconds."}});
+    page.gauge("hubs",
+               "Number of hubs (full hosts that forward messages to a leaf) to which this host has "
+               "a link.");
     page.sample(delivery.hubs.size());
     // A series must be there once, however many neighbours report the host.
     std::map<std::pair<std::string, std::string>, std::uint64_t> rates;
     for (const api::SlowHost& slow : delivery.slow_hosts)
         rates[{slow.label, slow.is_outrun ? "outrun" : "limiting"}] = slow.rate;
     page.gauge("slow_host_bytes_per_second",
-               "Rate of a host that is too slow for what this one publishes.");
+               "Receive rate of a host that is too slow for what this host publishes, in bytes per "
+               "second.");
     for (const auto& [host, rate] : rates)
         page.sample(rate, {{"member", host.first}, {"state", host.second}});
 }
@@ -204,22 +239,30 @@ void write_groups(Page& page, const std::vector<api::Group>& groups) {
         for (const api::Group& group : groups)
             page.sample((group.*figure).value_or(0), {{"group", group.name}});
     };
-    page.gauge("group_workers", "Workers of a queue group, on all hosts.");
+    page.gauge("group_workers", "Number of workers of the queue group, on all hosts.");
     for (const api::Group& group : groups) page.sample(group.workers, {{"group", group.name}});
-    page.gauge("group_waiting_jobs", "Jobs that no worker has.");
+    page.gauge("group_waiting_jobs", "Number of jobs of the queue group that wait for a worker.");
     sample_all(&api::Group::waiting);
-    page.gauge("group_held_jobs", "Jobs that a worker has and has not confirmed.");
+    page.gauge("group_held_jobs",
+               "Number of jobs of the queue group that a worker has taken and not yet confirmed.");
     sample_all(&api::Group::held);
-    page.gauge("group_oldest_job_seconds", "Age of the oldest job that waits or is held; else 0.");
+    page.gauge("group_oldest_job_seconds",
+               "Age of the queue group's oldest unfinished job, in seconds; 0 if it has none.");
     for (const api::Group& group : groups)
         page.sample(seconds_json(group.oldest_age.value_or(Duration{})), {{"group", group.name}});
-    page.counter("group_confirmed_jobs", "Jobs that were confirmed.");
+    page.counter("group_confirmed_jobs",
+                 "Number of jobs of the queue group that workers have confirmed as done.");
     sample_all(&api::Group::confirmed);
-    page.counter("group_repeated_jobs", "Times that a job was handed out after a failed attempt.");
+    page.counter("group_repeated_jobs",
+                 "Number of times a job of the queue group was given to a worker again after a "
+                 "failed attempt.");
     sample_all(&api::Group::repeats);
-    page.counter("group_failed_jobs", "Jobs that were given up after their last attempt.");
+    page.counter(
+        "group_failed_jobs",
+        "Number of jobs of the queue group that were dropped after their last attempt failed.");
     sample_all(&api::Group::failed);
-    page.counter("group_expired_jobs", "Jobs that expired undone.");
+    page.counter("group_expired_jobs",
+                 "Number of jobs of the queue group that expired before a worker had done them.");
     sample_all(&api::Group::expired);
 }
 
@@ -236,35 +279,52 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
         for (const api::Queue& queue : queues)
             if (queue.counts) page.sample(*queue.counts.*figure, {{"queue", queue.name}});
     };
-    gauge("queue_workers", "Workers of a durable queue, on all hosts.", &api::Queue::workers);
-    gauge("queue_full", "1 when its publishers are refused.", &api::Queue::is_full);
-    gauge("queue_paused", "1 while it is paused.", &api::Queue::is_paused);
-    gauge("queue_running_jobs", "Jobs that a worker has.", &api::Queue::running);
-    gauge("queue_limit_jobs", "How many jobs it may have.", &api::Queue::max_jobs);
-    gauge("queue_limit_bytes", "How large they may be together.", &api::Queue::max_bytes);
-    gauge("queue_holders", "Hosts that are to store its jobs.",
+    gauge("queue_workers", "Number of workers of the durable queue, on all hosts.",
+          &api::Queue::workers);
+    gauge("queue_full", "1 if the queue is full and refuses new jobs, otherwise 0.",
+          &api::Queue::is_full);
+    gauge("queue_paused", "1 if the queue is paused and starts no jobs, otherwise 0.",
+          &api::Queue::is_paused);
+    gauge("queue_running_jobs", "Number of jobs of the queue that workers are running.",
+          &api::Queue::running);
+    gauge("queue_limit_jobs", "Maximum number of jobs that the queue may hold.",
+          &api::Queue::max_jobs);
+    gauge("queue_limit_bytes", "Maximum size of all jobs that the queue may hold, in bytes.",
+          &api::Queue::max_bytes);
+    gauge("queue_holders", "Number of hosts that are chosen to store the queue's jobs.",
           [](const api::Queue& queue) { return queue.holders.size(); });
-    gauge("queue_copies", "Of these, those that work and have all jobs.",
+    gauge("queue_copies", "Number of hosts with a complete, healthy copy of the queue.",
           [](const api::Queue& queue) {
               return std::ranges::count(queue.holders, "ok", &api::QueueHolder::state);
           });
-    gauge("queue_only_here_jobs", "Jobs of which this host has the only known copy.",
+    gauge("queue_only_here_jobs",
+          "Number of jobs of the queue of which this host has the only known copy.",
           &api::Queue::only_here);
-    page.gauge("queue_waiting_jobs", "Jobs that are due, or that a worker has.");
+    page.gauge(
+        "queue_waiting_jobs",
+        "Number of jobs of the queue that are due, including those that workers are running.");
     sample_counts(&api::QueueCounts::waiting);
-    page.gauge("queue_delayed_jobs", "Jobs that wait for their time, or for their next attempt.");
+    page.gauge(
+        "queue_delayed_jobs",
+        "Number of jobs of the queue that wait for their scheduled time or their next attempt.");
     sample_counts(&api::QueueCounts::delayed);
-    page.gauge("queue_failed_jobs", "Jobs that are kept as failed.");
+    page.gauge(
+        "queue_failed_jobs",
+        "Number of jobs of the queue that have failed and stay until they are retried or deleted.");
     sample_counts(&api::QueueCounts::failed);
-    page.gauge("queue_bytes", "Size of all these jobs.");
+    page.gauge("queue_bytes", "Size of the queue's waiting, delayed and failed jobs, in bytes.");
     sample_counts(&api::QueueCounts::bytes);
     // Not `counts.done`, which falls when another holder reports. An older daemon has only that.
-    page.counter("queue_done_jobs", "Jobs that were done on any host since this daemon's start.");
+    page.counter(
+        "queue_done_jobs",
+        "Number of jobs of the queue that were done on any host since this daemon started.");
     for (const api::Queue& queue : queues)
         if (queue.done_total || queue.counts)
             page.sample(queue.done_total ? *queue.done_total : queue.counts->done,
                         {{"queue", queue.name}});
-    page.gauge("queue_oldest_job_seconds", "For how long the oldest waiting job is due; else 0.");
+    page.gauge(
+        "queue_oldest_job_seconds",
+        "Time for which the queue's oldest waiting job has been due, in seconds; 0 if none waits.");
     for (const api::Queue& queue : queues)
         if (queue.counts)
             page.sample(seconds_json(queue.oldest_age.value_or(Duration{})),
@@ -299,7 +359,7 @@ void write_work(Page& page, const std::vector<api::WorkTotals>& work) {
                                      : Labels{{"kind", totals.kind}, {"name", totals.subject}});
         }
         if (rows.empty()) return;
-        page.counter(name + "s", what + " of this host, by outcome.");
+        page.counter(name + "s", "Number of " + what + ", by outcome.");
         for (const auto& [totals, labels] : rows)
             for (const auto& [outcome, count] :
                  {std::pair{"done", totals->done}, std::pair{"failed", totals->failed},
@@ -308,11 +368,12 @@ void write_work(Page& page, const std::vector<api::WorkTotals>& work) {
                 all.emplace_back("outcome", outcome);
                 page.sample(count, all);
             }
-        page.histogram(name + "_duration_seconds", "How long the done and failed ones took.");
+        page.histogram(name + "_duration_seconds",
+                       "Duration of the done and failed " + what + ", in seconds.");
         for (const auto& [totals, labels] : rows) write_durations(page, *totals, labels);
     };
-    write("request", "Requests to the responders", true);
-    write("job_attempt", "Attempts at jobs by the workers", false);
+    write("request", "requests to this host's responders", true);
+    write("job_attempt", "attempts at jobs by this host's workers", false);
 }
 
 // Names and process ids are no labels, since nothing bounds how many come and go.
@@ -322,25 +383,31 @@ void write_programs(Page& page, const api::HostClients& host) {
         if (!program.has_ended || !program.problem.empty())
             ++counts[{std::string(name_of(program.kind)),
                       program.problem.empty() ? "none" : program.problem}];
-    page.gauge("programs", "Subscribers, responders and workers of this host, by their problem.");
+    page.gauge("programs",
+               "Number of subscribers, responders and workers on this host, by kind and problem.");
     for (const auto& [kind, count] : counts)
         page.sample(count, {{"kind", kind.first}, {"problem", kind.second}});
 }
 
 void write_drain(Page& page, const std::optional<api::Drain>& drain) {
-    write_figures(page, {{drain.has_value(), "draining", "1 while this host is draining."},
-                         {drain && drain->waiting_for.empty(), "drained",
-                          "1 when it has finished, and may be switched off."}});
+    write_figures(
+        page,
+        {{drain.has_value(), "draining",
+          "1 if this host is handing its work to other hosts (`hearsay drain`), otherwise 0."},
+         {drain && drain->waiting_for.empty(), "drained",
+          "1 if this host has finished draining and may be switched off, otherwise 0."}});
 }
 
 void write_counters(Page& page, const api::Entries<std::uint64_t>& counters) {
-    page.counter("refused", "What was refused, by cause: counters refused_* of `hearsay status`.");
+    page.counter("refused",
+                 "Number of packets, messages and records from the network that this host has "
+                 "refused, by cause.");
     for (const auto& [name, count] : counters)
         if (name.starts_with(kRefused))
             page.sample(count, {{"cause", name.substr(kRefused.size())}});
     for (const auto& [name, count] : counters) {
         if (name.starts_with(kRefused)) continue;
-        page.counter(name, "Counter " + name + " of `hearsay status`, since the daemon's start.");
+        page.counter(name, counter_help(name));
         page.sample(count);
     }
 }
@@ -352,16 +419,20 @@ void write_links(Page& page, const std::vector<api::Link>& links) {
     const auto sample_all = [&](std::uint64_t api::Link::*figure) {
         for (const api::Link& link : links) sample(link, link.*figure);
     };
-    page.gauge("link_rtt_seconds", "Round trip to a neighbour.");
+    page.gauge("link_rtt_seconds", "Round-trip time from this host to the neighbour, in seconds.");
     for (const api::Link& link : links)
         if (link.rtt) sample(link, seconds_json(link.rtt));
-    page.gauge("link_queued_chunks", "What waits to be sent to a neighbour.");
+    page.gauge("link_queued_chunks",
+               "Number of chunks (datagram-sized parts of message batches) that wait to be sent to "
+               "the neighbour.");
     sample_all(&api::Link::chunks_queued);
-    page.counter("link_lost_packets", "Packets to a neighbour believed lost.");
+    page.counter("link_lost_packets",
+                 "Number of packets to the neighbour that this host has considered lost.");
     sample_all(&api::Link::packets_lost);
-    page.counter("link_received_bytes", "Traffic from a neighbour.");
+    page.counter("link_received_bytes",
+                 "Traffic that this host has received from the neighbour, in bytes.");
     sample_all(&api::Link::bytes_received);
-    page.counter("link_sent_bytes", "Traffic to a neighbour.");
+    page.counter("link_sent_bytes", "Traffic that this host has sent to the neighbour, in bytes.");
     sample_all(&api::Link::bytes_sent);
 }
 
@@ -390,7 +461,7 @@ std::string ask_for_metrics(client::Client& daemon) {
 
 std::string metrics_of_nothing() {
     Page page;
-    page.gauge("up", "1 when the daemon of this host answers.");
+    page.gauge("up", "1 if the daemon of this host answers, otherwise 0.");
     page.sample(0);
     return std::move(page).finish();
 }
