@@ -7,6 +7,7 @@
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
 #include "config/text/hint.h"
+#include "config/text/pattern_doubt.h"
 #include "config/text/problem.h"
 #include "config/text/range.h"
 #include "crypto/ids.h"
@@ -114,12 +115,16 @@ std::string check_pattern(std::string_view pattern) {
 // Any text is a topic, so these are legal. But a leaf with them would receive nothing.
 std::string pattern_doubt(std::string_view pattern,
                           const char* several = R"(several are written ["a", "b"])") {
-    if (pattern.find(',') != pattern.npos)
-        return std::string(" is one pattern with a comma in it; ") + several;
-    if (pattern.starts_with(' ') || pattern.ends_with(' '))
-        return " begins or ends with a space, which a topic must then have too";
-    if (pattern.ends_with('#') || pattern.ends_with('>') || pattern.find("/+") != pattern.npos)
-        return " is matched literally; the wildcards are * and ?";
+    switch (doubt_about_pattern(pattern)) {
+        case PatternDoubt::comma:
+            return std::string(" is one pattern with a comma in it; ") + several;
+        case PatternDoubt::outer_space:
+            return " begins or ends with a space, which a topic must then have too";
+        case PatternDoubt::foreign_wildcard:
+            return " is matched literally; the wildcards are * and ?";
+        case PatternDoubt::none:
+            break;
+    }
     return "";
 }
 

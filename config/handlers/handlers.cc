@@ -12,6 +12,7 @@
 #include "config/text/duration.h"
 #include "config/text/encoding.h"
 #include "config/text/hint.h"
+#include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
@@ -216,6 +217,9 @@ private:
             if (const auto bare = trimmed(handler.topic); bare != handler.topic)
                 note_dead(value, in_quotes(handler.topic) + " begins or ends with a space; write " +
                                      in_quotes(bare));
+            else if (const std::string doubt = pattern_warning(handler.topic); !doubt.empty())
+                result_.doubts.push_back(
+                    {result_.file, value.line, value.column, "on.topic", doubt});
         } else if (key == "file") {
             take_text(value, handler.file);
             if (handler.file.find('/') != std::string::npos)

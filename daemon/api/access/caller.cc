@@ -75,10 +75,6 @@ std::vector<std::string> Caller::warn_of_missed(ApiRight right,
         if (is_restricted() && !may(right, pattern))
             warnings.push_back("of " + pattern + ", all that no [[api.account]] table lists for " +
                                "this user is left out");
-    for (const std::string& pattern : patterns)
-        if (const std::string own = with_own_wildcards(pattern); own != pattern)
-            warnings.push_back(("in '" + pattern + "', >, # and + match only themselves: the ")
-                                   .append("wildcard is *, as in '" + own + "'"));
     return warnings;
 }
 

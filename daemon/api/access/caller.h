@@ -81,8 +81,8 @@ public:
     // nullopt: it may. Else the attempt is logged, and this is the sentence for the reply.
     std::optional<std::string> refuse(const ApiRequest& request, ApiRight right,
                                       std::string_view topic = {}) const;
-    // A sentence for each part of these patterns that it is not going to get: what is reserved for
-    // others, and what the wildcards of other systems were meant to match.
+    // A sentence for each part of these patterns that it is not going to get, because it is
+    // reserved for others.
     std::vector<std::string> warn_of_missed(ApiRight right,
                                             const std::vector<std::string>& patterns) const;
 

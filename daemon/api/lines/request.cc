@@ -5,6 +5,7 @@
 #include <cmath>
 #include <utility>
 
+#include "config/text/pattern_doubt.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -178,6 +179,22 @@ void clear(ApiRequest& request) {
     request.values.clear();
 }
 
+// For every operation that takes patterns. The first doubtful one is enough to show the mistake.
+void warn_of_patterns(ApiRequest& request) {
+    if (request.op->payloads != ApiOperation::Payloads::none) return;
+    const std::string_view op = request.op->name;
+    if (op == "unsubscribe") return;  // its subscription has had the warning
+    api::Texts patterns = request.value_or(op == "get" ? "keys" : "topics", api::Texts());
+    if (op == "clients" || op == "network.allow" || op == "network.plan")
+        patterns.push_back(request.value_or("topic", std::string()));
+    for (const std::string& pattern : patterns) {
+        const std::string warning = config::pattern_warning(pattern);
+        if (warning.empty()) continue;
+        request.warning += (request.warning.empty() ? "" : "; ") + warning;
+        return;
+    }
+}
+
 }  // namespace
 
 bool ApiOperation::takes(std::string_view key) const {
@@ -227,8 +244,10 @@ bool parse_api_request_fast(std::string_view line, ApiOperations operations, Api
 
 std::optional<ApiProblem> parse_api_request(std::string_view line, ApiOperations operations,
                                             ApiRequest& request) {
-    if (parse_api_request_fast(line, operations, request)) return std::nullopt;
-    return parse_api_request_slow(line, operations, request);
+    if (!parse_api_request_fast(line, operations, request))
+        if (auto problem = parse_api_request_slow(line, operations, request)) return problem;
+    warn_of_patterns(request);
+    return std::nullopt;
 }
 
 }  // namespace hearsay::host

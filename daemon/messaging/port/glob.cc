@@ -3,18 +3,6 @@
 #include <algorithm>
 
 namespace hearsay::host {
-std::string with_own_wildcards(std::string_view pattern) {
-    const auto is_separator = [](char c) { return c == '.' || c == '/'; };
-    std::string own(pattern);
-    for (std::size_t i = 0; i < own.size(); ++i) {
-        const bool is_last = i + 1 == own.size();
-        const bool is_level =
-            (i == 0 || is_separator(own[i - 1])) && (is_last || is_separator(own[i + 1]));
-        if (is_level && (own[i] == '+' || (is_last && (own[i] == '>' || own[i] == '#'))))
-            own[i] = '*';
-    }
-    return own;
-}
 
 bool TopicPatterns::add(std::string_view pattern) {
     const bool is_glob = pattern.find_first_of("*?") != std::string_view::npos;

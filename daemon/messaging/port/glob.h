@@ -13,10 +13,6 @@ namespace hearsay::host {
 using config::glob_matches;
 using config::globs_overlap;
 
-// `pattern` with `*` for each level that is a wildcard in NATS (a last `>`) or in MQTT (`+`, a last
-// `#`). Here those match only themselves.
-std::string with_own_wildcards(std::string_view pattern);
-
 // The topics one connection listens to.
 class TopicPatterns {
 public:
