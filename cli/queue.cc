@@ -203,7 +203,13 @@ void purge_queue(const Globals& globals, const QueueOptions& options) {
     Json request{{"queue", options.queue}};
     if (!options.state.empty()) request["state"] = options.state;
     ChangedJobs changed;
-    changed.add(Visit(globals).ask("queue.purge", request));
+    Visit visit(globals);
+    if (options.state == "running")  // the daemon knows these jobs as waiting
+        for (const std::string& id : running_job_ids(visit, options.queue))
+            changed.add(visit.ask("queue.cancel",
+                                  {{"queue", options.queue}, {"messages", Json::array({id})}}));
+    else
+        changed.add(visit.ask("queue.purge", request));
     tell_changed(options, changed, "Deleted");
 }
 
@@ -247,7 +253,7 @@ struct QueueVerb {
     }
     CLI::Option* add_state(const char* help) const {
         return app.add_option("--state", options.state, help)
-            ->check(CLI::IsMember({"waiting", "delayed", "failed"}))
+            ->check(CLI::IsMember({"waiting", "running", "delayed", "failed"}))
             ->type_name("STATE");
     }
     // An unset variable of the shell must not turn one job into all.
@@ -270,7 +276,11 @@ QueueVerb add_queue_verb(CLI::App& verb, Globals& globals,
 void add_show_options(const QueueVerb& verb) {
     CLI::Option* const id = verb.add_ids(
         verb.options.job, "Show only the job with this id, with its last error and its payload");
-    verb.add_state("List only the jobs in this state")->excludes(id);
+    verb.add_state(
+            "List only the jobs in this state. A job that has failed is delayed until its next "
+            "attempt, and counts as failed only after its last one. Waiting jobs include the "
+            "running ones")
+        ->excludes(id);
     verb.app.add_option("--limit", verb.options.limit, "List at most N jobs (default: 20)")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 53))
         ->type_name("N")
@@ -372,7 +382,7 @@ void add_queue(CLI::App& app, Globals& globals) {
     cancelling.app.add_flag("--stop", cancelling.options.stops,
                             "Also end the command or handler of a cancelled job that is running");
     const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();
-    purging.add_state("Delete only the jobs in this state");
+    purging.add_state("Delete only the jobs in this state; waiting jobs include the running ones");
     purging.app.add_flag("--yes", purging.options.is_sure, "Confirm that the jobs are deleted");
     const QueueVerb retiring =
         add("retire", "Move this host's stored jobs to other hosts before it is decommissioned",

@@ -13,6 +13,7 @@ namespace hearsay::client {
 namespace {
 
 constexpr std::uint64_t kJobsPerPage = 1000;  // the daemon's most
+constexpr int kRunningPagesMax = 100;         // so that a large backlog is not read whole; a guess
 
 void print_detail(const char* name, const std::string& value) {
     if (!value.empty()) std::printf("%-10s %s\n", name, value.c_str());
@@ -91,6 +92,18 @@ void print_queue(const api::Queue& queue) {
                      std::to_string(queue.only_here) + ", with no copy on another host");
 }
 
+api::Queue find_queue(Visit& visit, const std::string& name) {
+    const auto reply = visit.ask<api::Queues>();
+    const std::vector<api::Queue>& queues = reply.queues;
+    const auto queue = std::ranges::find(queues, name, &api::Queue::name);
+    if (queue == queues.end() && reply.is_complete == false)
+        throw Stop{kExitRefused,
+                   "there is no queue " + printable(name) + " so far, but " + kNotSynced};
+    if (queue == queues.end())
+        throw Stop{kExitRefused, "there is no queue " + printable(name) + "; see `hearsay queues`"};
+    return *queue;
+}
+
 // `next` of the result says whether there are more than the limit.
 api::QueueJobs jobs_of(Visit& visit, const QueueView& view) {
     api::QueueJobs all;
@@ -104,6 +117,36 @@ api::QueueJobs jobs_of(Visit& visit, const QueueView& view) {
         if (page.next.empty()) break;
     }
     return all;
+}
+
+// A holder knows a running job as a waiting one with a lease. Jobs start oldest first, so the
+// search ends with the first page that has none after some were found. The count of running jobs
+// is up to two seconds old, and only says whether it is worth looking beyond the first page.
+api::QueueJobs running_jobs_of(Visit& visit, const api::Queue& queue, std::uint64_t limit) {
+    api::QueueJobs all;
+    Json request{{"queue", queue.name}, {"state", "waiting"}, {"limit", kJobsPerPage}};
+    for (int pages = 0; pages < kRunningPagesMax && limit > 0; ++pages) {
+        const auto page = visit.ask<api::QueueJobs>(request);
+        const std::size_t before = all.jobs.size();
+        std::ranges::copy_if(page.jobs, std::back_inserter(all.jobs),
+                             [](const api::QueueJob& job) { return job.lease.has_value(); });
+        if (all.jobs.size() > limit) {
+            all.jobs.resize(limit);
+            all.next = all.jobs.back().id;
+            break;
+        }
+        const bool is_past = all.jobs.size() == before && (before > 0 || queue.running == 0);
+        request["after"] = all.next = is_past ? "" : page.next;
+        if (all.next.empty()) break;
+    }
+    return all;
+}
+
+// A job that keeps failing is delayed for about a day before it counts as failed.
+void tell_of_delayed_jobs(const api::Queue& queue) {
+    if (!queue.counts || queue.counts->delayed == 0 || queue.counts->causes.empty()) return;
+    advise("No job has failed for good. Jobs that will be tried again: hearsay queue show " +
+           printable(queue.name) + " --state delayed\n");
 }
 
 void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
@@ -165,23 +208,28 @@ void list_queues(const Globals& globals, bool is_json) {
 
 void show_queue(const Globals& globals, const QueueView& view) {
     Visit visit(globals);
-    const auto reply = visit.ask<api::Queues>();
-    const std::vector<api::Queue>& queues = reply.queues;
-    const auto queue = std::ranges::find(queues, view.queue, &api::Queue::name);
-    if (queue == queues.end() && reply.is_complete == false)
-        throw Stop{kExitRefused,
-                   "there is no queue " + printable(view.queue) + " so far, but " + kNotSynced};
-    if (queue == queues.end())
-        throw Stop{kExitRefused,
-                   "there is no queue " + printable(view.queue) + "; see `hearsay queues`"};
+    const api::Queue queue = find_queue(visit, view.queue);
     // First, so that it says who the holders are if none of them answers.
-    if (!view.is_json) print_queue(*queue);
-    const api::QueueJobs listed = jobs_of(visit, view);
-    if (!view.is_json) return print_jobs(listed, globals.paint);
-    Json all = Json::parse(queue->json);
+    if (!view.is_json) print_queue(queue);
+    const api::QueueJobs listed =
+        view.state == "running" ? running_jobs_of(visit, queue, view.limit) : jobs_of(visit, view);
+    if (!view.is_json) {
+        print_jobs(listed, globals.paint);
+        if (view.state == "failed" && listed.jobs.empty() && view.limit > 0)
+            tell_of_delayed_jobs(queue);
+        return;
+    }
+    Json all = Json::parse(queue.json);
     all["jobs"] = sources_of(listed.jobs);
     all["more"] = !listed.next.empty();
     print_json(all);
+}
+
+std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue) {
+    std::vector<std::string> ids;
+    const api::QueueJobs running = running_jobs_of(visit, find_queue(visit, queue), UINT64_MAX);
+    for (const api::QueueJob& job : running.jobs) ids.push_back(job.id);
+    return ids;
 }
 
 void show_job(const Globals& globals, const QueueView& view) {

@@ -20,4 +20,7 @@ void list_queues(const Globals& globals, bool is_json);
 void show_queue(const Globals& globals, const QueueView& view);
 void show_job(const Globals& globals, const QueueView& view);
 
+// The jobs that `queue show --state running` lists.
+std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue);
+
 }  // namespace hearsay::client

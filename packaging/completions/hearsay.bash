@@ -22,7 +22,7 @@ _hearsay_table()
         'events') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--once]=flag) ;;
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
         'queue list') options+=([--json]=flag) ;;
-        'queue show') options+=([--json]=flag [--state]='=waiting delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
+        'queue show') options+=([--json]=flag [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
         'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
         'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d'); arguments=(queues topics); last_repeats=yes ;;
         'queue pause') options+=([--json]=flag); arguments=(queues) ;;
@@ -31,7 +31,7 @@ _hearsay_table()
         'queue retry') options+=([--json]=flag [--now]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue release') options+=([--json]=flag); arguments=(queues hosts) ;;
         'queue cancel') options+=([--json]=flag [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
-        'queue purge') options+=([--json]=flag [--state]='=waiting delayed failed' [--yes]=flag); arguments=(queues) ;;
+        'queue purge') options+=([--json]=flag [--state]='=waiting running delayed failed' [--yes]=flag); arguments=(queues) ;;
         'queue retire') options+=([--json]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--undo]=flag) ;;
         'queue import') options+=([--json]=flag [--queue]=queues); arguments=(files) ;;
         'queues') options+=([--json]=flag) ;;
@@ -89,7 +89,7 @@ _hearsay_table()
         'doctor') options+=([--json]=flag) ;;
         'handlers') options+=([--json]=flag [--file]=files) ;;
         'metrics')  ;;
-        'wait') options+=([--members]='' [--synced]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d') ;;
+        'wait') options+=([--members]='' [--synced]=flag [--copies]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d') ;;
         'check') options+=([--members]='' [--copies]=flag [--programs]=flag [--json]=flag) ;;
     esac
 }
