@@ -9,6 +9,7 @@
 
 #include "cli/help/grammar.h"
 #include "cli/help/hints.h"
+#include "cli/help/mistakes.h"
 #include "cli/help/page.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/command_line.h"
@@ -51,6 +52,13 @@ void group_verbs(CLI::App& app) {
     }
 }
 
+// The innermost verb that was named.
+const CLI::App& chosen_verb(const CLI::App& app) {
+    const CLI::App* level = &app;
+    while (!level->get_subcommands().empty()) level = level->get_subcommands().front();
+    return *level;
+}
+
 void build(CLI::App& app, Globals& globals) {
     app.name("hearsay");
     app.set_version_flag("--version", std::string("hearsay ") + config::kVersion,
@@ -67,9 +75,10 @@ void build(CLI::App& app, Globals& globals) {
                    "Choose when output is coloured (default: auto, which means on a terminal)")
         ->check(CLI::IsMember({"auto", "always", "never"}))
         ->type_name("WHEN");
-    app.parse_complete_callback([&globals] {
+    app.parse_complete_callback([&app, &globals] {
         globals.decide_color();
         globals.decide_installation();
+        check_for_mistakes(globals, chosen_verb(app));
     });
     add_status(app, globals);
     add_members(app, globals);
@@ -170,13 +179,6 @@ Way follow(const CLI::App& app, std::vector<std::string>& words) {
         level = next;
     }
     return {level, "", is_help};
-}
-
-// The innermost verb that was named, for its help.
-const CLI::App& chosen_verb(const CLI::App& app) {
-    const CLI::App* level = &app;
-    while (!level->get_subcommands().empty()) level = level->get_subcommands().front();
-    return *level;
 }
 
 int usage_error(const CLI::App& verb, const std::vector<std::string>& words,

@@ -422,7 +422,8 @@ void add_subscribe(CLI::App& app, Globals& globals) {
                   "commands, and durable messages are not ordered");
     verb.add_flag("--follow", options->follow,
                   "Resume after a daemon restart without loss or duplicates; --follow=NAME also "
-                  "resumes after a restart of this command");
+                  "resumes after a restart of this command")
+        ->type_name("NAME");
     add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
         if (chosen.topics.empty() && !chosen.queue) throw CLI::RequiredError("TOPIC");
@@ -456,6 +457,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         .add_flag("--once", event_options->once,
                   "For each event, run the command on only one of the hosts that have the same "
                   "command, or the same --once=NAME")
+        ->type_name("NAME")
         ->needs("--exec");
     on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);

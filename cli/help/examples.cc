@@ -74,7 +74,9 @@ hearsay disconnect web2)"},
 hearsay forget old1)"},
     {"wait", R"(
 # Let a script go on only when three hosts are up and this one has caught up
-hearsay wait --members 3 --synced --timeout 1min)"},
+hearsay wait --members 3 --synced --timeout 1min
+# Between restarts of hosts: wait until every job has all its copies again
+hearsay wait --copies --timeout 10min)"},
 
     // Networks and access control
     {"network", R"(
@@ -167,9 +169,10 @@ ExecStart=/usr/bin/hearsay subscribe --queue mail --exec /opt/mail/worker
 User=mail
 SupplementaryGroups=hearsay
 KillMode=mixed
-TimeoutStopSec=1h
+TimeoutStopSec=65min
+OOMPolicy=continue
 Restart=always
-RestartSec=5
+RestartSec=2
 [Install]
 WantedBy=multi-user.target' | sudo tee /etc/systemd/system/mailer.service
 sudo systemctl enable --now mailer)"},
@@ -194,8 +197,10 @@ hearsay answer shout --exec tr a-z A-Z)"},
 
     // Durable queues
     {"queue", R"(
-# Create a queue: from now on each message on these topics is one of its jobs
+# Create a queue: from now on each message on these topics is one of its jobs.
+# The second line fixes the topics, so that no worker adds others by mistake.
 hearsay queue create mail 'mail/*'
+hearsay queue set mail 'mail/*'
 # Add a job
 hearsay publish mail/welcome ann@example.org --queue mail
 # Start a worker, on any number of hosts. `hearsay subscribe --help` shows how

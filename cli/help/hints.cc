@@ -7,6 +7,7 @@
 #include "cli/help/grammar.h"
 #include "cli/shared/serf_names.h"
 #include "cli/shared/text.h"
+#include "config/text/duration.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
 
@@ -64,11 +65,6 @@ constexpr std::pair<std::string_view, const char*> kOptionSynonyms[] = {
     {"status", "--state"},
     {"output format", "--json"}};
 
-bool is_among(std::string_view spaced_words, const std::string& word) {
-    return word.find(' ') == word.npos &&
-           (" " + std::string(spaced_words) + " ").find(" " + word + " ") != std::string::npos;
-}
-
 std::string guess(const std::string& quoted) { return " (did you mean " + quoted + "?)"; }
 
 // For a command that stands below another: "ban" is "network ban".
@@ -89,15 +85,28 @@ std::vector<std::string_view> option_names(const CLI::App& command) {
     return names;
 }
 
-// For a name that is the value of an option, as in --failed, or an argument, as in --topic.
-std::string hint_from_values(const CLI::App& command, const std::string& name) {
+// For the name of an argument that is typed as an option, as in --topic.
+std::string hint_from_arguments(const CLI::App& command, const std::string& name) {
+    for (const CLI::Option* const option : command.get_options()) {
+        if (!option->get_positional()) continue;
+        const std::string argument = option->get_name(true);
+        if (config::small_letters(argument) == name || (name == "queue" && argument == "NAME"))
+            return "; give " + argument + " without --" + name;
+    }
+    return "";
+}
+
+// For a word that is a choice of some option, or the unit of a duration that was given.
+std::string hint_from_values(const CLI::App& command, const std::string& word) {
     for (const CLI::Option* const option : command.get_options()) {
         const ValueSyntax value = value_syntax(*option);
-        const bool is_queue = name == "queue" && value.name == "NAME";
-        if (option->get_positional() && (config::small_letters(value.name) == name || is_queue))
-            return "; give " + value.name + " without --" + name;
-        if (!option->get_positional() && std::ranges::count(value.choices, name) > 0)
-            return guess("\"" + option->get_name() + " " + name + "\"");
+        if (option->get_positional()) continue;
+        if (std::ranges::count(value.choices, word) > 0)
+            return guess("\"" + option->get_name() + " " + word + "\"");
+        if (value.name != "DURATION" || option->count() == 0) continue;
+        if (const std::string whole = option->results().back() + word;
+            config::parse_duration(whole))
+            return guess("\"" + option->get_name() + " " + whole + "\"");
     }
     return "";
 }
@@ -125,7 +134,10 @@ std::string hint_for_split_value(const CLI::App& command, bool has_dash) {
         return "; a name is written --once=NAME, and a command with arguments goes in quotes";
     if (was_given(command, "--exec") && path != "answer")
         return "; put the command and its arguments in quotes: --exec 'PROGRAM ARGUMENT...'";
-    if (path == "once" || path == "hold") return "; put -- before the command";
+    if (path == "once" || path == "hold")
+        return has_dash ? "; put -- before the command"
+                        : "; give each option one word as its value";
+    if (path == "members" && !has_dash) return "; to select hosts, write --to before each one";
     if (path == "queues" || path == "queue list") return "; for one queue: hearsay queue show NAME";
     if (!is_among("publish ask set get unset", command.get_name())) return "";
     return has_dash ? "; put an argument that starts with a dash last, after --"
@@ -133,6 +145,11 @@ std::string hint_for_split_value(const CLI::App& command, bool has_dash) {
 }
 
 }  // namespace
+
+bool is_among(std::string_view spaced_words, const std::string& word) {
+    return word.find(' ') == word.npos &&
+           (" " + std::string(spaced_words) + " ").find(" " + word + " ") != std::string::npos;
+}
 
 const CLI::App* verb_named(const CLI::App& level, const std::string& word) {
     const auto found =
@@ -159,6 +176,7 @@ std::string hint_for_option(const CLI::App& command, const std::string& word) {
     for (const auto& [theirs, ours] : kOptionSynonyms)
         if (is_among(theirs, name) && command.get_option_no_throw(ours) != nullptr)
             return guess("\"" + std::string(ours) + "\"");
+    if (std::string hint = hint_from_arguments(command, name); !hint.empty()) return hint;
     if (std::string hint = hint_from_values(command, name); !hint.empty()) return hint;
     if (const auto near = config::closest(name, option_names(command)))
         return guess("\"--" + std::string(*near) + "\"");
@@ -172,7 +190,10 @@ std::string extras_text(const CLI::App& app, const CLI::App& command) {
     for (std::string extra : app.remaining(true)) {
         if (extra.ends_with('\0')) extra.pop_back();
         text += " " + printable(extra);
-        if (!extra.starts_with('-')) continue;
+        if (!extra.starts_with('-')) {
+            if (hint.empty()) hint = hint_from_values(command, extra);
+            continue;
+        }
         has_dash = true;
         if (is_whom_of_serf(extra) && command.get_option_no_throw("--to") != nullptr)
             hint = "; to select hosts, use --to NAME, or --to KEY=VALUE for a tag";

@@ -7,6 +7,9 @@
 // as it is, and is empty if nothing comes to mind.
 namespace hearsay::client {
 
+// Whether `word` is one of the words of a list such as "pub send emit".
+bool is_among(std::string_view spaced_words, const std::string& word);
+
 // The command of this name directly below `level`, hidden ones included; null if there is none.
 const CLI::App* verb_named(const CLI::App& level, const std::string& word);
 

@@ -13,15 +13,6 @@ namespace {
 
 using LineWords = std::vector<std::string>;
 
-// Also as it arrives from a document, with a dash for "--" or a no-break space before its value,
-// and from a quoted variable or a broken continuation line, with blanks inside the word.
-std::string option_name_in(const std::string& word) {
-    std::string name(config::trimmed(config::as_typed(word)));
-    if (name.starts_with('-') && !name.starts_with("--") && !config::trimmed(word).starts_with('-'))
-        name.insert(0, "-");
-    return name.substr(0, name.find_first_of("= \t"));
-}
-
 bool is_selection_option(const std::string& word) {
     constexpr std::array kNames{"--to", "--to-file", "--where", "--except", "--except-exactly"};
     return std::ranges::count(kNames, option_name_in(word)) > 0;
@@ -94,6 +85,13 @@ std::string option_behind_command(const LineWords& words, const CLI::App& verb) 
 }
 
 }  // namespace
+
+std::string option_name_in(const std::string& word) {
+    std::string name(config::trimmed(config::as_typed(word)));
+    if (name.starts_with('-') && !name.starts_with("--") && !config::trimmed(word).starts_with('-'))
+        name.insert(0, "-");
+    return name.substr(0, name.find_first_of("= \t"));
+}
 
 std::string doubt_about_option(const std::string& word) {
     return "is " + printable(word) +

@@ -15,6 +15,11 @@ namespace hearsay::client {
 // `word` may have a value, as in --to=web1.
 bool has_option(const CLI::App& verb, const std::string& word);
 
+// The name of the option in a word, without its value.
+// Also as it arrives from a document, with a dash for "--" or a no-break space before its value,
+// and from a quoted variable or a broken continuation line, with blanks inside the word.
+std::string option_name_in(const std::string& word);
+
 // The sentence for an option of hearsay behind the command.
 std::string doubt_about_option(const std::string& word);
 

@@ -265,6 +265,12 @@ void warn_of_host_as_payload(const Globals& globals, const std::optional<std::st
                   "-- before the payload");
 }
 
+bool names_a_host(const Globals& globals, const std::string& word) try {
+    return word.find_first_of("*?") == word.npos && SelectionProbe(globals).meant_by("--to", word);
+} catch (const Stop&) {
+    return false;
+}
+
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept) {
     const api::Selection reply = select_hosts(visit, words, is_kept);

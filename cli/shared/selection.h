@@ -36,6 +36,8 @@ void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
 // That is no reason to refuse: a message often names a host, and its topic is plainly given.
 void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,
                              const std::vector<std::string>& words);
+// Whether `word` selects a host. False too if the daemon cannot be asked.
+bool names_a_host(const Globals& globals, const std::string& word);
 // The reply of the operation `select`.
 api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
                             bool is_kept = false);

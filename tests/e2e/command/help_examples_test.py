@@ -176,9 +176,9 @@ class Examples(Case):
         self.assertIn("hearsay network --help", help_pages()[""])
         self.type(home, examples_of("network")[0][0])
         self.assertIn("hearsay queue --help", help_pages()[""])
-        [create], [publish], _, [show], [retry] = examples_of("queue")
-        self.type(home, create)
-        self.type(home, publish)
+        create, publish, _, [show], [retry] = examples_of("queue")
+        for line in create + publish:
+            self.type(home, line)
         self.assertIn("`hearsay subscribe --help`", help_pages()["queue"])
         write_unit, enable = examples_of("subscribe")[-1]
         self.type(home, write_unit)

@@ -1,9 +1,9 @@
-"""The help pages, and the hints for words that the command does not know."""
+"""The help of commands and metrics, and the hints for words that the command does not know."""
 import re
 import subprocess
 import unittest
 
-from support.harness import HEARSAY
+from support.harness import HEARSAY, Case
 from support.help_pages import help_pages, sections_of
 from support.waiting import PATIENCE
 
@@ -17,6 +17,8 @@ HINTS = {"pub t x": '"publish"', "sub t": '"subscribe"', "req t": '"ask --one"',
          "queue create mail t --attempts 3": "an option of `hearsay queue set`",
          "subscribe --topic t": "give TOPIC without --topic", "events --once pager --exec true": "--once=NAME",
          "subscribe t --exec python3 -u worker.py": "in quotes", "events --exec echo hello": "in quotes",
+         "queue purge mail failed --yes": '"--state failed"', "wait --members 2 --timeout 1 min": '"--timeout 1min"',
+         "members web1": "write --to before each one", "once job --prefer a b -- ls": "one word as its value",
          "once job ls -l": "put -- before the command", "publish t x --signed-off": "starts with a dash last"}
 
 
@@ -29,6 +31,7 @@ class Help(unittest.TestCase):
     def test_what_the_notation_said_is_said_in_words(self):
         self.assertRegex(help_pages()["subscribe"], r"--exec-jobs N .*\. N is 1 to 256\. Only with --exec\n")
         self.assertRegex(help_pages()["subscribe"], r"--raw .*\. Not with --exec or --lines\n")
+        self.assertIn("--follow[=NAME] ", help_pages()["subscribe"])
         self.assertIn("WHEN is auto, always or never", help_pages()[""])
         self.assertIn("Usage: hearsay answer [OPTIONS] TOPIC... --exec COMMAND [ARGUMENT]...\n", help_pages()["answer"])
 
@@ -49,6 +52,23 @@ class Help(unittest.TestCase):
                                   capture_output=True, timeout=PATIENCE, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), line)
             self.assertIn(hint, done.stderr, line)
+
+
+class Metrics(Case):
+    def test_the_help_of_each_metric_names_what_is_measured_and_its_unit(self):
+        [alpha] = self.network_of("alpha")
+        alpha.call("queue.create", queue="mail", topics=["mail/*"])
+        for words in ("subscribe", "t", "--group", "workers"), ("subscribe", "--queue", "mail"):
+            alpha.command(*words, "--timeout", "100ms")
+        texts = dict(re.findall(r"^# HELP hearsay_(\S+) (.*)", alpha.command("metrics").stdout, re.M))
+        self.assertGreater(len(texts), 100)
+        self.assertEqual(len(set(texts.values())), len(texts))
+        for name, text in texts.items():
+            self.assertRegex(text, r"^(Number of|Maximum|Size of|Memory|Time|Age of|Duration|1 if|Always 1|"
+                                   r"[A-Z][a-z-]+ .* in (seconds|bytes)).*\.$", name)
+            self.assertNotRegex(text, r"^(Counter|Of these|How )|\b\w+_\w+ of ", name)
+            for unit in {"bytes", "seconds"} & set(name.split("_")):
+                self.assertIn(f"in {unit}", text, name)
 
 
 if __name__ == "__main__":
