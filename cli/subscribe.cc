@@ -421,8 +421,8 @@ void add_subscribe(CLI::App& app, Globals& globals) {
                   "sent them. Messages of different connections, such as two `hearsay publish` "
                   "commands, and durable messages are not ordered");
     verb.add_flag("--follow", options->follow,
-                  "Resume after a daemon restart without loss or duplicates; --follow=NAME also "
-                  "resumes after a restart of this command")
+                  "Resume after a daemon restart, with repeats only after a crash; "
+                  "--follow=NAME also resumes after a restart of this command")
         ->type_name("NAME");
     add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {

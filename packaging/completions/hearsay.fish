@@ -196,7 +196,7 @@ complete -c hearsay -n '__hearsay_at "subscribe"' -l raw -d 'Print only the payl
 complete -c hearsay -n '__hearsay_at "subscribe"' -l lines -d 'Print each payload followed by a newline'
 complete -c hearsay -n '__hearsay_at "subscribe"' -l since -x -a '10s 30s 1min 5min 1h 1d 7d 30d' -d 'First replay the stored messages that arrived after the message ID, within the last DURATION, or since TIME'
 complete -c hearsay -n '__hearsay_at "subscribe"' -l ordered -d 'Deliver the messages of each publishing connection in the order in which it sent them'
-complete -c hearsay -n '__hearsay_at "subscribe"' -l follow -d 'Resume after a daemon restart without loss or duplicates'
+complete -c hearsay -n '__hearsay_at "subscribe"' -l follow -d 'Resume after a daemon restart, with repeats only after a crash'
 complete -c hearsay -n '__hearsay_at "subscribe"' -l queue -x -a '(__hearsay_ask queues)' -d 'Be a worker of the durable queue NAME, which keeps each job on disk until one worker has done it'
 complete -c hearsay -n '__hearsay_at "subscribe"' -l group -x -d 'Be a worker of the queue group NAME: each message goes to one worker, and waits in memory only for its lifetime'
 complete -c hearsay -n '__hearsay_at "subscribe"' -l attempts -x -d 'Mark a job as failed after N attempts'
