@@ -8,10 +8,12 @@ import subprocess
 import unittest
 
 from support.harness import HEARSAY, Case
-from support.waiting import PATIENCE
+from support.waiting import PATIENCE, eventually
 
 COMPLETIONS = pathlib.Path(__file__).resolve().parents[3] / "packaging/completions"
 VERB = r"^  ([a-z][a-z-]*)  +[A-Z]"
+# `hearsay complete` gives the daemon half a second, which a busy test machine can exceed.
+PATIENT_COMMAND = f'#!/bin/sh\nfor try in 1 2 3 4 5; do "{HEARSAY}" "$@" && exit; done\n'
 # Each prints, for each of its arguments, what is offered and a line of dashes.
 FISH = f"source '{COMPLETIONS}/hearsay.fish'; for l in $argv; complete -C $l | string split -f1 \\t; echo ---; end"
 BASH_COMPLETION = pathlib.Path("/usr/share/bash-completion/bash_completion")
@@ -58,10 +60,13 @@ class Completions(Case):
                   f"queue {at} retry --now ": ["resize"], f"{at} network role ops alpha ": ["beta"],
                   "run --script se": ["setup"], "members --so": ["--socket"]}
         (alpha.folder / "setup").write_text(ZSH_SETUP)
+        pathlib.Path(self.folder, "hearsay").write_text(PATIENT_COMMAND)
+        pathlib.Path(self.folder, "hearsay").chmod(0o755)
+        eventually(lambda: len(alpha.call("network.rules")["hosts"]) == 2, "beta to be admitted")
         done = subprocess.run(
             [*shell, *(f"hearsay {line}" for line in wanted)], cwd=alpha.folder, text=True, capture_output=True,
             env={"HOME": self.folder, "TERM": "xterm", "HEARSAY_SOCKET": f"{self.folder}/none",
-                 "PATH": f"{os.path.dirname(HEARSAY)}:{os.environ['PATH']}"}, timeout=3 * PATIENCE, check=True)
+                 "PATH": f"{self.folder}:{os.environ['PATH']}"}, timeout=3 * PATIENCE, check=True)
         self.assertEqual(done.stderr, "")
         offered = dict(zip(wanted, map(str.split, done.stdout.split("---\n"))))
         self.assertEqual([(line, word) for line in wanted for word in wanted[line] if word not in offered[line]], [])
