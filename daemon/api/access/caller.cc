@@ -90,15 +90,16 @@ void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::str
     if (!to.empty()) record(entry.add("to", to));
 }
 
-bool Caller::reads_all_of(std::string_view pattern) const {
-    return (!is_restricted() || may(ApiRight::read, pattern)) &&
+bool Caller::may_see_errors(std::string_view pattern) const {
+    const bool is_console = access_.rights().is_console(peer_) && !is_restricted();
+    return (is_console || may(ApiRight::read, pattern)) &&
            hidden_within(ApiRight::read, pattern).empty();
 }
 
 void Caller::hide_errors(std::vector<api::Queue>& queues) const {
-    const auto may_read = [&](const std::string& pattern) { return reads_all_of(pattern); };
+    const auto may_see = [&](const std::string& pattern) { return may_see_errors(pattern); };
     for (api::Queue& queue : queues)
-        if (queue.counts && !std::ranges::all_of(queue.topics, may_read))
+        if (queue.counts && !std::ranges::all_of(queue.topics, may_see))
             queue.counts->causes.clear();
 }
 

@@ -70,9 +70,11 @@ public:
     std::vector<std::string> hidden_within(ApiRight right, std::string_view pattern) const {
         return access_.rights().hidden_within(peer_, right, pattern);
     }
-    // Whether no allow list or table keeps any topic of the pattern from it.
-    bool reads_all_of(std::string_view pattern) const;
-    // Workers' errors may quote their jobs, so they are removed where it may not read those.
+    // Whether it may see the errors of all jobs on a topic or pattern. An error may quote its job,
+    // so it is for those who may read the job. The console reads no job, but shows errors unless a
+    // table or an allow list keeps the topic from it.
+    bool may_see_errors(std::string_view pattern) const;
+    // Removes the errors of each queue that has a topic whose errors it may not see.
     void hide_errors(std::vector<api::Queue>& queues) const;
     LocalAccess& access() const { return access_; }
     bool is_service(std::string_view topic) const {

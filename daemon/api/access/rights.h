@@ -72,6 +72,7 @@ public:
     void look_up_missing(const AccountNames& names);
     // The patterns of that list in those tables.
     std::vector<std::string> allow_list(const Peer& peer, Patterns list) const;
+    bool is_console(const Peer& peer) const { return peer.uid == web_user_.id(); }
     // Whether it is an account that hearsay's own service for that topic runs as.
     bool is_service(const Peer& peer, std::string_view topic) const;
     // The patterns of [[api.topic]] that overlap `pattern` and are denied.

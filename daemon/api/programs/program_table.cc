@@ -81,6 +81,13 @@ api::Client listing_of(const AbsentReader& reader) {
     return listed;
 }
 
+// The console shows the errors of queues' jobs, and no other text of a program.
+bool may_see_error(const Caller* caller, const api::Client& client, std::string_view topic) {
+    if (caller == nullptr) return false;
+    return client.queue.empty() ? caller->may(ApiRight::read, topic)
+                                : caller->may_see_errors(topic);
+}
+
 }  // namespace
 
 void ProgramTable::look_at(SubscriberConnection& client, Instant now) {
@@ -197,8 +204,7 @@ api::HostClients ProgramTable::list(const Query& query) {
         if (!narrow_topics(listed, query.topic)) return;
         if (record != nullptr) record->describe(listed, now);
         if (!listed.error.empty() &&
-            (query.reader_of_errors == nullptr ||
-             !query.reader_of_errors->may(ApiRight::read, record->topic())))
+            !may_see_error(query.reader_of_errors, listed, record->topic()))
             listed.error.clear();
         host.clients.push_back(std::move(listed));
     };

@@ -310,7 +310,7 @@ api::QueueJob QueueOperations::describe(const ListedJob& job, const std::vector<
                          job.state.attempts,
                          job.phase == JobPhase::delayed ? job.state.due_ms : 0,
                          label_of(job.failure.host),
-                         caller.may(ApiRight::read, job.topic) ? job.failure.error : ""};
+                         caller.may_see_errors(job.topic) ? job.failure.error : ""};
     if (const auto lease = std::ranges::find(leases, job.id, &RunningJob::id);
         lease != leases.end()) {
         listed.lease = {label_of(lease->host), error_line(lease->worker), lease->since_ms};

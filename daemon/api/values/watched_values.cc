@@ -28,7 +28,7 @@ std::vector<const gossip::Value*> find_values(const NodePort& target, const Topi
             value->key.starts_with(api::kQueuePrefix) && value->key.ends_with(api::kStateSuffix);
         return (!wanted.empty() && !wanted.match(value->key)) ||
                !caller.may(ApiRight::get, value->key) ||
-               (has_errors && !caller.reads_all_of("*")) ||
+               (has_errors && !caller.may_see_errors("*")) ||
                !target.allows(value->host, config::acl_topic_of_key(value->key));
     });
     std::ranges::stable_sort(values, [](const gossip::Value* a, const gossip::Value* b) {

@@ -11,6 +11,7 @@ import tempfile
 from support import machine
 from support.api import Refused
 from support.harness import Case, alive
+from support.jobs import Worker, count_on, fail, publish
 from support.waiting import eventually
 
 ACCOUNTS = {"ann": 61001, "bob": 61002, "_hearsay-web": 61003, "_hearsay-files": 61004}
@@ -62,6 +63,24 @@ class Rights(Case):
             self.assertIsNone(call_as(user, alpha, "kept", payloads=True)["kept"][0]["payload_base64"])
         self.assertIsNotNone(call_as("ann", alpha, "kept", payloads=True)["kept"][0]["payload_base64"])
         self.assertRegex(alpha.log, r"audit: user=_hearsay-files uid=61004 pid=\d+ op=network.token result=forbidden")
+
+    def test_all_replies_show_a_jobs_error_to_the_same_accounts(self):
+        alpha, = self.network_of("alpha")
+        self.addCleanup(Worker(alpha, fail, attempts=1).stop)
+        publish(alpha, [1])
+        eventually(lambda: count_on(alpha, "causes"), "the job to fail")
+        asked = {"queue.jobs": {"queue": "work"}, "queues": {}, "status": {}, "doctor": {},
+                 "clients": {"local": True, "errors": True}}
+        table = '[[api.topic]]\nmatch = "jobs/*"\nread = %s\n'
+        for config, shown_to in (("", {"ann", "bob", "_hearsay-web"}), (table % '["ann"]', {"ann"}),
+                                 (table % '["_hearsay-web"]', {"_hearsay-web"}),
+                                 ('[[api.account]]\nusers = ["_hearsay-web", "bob"]\n', {"ann"})):
+            alpha.write_config(config)
+            alpha.call("reload")
+            for op, keys in asked.items():
+                self.assertEqual({user for user in ACCOUNTS
+                                  if "the database is down" in str(call_as(user, alpha, op, **keys))},
+                                 shown_to, (op, config))
 
     def test_who_may_not_publish_does_not_get_the_keeper_key(self):
         alpha, = self.network_of("alpha", config='publishers = ["ann"]\n[discovery]\nbeacon = false\n')
