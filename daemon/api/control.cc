@@ -219,6 +219,7 @@ struct Control::Parts {
     void end_turn();
     void close(Connection& connection);
     void measure_sockets();
+    void measure_store();
     void follow_memory();
     void resume_soon();
     void resume_all();
@@ -245,6 +246,7 @@ struct Control::Parts {
     std::vector<Connection*> starved;  // those that wait for memory, the earliest first
     std::list<UnreadSocket> unread_sockets;
     MemoryWatch memory_watch{memory_limit()};
+    std::uint64_t store_room = 0;  // what the store may still take, under a memory limit
     bool is_resume_posted = false;
     bool are_letters_posted = false;
     bool is_leave_wanted = false;
@@ -292,6 +294,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                  [this] {
                      keep_file();
                      measure_sockets();
+                     measure_store();
                      hub.watch_memory();
                  }),
       rates_timer(loop,
@@ -465,9 +468,16 @@ void Control::Parts::measure_sockets() {
     unread_sockets.remove_if([](UnreadSocket& one) { return one.buffer.measure() == 0; });
 }
 
+// Memory is never taken back from programs, so they must not get what the store will need later.
+void Control::Parts::measure_store() {
+    if (!memory_watch.has_limit()) return;
+    const std::uint64_t limit = node.config().limits.store;
+    store_room = limit - std::min<std::uint64_t>(limit, node.snapshot().bytes_stored);
+}
+
 void Control::Parts::follow_memory() {
     if (const auto headroom = memory_watch.measure_headroom(Loop::now()))
-        hub.memory().set_headroom(*headroom);
+        hub.memory().set_headroom(*headroom - static_cast<std::int64_t>(store_room));
     if (!std::ranges::all_of(starved, [](auto* one) { return one->conversation.lacks_memory(); }))
         resume_soon();
 }

@@ -15,6 +15,7 @@ public:
     // `limit`: see memory_limit().
     explicit MemoryWatch(std::optional<std::uint64_t> limit) : limit_(limit) {}
 
+    bool has_limit() const { return limit_.has_value(); }
     // Returns how many bytes the process may still grow, which is negative if it is too large.
     // nullopt: there is no limit, or the last measurement is recent. It first returns free parts of
     // the heap to the system if memory is getting short.

@@ -19,6 +19,7 @@ constexpr std::size_t kKeptDigitsMin = 6;
 constexpr std::size_t kBriefListMax = 50;
 constexpr std::size_t kWaitingListedMax = 64;                   // for each of many messages
 constexpr std::size_t kKeptPayloadsMax = std::size_t{4} << 20;  // in one reply
+constexpr std::size_t kKeptEntryBytes = 512;                    // of a usual one in the reply
 
 // The hosts that live or may come back.
 class Expected {
@@ -273,6 +274,8 @@ void answer_kept(const ApiCall& to, const KeptRequest& request) {
         add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);
         if (request.payloads) add_payload(entry, to, kept, self, room);
     }
+    // A line of megabytes that grew in steps would be there twice for a moment.
+    to.out.reserve((kKeptPayloadsMax - room) * 4 / 3 + listed * kKeptEntryBytes);
     to.send(reply);
 }
 

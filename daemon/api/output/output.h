@@ -20,8 +20,9 @@ public:
     static constexpr std::size_t kUnreadMax = std::size_t{1} << 20;
     // or while so many messages and requests wait for their reply.
     static constexpr std::size_t kPendingMax = 1024;
-    // Nor are they while so many bytes are reserved for deferred replies.
-    static constexpr std::size_t kReservedMax = std::size_t{32} << 20;
+    // Nor are they while so many bytes are reserved for deferred replies. That allows six fetches
+    // of jobs at once, which fit the link of a holder that has little memory.
+    static constexpr std::size_t kReservedMax = std::size_t{12} << 20;
 
     // Sends the reply. It is called once, and does nothing if the connection has gone by then.
     using Later = std::function<void(const std::string& line)>;

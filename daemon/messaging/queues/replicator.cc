@@ -206,6 +206,7 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
         peer.is_holder && ((is_stopping_ && !peer.has_answered) || is_emptied());
     if (peer.serial != 0 || !(has_news || peer.has_asked || needs_answer || wants_changes(peer)))
         return;
+    if (!peer.wanted.empty() && !database_.has_memory()) return;
     now < peer.next_at ? alarm.set(peer.next_at) : send_page(host, peer);
 }
 
@@ -215,6 +216,7 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
     begun.is_emptied = is_emptied();
     if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
     peer.has_asked = false;
+    if (!peer.wanted.empty()) database_.reserve(QueueDatabase::kReadBytesMax);
     const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
                        until = peer.is_holder ? offered_ : 0](JobStore& store) {
         SyncPage page = begun;

@@ -3,6 +3,16 @@
 namespace hearsay::gossip {
 namespace {
 
+// Large letters do not hold up those of this size, such as acknowledgements and updates of groups.
+constexpr std::size_t kShortLetterMax = std::size_t{32} << 10;
+
+// How many bytes a large letter may find on its link, or waiting for a link. A store below the
+// default size means that the host has little memory: see fit_into_memory().
+std::uint64_t large_letters_max(const config::Limits& limits) {
+    if (limits.store >= config::Limits{}.store) return UINT64_MAX;
+    return std::max<std::uint64_t>(limits.store / 4, 4 * wire::kPayloadSizeMax);
+}
+
 // The asker's time or, where nobody waits, the letter's lifetime.
 Duration time_of(const DirectLetter& one) {
     if (one.letter.patience_ms > 0) return std::chrono::milliseconds(one.letter.patience_ms);
@@ -49,14 +59,21 @@ bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t
     const Way way = way_of(one, recipients, now.monotonic);
     if (way == Way::flood) return flood(one, recipients, ticket, now);
     if (way == Way::direct) return send(one, recipients, ticket);
-    if (waiting_bytes_ + size > kWaitingBytesMax) return false;
+    if (waiting_bytes_ + size > kWaitingBytesMax ||
+        (size > kShortLetterMax && waiting_bytes_ > large_letters_max(core_.config.limits)))
+        return false;
     keep({std::move(one), {recipients.begin(), recipients.end()}, ticket},
          now.monotonic + kRoomPause);
     return true;
 }
 
 bool DirectLetters::has_room(Recipients hosts, std::size_t size) const {
-    return std::ranges::all_of(hosts, [&](const auto& one) { return links_.has_room(one, size); });
+    return std::ranges::all_of(hosts, [&](const crypto::NodeId& host) {
+        const DirectLink* const link = size > kShortLetterMax ? links_.find(host) : nullptr;
+        return links_.has_room(host, size) &&
+               (link == nullptr ||
+                link->sender().bytes() <= large_letters_max(core_.config.limits));
+    });
 }
 
 DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, Duration patience,
