@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "config/text/glob.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -100,6 +102,34 @@ std::vector<std::string> GroupOperations::resume(const SubscribeRequest& request
     return resumed;
 }
 
+// A wildcard over topics that its user may not read would bring that worker none of the group's
+// jobs, but would make all other messages jobs, which then expire or pile up in the group's name.
+std::optional<std::string> GroupOperations::refuse_widening(const WorkRequest& request,
+                                                            const Caller& caller) const {
+    std::optional<api::Texts> known;
+    for (const std::string& pattern : request.topics)
+        for (const std::string& hidden : caller.hidden_within(ApiRight::read, pattern)) {
+            if (!known) known = patterns_of(request.group);
+            const auto closed = std::ranges::find_if(*known, [&](const std::string& one) {
+                return config::glob_covers(hidden, one) && config::globs_overlap(pattern, one);
+            });
+            const bool is_new = std::ranges::none_of(
+                *known, [&](const std::string& one) { return config::glob_covers(one, pattern); });
+            if (is_new && closed != known->end())
+                return "the " + request.group.text() + " works on " + *closed +
+                       ", which you may not read, so you may not widen it to " + pattern +
+                       ": name only your own topics, or use another " + request.group.noun();
+        }
+    return std::nullopt;
+}
+
+api::Texts GroupOperations::patterns_of(const GroupName& group) const {
+    if (group.is_queue) return queues_.topics_of(group.name);
+    for (api::Group& listed : groups_.list(false))
+        if (listed.name == group.name) return std::move(listed.topics);
+    return {};
+}
+
 void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& client) {
     Output& output = client.output();
     const GroupName group{request.queue ? *request.queue : *request.group,
@@ -116,6 +146,7 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
     const auto may_read = [&](const std::string& one) { return client.may(ApiRight::read, one); };
     if (!why && !topics.empty() && std::ranges::none_of(topics, may_read))
         why = output.caller().refuse(request, ApiRight::read, topics.front());
+    if (!why && (changes_queue || !group.is_queue)) why = refuse_widening(wanted, output.caller());
     if (why) return output.reply_error(request, {"forbidden", std::move(*why)});
     if (const auto error =
             group.is_queue ? queues_.subscribe(wanted, client) : groups_.subscribe(wanted, client))

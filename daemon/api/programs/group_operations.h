@@ -42,6 +42,9 @@ public:
 private:
     WorkRequest work_request(const SubscribeRequest& request, const GroupName& group,
                              SocketProgram& client) const;
+    std::optional<std::string> refuse_widening(const WorkRequest& request,
+                                               const Caller& caller) const;
+    api::Texts patterns_of(const GroupName& group) const;
     std::vector<std::string> resume(const SubscribeRequest& request, const SocketProgram& client);
     template <typename Act>
     void for_each_job(const JobsRequest& request, SocketProgram& client, const Act& act);
