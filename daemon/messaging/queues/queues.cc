@@ -141,7 +141,7 @@ void DurableQueues::learn_records(const Rosters& rosters) {
         api::QueueRecord record = entry.record;
         for (const Roster::Record& told : roster.records)
             if (told.queue.holders.size() <= HolderChoice::kNamedMax)
-                record = merged(record, told.queue);
+                record = (told.is_alive ? merged_with_living : merged)(record, told.queue);
         std::optional<std::uint64_t> kept_after;
         if (entry.queue && record.exists() && entry.record.created <= record.deleted)
             kept_after = entry.outages.last_batch_before(record, *entry.queue, rosters);

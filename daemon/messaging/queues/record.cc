@@ -64,6 +64,22 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
     return result;
 }
 
+api::QueueRecord merged_with_living(const api::QueueRecord& own, const api::QueueRecord& told) {
+    api::QueueRecord result = merged(own, told);
+    const auto [fewer, more] = std::minmax({&own, &told}, [](const auto* one, const auto* other) {
+        return one->holders.size() < other->holders.size();
+    });
+    const bool are_rivals =
+        own.created != told.created && own.choice == told.choice &&
+        std::min(own.created, told.created) > result.deleted &&
+        std::ranges::find_first_of(own.holders, told.holders) == own.holders.end();
+    if (!are_rivals || result.holders.size() == more->holders.size()) return result;
+    result.holders = more->holders;
+    result.stranded = more->stranded;
+    result.term = fewer->term + 1;
+    return result;
+}
+
 // A queue on `*` must not keep hearsay's own orders and offers.
 std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic) {
     std::optional<std::uint64_t> first;
@@ -250,7 +266,8 @@ void HolderChoice::recruit(api::QueueRecord& record, const Holders& holders, con
 
 // The first living holder acts. If all are lost, the best candidate does.
 void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
-                          Instant now) const {
+                          Instant now) {
+    const std::optional<Instant> add_at = std::exchange(add_at_, std::nullopt);
     api::Texts chosen;
     api::Texts lost;  // they stay listed until they are replaced or forgotten
     std::optional<crypto::NodeId> actor;
@@ -285,13 +302,16 @@ void HolderChoice::choose(api::QueueRecord& record, const Holders& holders, cons
     for (const std::string& name : lost)
         if (chosen.size() < kWanted) chosen.push_back(name);
     if (std::ranges::is_permutation(chosen, record.holders)) return;
+    const bool only_adds = actor && chosen.size() > record.holders.size();
+    if (only_adds && now < add_at.value_or(Instant::max()))
+        return void(add_at_ = add_at.value_or(now + kAddAfter));
     if (!actor && record.stranded.empty()) record.stranded = lost;
     strand_barred(record, rosters);
     set_holders(record, std::move(chosen), rosters.snapshot.self);
 }
 
 std::optional<Instant> HolderChoice::next_deadline(Instant now) const {
-    std::optional<Instant> next;
+    std::optional<Instant> next = add_at_ > now ? add_at_ : std::nullopt;
     for (const auto& [name, since] : away_since_)
         for (const Duration wait : {kRecruitAfter, kReplaceAfter})
             if (since + wait > now) next = earliest(next, since + wait);

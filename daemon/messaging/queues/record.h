@@ -8,6 +8,10 @@ namespace hearsay::host {
 // The result does not depend on the order of merging. Two queues of one name that were created
 // apart become one, unless one of them has been deleted.
 api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other);
+// The same for a record that a living host shows. If the two queues were created apart and share no
+// holder, the one with more holders keeps them. So a new host whose worker has created the queue
+// before its network was up displaces nobody. That takes a new term, which older releases follow.
+api::QueueRecord merged_with_living(const api::QueueRecord& own, const api::QueueRecord& told);
 
 // Since when messages on the topic are its jobs; nullopt: they are not.
 std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic);
@@ -75,6 +79,9 @@ public:
     static constexpr Duration kReplaceAfter = std::chrono::minutes(5);
     // The last living holder then adds others. Longer than a restart of their daemons.
     static constexpr Duration kRecruitAfter = std::chrono::seconds(20);
+    // A host that has just appeared is added only after this, as its values may show that the queue
+    // has holders already. They follow its presence within a few round trips.
+    static constexpr Duration kAddAfter = std::chrono::milliseconds(500);
 
     explicit HolderChoice(GroupName queue) : queue_(std::move(queue)) {}
 
@@ -98,10 +105,11 @@ private:
     void recruit(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
                  const OwnCopy& own) const;
     void choose(api::QueueRecord& record, const Holders& holders, const Rosters& rosters,
-                Instant now) const;
+                Instant now);
 
     GroupName queue_;
     std::map<std::string, Instant> away_since_;
+    std::optional<Instant> add_at_;
 };
 
 }  // namespace hearsay::host
