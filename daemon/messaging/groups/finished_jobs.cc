@@ -7,9 +7,6 @@ namespace hearsay::host {
 std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now) {
     if (batches_.size() >= 2 * batches_max_) forget_expired(now);
     Batch& batch = batches_[jobs.first.uid];
-    if (jobs.state.status != JobStatus::finished) batch.news_ms = now.ms;
-    const std::uint64_t ends_ms = is_durable_ ? now.ms + kMarginMs : jobs.ends_ms;
-    batch.ends_ms = std::max({batch.ends_ms, ends_ms, batch.news_ms});
     batch.has_own |= is_own;
     const NumberRanges::Range added{jobs.first.index, jobs.first.index + jobs.count - 1};
     const auto& known = batch.indexes.all();
@@ -18,6 +15,11 @@ std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now)
          range != known.end() && range->first <= added.last; ++range)
         count -= std::min(range->last, added.last) - std::max(range->first, added.first) + 1;
     batch.indexes.add(added);
+    if (count > 0 && jobs.state.status != JobStatus::confirmed) batch.are_all_confirmed = false;
+    if (jobs.state.status != JobStatus::finished && (count > 0 || !is_durable_))
+        batch.news_ms = now.ms;
+    const std::uint64_t ends_ms = is_durable_ ? now.ms + kMarginMs : jobs.ends_ms;
+    batch.ends_ms = std::max({batch.ends_ms, ends_ms, batch.news_ms});
     return count;
 }
 
@@ -29,11 +31,13 @@ bool FinishedJobs::contains(const JobId& job) const {
 void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const {
     for (const auto& [uid, batch] : batches_) {
         if (!is_all && !batch.has_own && batch.news_ms + kRecentMs < now.ms) continue;
+        const JobStatus status =
+            is_durable_ && batch.are_all_confirmed ? JobStatus::confirmed : JobStatus::finished;
         for (const NumberRanges::Range& range : batch.indexes.all())
             ranges.push_back({{uid, static_cast<std::uint32_t>(range.first)},
                               static_cast<std::uint32_t>(range.last - range.first + 1),
                               batch.ends_ms,
-                              {.status = JobStatus::finished}});
+                              {.status = status}});
     }
 }
 

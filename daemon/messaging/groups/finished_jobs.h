@@ -24,7 +24,8 @@ public:
     std::uint64_t add(const JobRange& jobs, bool is_own, WallTime now);
     bool contains(const JobId& job) const;
     // Unless `is_all`, only the batches that another host may not know as well as this one: those
-    // that it has worked on, and those of which it has just heard.
+    // that it has worked on, and those of which it has just heard. A durable queue calls them
+    // confirmed if that is certain, since only a confirmed job keeps its id taken.
     void append_to(JobRanges& ranges, bool is_all, WallTime now) const;
     void forget_expired(WallTime now);
     bool empty() const { return batches_.empty(); }
@@ -35,6 +36,7 @@ private:
         std::uint64_t ends_ms = 0;
         std::uint64_t news_ms = 0;  // when the last of them was finished
         bool has_own = false;
+        bool are_all_confirmed = true;
     };
 
     bool is_durable_;

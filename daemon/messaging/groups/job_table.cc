@@ -339,7 +339,7 @@ void JobTable::finish(const JobRange& jobs, bool is_own, Now now) {
     if (has_failed) counts_.failed += count;
     if (jobs.state.status == JobStatus::confirmed) {
         counts_.confirmed += count;
-        confirmed_at_ = now.monotonic;
+        if (count > 0 || !is_durable_) confirmed_at_ = now.monotonic;
     }
     if (is_durable_ && count > 0) append_jobs(unsaved, jobs);
     revision_ += count;

@@ -80,6 +80,24 @@ TEST_CASE("a parked job moves after its timeout, whatever its host's clock says"
     CHECK(scene.hosts.stored(0).done == 1);
 }
 
+TEST_CASE("the id of a job stays taken if it was confirmed out of the holders' reach",
+          "[sim][leases]") {
+    LeaseScene scene(4);
+    const std::vector<std::size_t> holders = scene.hosts.holders(0);
+    std::size_t other = 0;
+    while (std::ranges::count(holders, other) > 0) ++other;
+    scene.workers.add({.host = other});
+    scene.publish(1, 15s, {.key = "once"});
+    REQUIRE(scene.starts_after(2s) == 1);
+    scene.network.partition({{other}, holders});
+    scene.network.run_for(30s);
+    scene.network.heal();
+    REQUIRE(
+        scene.network.run_until([&] { return scene.hosts.stored(holders[0]).done == 1; }, 1min));
+    scene.publish(1, 1ms, {.key = "once"});
+    CHECK(scene.starts_after(5s) == 1);
+}
+
 TEST_CASE("a blocking worker has all of its timeout to notice a restart", "[sim][leases]") {
     LeaseScene scene(2);
     scene.start_job(5min, {.host = 1, .blocks_for = 10min}).reconnects_after = 290s;
