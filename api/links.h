@@ -26,6 +26,9 @@ struct Link {
     std::uint64_t packets_in_flight = 0;
     bool is_slow = false;
     bool is_behind_nat = false;
+    std::string interface{};      // of this host, on the link's path; empty: not known
+    std::string local_address{};  // likewise
+    std::uint64_t moves = 0;
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
@@ -49,6 +52,9 @@ struct Link {
         field.required("packets_in_flight", self.packets_in_flight);
         field.required("slow", self.is_slow);
         field.sparse("behind_nat", self.is_behind_nat);
+        field.sparse("interface", self.interface);
+        field.sparse("local_address", self.local_address);
+        field.sparse("moves", self.moves);
     }
 };
 

@@ -121,8 +121,10 @@ std::string candidates_text(const std::vector<api::Candidate>& candidates) {
 }
 
 std::string neighbours_text(const api::Links& reply, const Painter& paint) {
+    const bool knows_paths = std::ranges::any_of(
+        reply.links, [](const api::Link& link) { return !link.interface.empty(); });
     Table table({"NAME", "ADDRESS", "CODEC", "DATAGRAM", "RTT", "CLOCK", "AGE", "IDLE", "SENT",
-                 "RECEIVED", "LOST", "QUEUED", "IN FLIGHT", "STATE"});
+                 "RECEIVED", "LOST", "QUEUED", "IN FLIGHT", "STATE", knows_paths ? "VIA" : ""});
     for (std::size_t column = 3; column <= 12; ++column) table.right_align(column);
     for (const api::Link& link : reply.links)
         table.row({label_of(link), link.address, printable(link.codec),
@@ -130,7 +132,8 @@ std::string neighbours_text(const api::Links& reply, const Painter& paint) {
                    optional_offset(link.clock_offset), age_text(link.age), age_text(link.idle),
                    size_text(link.bytes_sent), size_text(link.bytes_received),
                    total_text(link.packets_lost), total_text(link.chunks_queued),
-                   total_text(link.packets_in_flight), link.is_slow ? "slow" : "up"},
+                   total_text(link.packets_in_flight), link.is_slow ? "slow" : "up",
+                   printable(link.interface)},
                   link.is_slow ? Color::yellow : Color::green, 13);
     return (table.empty() ? "No links.\n" : table.text(paint)) + candidates_text(reply.candidates);
 }

@@ -56,6 +56,10 @@ constexpr Key kKeys[] = {
     {"listen", "send_buffer", Kind::size, {64 * kKiB, 256 * kMiB}, kFixed,
      [](Config& c) -> Field { return &c.listen.send_buffer; },
      "Requested size of the socket's send buffer. The kernel may grant less."},
+    {"listen", "offload", Kind::flag, kNoBound, kFixed,
+     [](Config& c) -> Field { return &c.listen.offload; },
+     "Pass many datagrams to and from the kernel in one buffer (UDP GSO and GRO). Turn it off for "
+     "a driver or tunnel that loses them."},
 
     {"discovery", "seeds", Kind::hosts, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.discovery.seeds; },
@@ -89,6 +93,10 @@ constexpr Key kKeys[] = {
     {"link", "dead_after", Kind::duration, between(100ms, 5min), kFixed,
      [](Config& c) -> Field { return &c.link.dead_after; },
      "The link to a neighbour that is silent for this long is closed."},
+    {"link", "migration", Kind::flag, kNoBound, kReloadable,
+     [](Config& c) -> Field { return &c.link.migration; },
+     "Move a link to a clearly better path, or away from one that falls silent. Both hosts must "
+     "allow it."},
 
     {"flood", "lifetime", Kind::duration, between(1s, 1h), kReloadable,
      [](Config& c) -> Field { return &c.flood.lifetime; },

@@ -14,6 +14,7 @@ bool is_new(const Key& key) {
            path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag" ||
            path == "api.runners" || path == "api.keepers" || path == "api.topic" ||
            path == "api.account" || path == "flood.routed" || path == "api.memory" ||
+           path == "listen.offload" || path == "link.migration" ||
            path == "flood.one_sequence";
 }
 

@@ -89,8 +89,10 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::past_record) | bit_of(Extra::sync_levels);
 // In Extra::hints: the ack may wait 50 ms instead of 5.
 inline constexpr std::uint8_t kHintAckMayWait = 1;
-// Likewise: the packet before was a size probe, whose absence is no loss.
+// Likewise: the packet before was a probe, whose absence is no loss.
 inline constexpr std::uint8_t kHintFollowsProbe = 2;
+// Likewise: its sender has found that the path carries less than kDatagramSizeDefault.
+inline constexpr std::uint8_t kHintPathTooNarrow = 4;
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;
@@ -119,6 +121,8 @@ inline constexpr std::uint16_t kFlagTakesUnsignedQuestions = 1024;
 inline constexpr std::uint16_t kFlagReadsWindow = 2048;
 // Likewise: its sender has a small receive buffer, and sends Extra::window to those who obey it.
 inline constexpr std::uint16_t kFlagSmallBuffer = 4096;
+// Likewise: its sender reads the probes of wire/path_probe.h.
+inline constexpr std::uint16_t kFlagProbesPaths = 8192;
 
 class PlaintextWriter {
 public:

@@ -61,6 +61,7 @@ struct Listen {
     std::uint16_t port = kDefaultPort;            // 0: any free one (tests)
     std::uint32_t receive_buffer = 4 << 20;       // bytes asked for with SO_RCVBUF
     std::uint32_t send_buffer = 4 << 20;
+    bool offload = true;                          // UDP_SEGMENT and UDP_GRO
     bool operator==(const Listen&) const = default;
 };
 
@@ -117,6 +118,7 @@ struct Link {
     Duration heartbeat_interval = 500ms;          // 50 ms to 10 s
     Duration probe_after = 1s;                    // silence before faster probing
     Duration dead_after = 1500ms;                 // silence before the link is dead
+    bool migration = true;                        // links move to better paths by themselves
     bool operator==(const Link&) const = default;
 };
 

@@ -12,6 +12,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 #include <tuple>
 #include <utility>
 
@@ -44,6 +45,20 @@ std::uint8_t prefix_size(const sockaddr* mask) {
 // Of sysfs, where each interface is a folder.
 bool has_entry(const std::string& interface, const char* entry) {
     return access(("/sys/class/net/" + interface + "/" + entry).c_str(), F_OK) == 0;
+}
+
+// Modems have the device type wwan and get names that begin with ww, older ones speak PPP, and
+// phones are tethered by one of two drivers.
+bool is_mobile(const std::string& interface) {
+    for (const char* prefix : {"ww", "rmnet", "ppp", "usb"})
+        if (interface.starts_with(prefix)) return true;
+    for (const char* file : {"/uevent", "/device/uevent"}) {
+        std::ifstream lines("/sys/class/net/" + interface + file);
+        for (std::string line; std::getline(lines, line);)
+            if (line == "DEVTYPE=wwan" || line == "DRIVER=rndis_host" || line == "DRIVER=ipheth")
+                return true;
+    }
+    return false;
 }
 
 InterfaceFlags flags_of(const std::string& name, unsigned flags) {
@@ -127,6 +142,10 @@ std::vector<gossip::Interface> read_interfaces(const config::Discovery& discover
         if (auto interface = interface_of(*i, discovery)) result.push_back(std::move(*interface));
     freeifaddrs(list);
     keep_the_best(result);
+    for (gossip::Interface& interface : result) {
+        interface.is_bridge = has_entry(interface.name, "bridge");
+        interface.is_mobile = is_mobile(interface.name);
+    }
     std::sort(result.begin(), result.end(), is_less);
     return result;
 }

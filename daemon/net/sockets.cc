@@ -33,7 +33,9 @@ Sockets::Sockets(Loop& loop, const config::Listen& listen, const crypto::ShortHa
         sockets_.push_back(std::make_unique<UdpSocket>(
             loop,
             bind_udp(listen_endpoint(address, port), {listen.receive_buffer, listen.send_buffer}),
-            [this, index](const Datagram& datagram) { handle_datagram(index, datagram); }));
+            [this, index](const Datagram& datagram) { handle_datagram(index, datagram); },
+            UdpShape{.may_offload = listen.offload}));
+        shares_.push_back(std::make_unique<SendShares>(loop, *sockets_.back()));
         sockets_.back()->on_unsendable = [this](const Endpoint& to) { paths_.forget(to); };
         sockets_.back()->on_too_large = [this](const Endpoint& to, std::size_t size) {
             if (on_too_large) on_too_large(to, size);
@@ -60,23 +62,40 @@ void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
     const ReturnPaths::Path* known = paths_.find(datagram.from);
     if (known == nullptr || known->socket != socket || known->from != local)
         paths_.remember(datagram.from, {socket, local});
+    shares_[socket]->note_heard(datagram.from);
+    receiving_at_ = local.address;
     on_datagram_(datagram.from, datagram.bytes);
+    receiving_at_ = {};
 }
 
 void Sockets::send(const gossip::Transmit& transmit) {
     if (os::is_multicast(transmit.to)) return send_to_group(transmit);
-    if (const ReturnPaths::Path* path = paths_.find(transmit.to)) {
-        sockets_[path->socket]->send(transmit.to, path->from, transmit.datagram);
-        return;
-    }
-    for (const auto& socket : sockets_) {
+    if (const auto path = path_of(transmit))
+        shares_[path->socket]->send(transmit.to, path->from, transmit.datagram, transmit.is_alone);
+    else
+        ++unsendable_;
+}
+
+std::optional<ReturnPaths::Path> Sockets::path_of(const gossip::Transmit& transmit) const {
+    const bool has_source = !os::is_unspecified(transmit.from);
+    if (const ReturnPaths::Path* known = has_source ? nullptr : paths_.find(transmit.to))
+        return *known;
+    std::optional<ReturnPaths::Path> first;
+    for (std::size_t i = 0; i < sockets_.size(); ++i) {
+        const Endpoint bound = sockets_[i]->bound().with_port(0);
+        const bool is_ipv4 = sockets_[i]->family() == AF_INET;
         // An IPv6 socket that is bound to one address takes no IPv4.
-        const bool takes_ipv4 = socket->family() == AF_INET || os::is_unspecified(socket->bound());
-        if (transmit.to.is_ipv4() ? !takes_ipv4 : socket->family() == AF_INET) continue;
-        socket->send(transmit.to, {}, transmit.datagram);
-        return;
+        if (transmit.to.is_ipv4() ? !is_ipv4 && !os::is_unspecified(bound) : is_ipv4) continue;
+        const ReturnPaths::Path path{i, {transmit.from, transmit.from.scope}};
+        const auto is_attached = [&](const gossip::Interface& interface) {
+            return interface.address == bound && interface.contains(transmit.to);
+        };
+        if (os::is_unspecified(bound) ||
+            (has_source ? bound == transmit.from : std::ranges::any_of(interfaces_, is_attached)))
+            return path;
+        if (!first && !has_source) first = path;
     }
-    ++unsendable_;
+    return first;
 }
 
 // From that interface's own address: for lo the kernel would take another interface's, and the
@@ -108,7 +127,7 @@ void Sockets::send_to_group(const gossip::Transmit& transmit) {
 }
 
 void Sockets::flush() {
-    for (const auto& socket : sockets_) socket->flush();
+    for (const auto& shares : shares_) shares->flush();
 }
 
 std::vector<Endpoint> Sockets::bound() const {
@@ -120,6 +139,7 @@ std::vector<Endpoint> Sockets::bound() const {
 UdpSocketCounts Sockets::counts() const {
     UdpSocketCounts total;
     for (const auto& socket : sockets_) total += socket->counts();
+    for (const auto& shares : shares_) total.send_dropped += shares->dropped();
     total.send_failed += unsendable_;
     return total;
 }
@@ -132,6 +152,10 @@ bool Sockets::sends_together() const {
 bool Sockets::receives_together() const {
     return std::all_of(sockets_.begin(), sockets_.end(),
                        [](const auto& socket) { return socket->receives_together(); });
+}
+
+void Sockets::stop_sending_together() {
+    for (const auto& socket : sockets_) socket->stop_sending_together();
 }
 
 std::uint64_t Sockets::receive_buffer() const {

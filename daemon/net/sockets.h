@@ -10,6 +10,7 @@
 #include "daemon/gossip/types/inputs.h"
 #include "daemon/gossip/types/outputs.h"
 #include "daemon/net/groups.h"
+#include "daemon/net/send_shares.h"
 #include "daemon/net/udp/socket.h"
 
 namespace hearsay::host {
@@ -56,6 +57,8 @@ public:
     Sockets(Loop& loop, const config::Listen& listen, const crypto::ShortHashKey& key,
             std::function<void(const Endpoint& from, ByteView datagram)> on_datagram);
 
+    // During `on_datagram`: the address of this host to which that datagram was sent.
+    const Endpoint& receiving_at() const { return receiving_at_; }
     // Called on flush() with destination and size of what is larger than its interface carries.
     std::function<void(const Endpoint&, std::size_t)> on_too_large;
 
@@ -75,18 +78,23 @@ public:
     // Whether all do.
     bool sends_together() const;
     bool receives_together() const;
+    void stop_sending_together();
     // The smallest granted.
     std::uint64_t receive_buffer() const;
     const std::string& beacon_problem() const { return groups_.problem(); }
 
 private:
     void handle_datagram(std::size_t socket, const Datagram& datagram);
+    // Returns nullopt if no socket can send it.
+    std::optional<ReturnPaths::Path> path_of(const gossip::Transmit& transmit) const;
     void send_to_group(const gossip::Transmit& transmit);
 
     std::function<void(const Endpoint&, ByteView)> on_datagram_;
     ReturnPaths paths_;
     std::vector<gossip::Interface> interfaces_;
     std::vector<std::unique_ptr<UdpSocket>> sockets_;
+    std::vector<std::unique_ptr<SendShares>> shares_;  // of each socket
+    Endpoint receiving_at_;
     Groups groups_;
     std::uint64_t unsendable_ = 0;
 };

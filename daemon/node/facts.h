@@ -57,6 +57,8 @@ struct NodeFacts {
     bool has_refused_kept = false;     // likewise
     std::string their_codecs;          // of discovery.no_common_codec, by name
     std::string our_codecs;
+    // Segmented datagrams to this address were lost, so the daemon has stopped sending any.
+    std::optional<Endpoint> offload_lost_to;
     std::string beacon_problem;
     std::vector<std::string> missing_interfaces;  // that beacons are to use
     std::string disk_problem;

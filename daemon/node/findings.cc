@@ -63,6 +63,7 @@ public:
             nobody();
             kept();
             find_delivery_problems(facts_, config_, findings_);
+            find_path_problems(facts_, config_, findings_);
             find_name_problems(facts_, findings_);
             find_member_problems(facts_.snapshot, findings_);
             find_keeping_problems(facts_, findings_);

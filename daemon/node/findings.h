@@ -36,6 +36,12 @@ void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings);
 // Those about who belongs to the network and who may say what.
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings);
 
+// Those about the paths to other hosts. All of them are advice.
+void find_path_problems(const NodeFacts& facts, const config::Config& config,
+                        std::vector<Finding>& findings);
+// That segmented datagrams to this address were lost.
+Finding offload_finding(const Endpoint& lost_to);
+
 // In one sentence, with its commands.
 std::string sentence_of(const Finding& finding);
 // That another host uses this host's identity. `ago`: since it was last noticed.

@@ -641,6 +641,7 @@ NodeFacts Node::facts() const {
     facts.send_failed = p.sockets.counts().send_failed;
     facts.has_evicted_streams = p.streams_evicted.has_risen(now.monotonic);
     facts.has_refused_kept = p.kept_refused.has_risen(now.monotonic);
+    facts.offload_lost_to = p.offload_lost_to;
     facts.beacon_problem = p.sockets.beacon_problem();
     facts.missing_interfaces = missing_interfaces(p.config.discovery);
     facts.disk_problem = p.state.problem();

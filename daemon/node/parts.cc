@@ -72,6 +72,11 @@ std::vector<std::string> memory_folders(const config::Api& api) {
     return {std::filesystem::path(api.socket).parent_path(), "/dev/shm"};
 }
 
+// These concern only the sockets and the log, so no program is told.
+bool is_about_paths(gossip::EventKind kind) {
+    return kind == gossip::EventKind::link_moved || kind == gossip::EventKind::offload_failed;
+}
+
 bool changes_names(gossip::EventKind kind) {
     using gossip::EventKind;
     return kind == EventKind::member_joined || kind == EventKind::member_updated ||
@@ -121,7 +126,7 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
 
 void Node::Parts::handle_datagram(const Endpoint& from, ByteView datagram) {
     if (!engine) return;
-    act(engine->handle_datagram(from, datagram, Loop::both()));
+    act(engine->handle_datagram(from, datagram, Loop::both(), sockets.receiving_at()));
     if (++datagrams % kDatagramsPerCheck == 0 && jobs.size() == 1)
         handle_verdicts(pool->submit(jobs));
 }
@@ -155,7 +160,7 @@ void Node::Parts::act(const gossip::Outputs& outputs) {
     }
     for (const auto& event : outputs.events) {
         handle_event(event);
-        if (node.on_event) node.on_event(event);
+        if (node.on_event && !is_about_paths(event.kind)) node.on_event(event);
     }
     is_acting = false;
     may_have_room = true;
@@ -711,6 +716,14 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         case EventKind::link_up:
             return log.info(cause, "linked with " + crypto::short_text(event.member) + " at " +
                                        config::to_text(event.at));
+        case EventKind::link_moved:
+            return log.info(cause, "the link with " + crypto::short_text(event.member) +
+                                       " has moved to " + config::to_text(event.at));
+        case EventKind::offload_failed:
+            if (!sockets.sends_together()) return;
+            sockets.stop_sending_together();
+            offload_lost_to = event.at;
+            return log.warning(cause, sentence_of(offload_finding(event.at)));
         case EventKind::link_lost:
             return log.info(cause,
                             "lost the link with " + crypto::short_text(event.member) + why());

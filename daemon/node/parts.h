@@ -109,6 +109,7 @@ struct Node::Parts {
 
     Sockets sockets;
     std::vector<gossip::Interface> interfaces;
+    std::optional<Endpoint> offload_lost_to;  // see NodeFacts
     std::string beacon_problem_told;
     std::vector<std::string> missing_told;  // of the interfaces that beacons are to use
     InterfaceWatch interface_watch;

@@ -23,6 +23,7 @@ USUAL = {
     "node.name": "alpha", "node.state_dir": "/srv/hearsay", "node.tags": {"role": "web"},
     "network.file": "/etc/hearsay/token", "listen.addresses": ["192.0.2.1", "2001:db8::1"],
     "listen.port": 4328, "listen.receive_buffer": "1MiB", "listen.send_buffer": 262144,
+    "listen.offload": False, "link.migration": False,
     "discovery.seeds": ["localhost", "127.0.0.1:4327", "[::1]:99"], "discovery.beacon": False,
     "discovery.beacon_interval": "2min", "discovery.interfaces": ["eth0"],
     "discovery.remember": False, "discovery.scan": ["127.1.2.0/24", "127.2.0.0/16"],

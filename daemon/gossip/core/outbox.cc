@@ -39,6 +39,12 @@ void Outbox::send(const Endpoint& to, std::size_t size) {
     used_ += size;
 }
 
+void Outbox::send_alone(const Endpoint& to, const Endpoint& from, std::size_t size) {
+    send(to, size);
+    transmits_.back().from = from;
+    transmits_.back().is_alone = true;
+}
+
 bool Outbox::send_copy(const Endpoint& to, ByteView bytes) {
     if (!has_room()) return false;
     std::copy(bytes.begin(), bytes.end(), datagram().begin());

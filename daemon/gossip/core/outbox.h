@@ -32,6 +32,8 @@ public:
     // Precondition: has_room().
     MutableBytes datagram();
     void send(const Endpoint& to, std::size_t size);
+    // The same for a probe, which travels alone: see Transmit.
+    void send_alone(const Endpoint& to, const Endpoint& from, std::size_t size);
     // Dropped when there is no room: what is sent so is tried again by its own timer.
     bool send_copy(const Endpoint& to, ByteView datagram);
 

@@ -24,8 +24,16 @@ bool DirectLinks::reach(const crypto::NodeId& id, std::uint64_t epoch, const Add
     const Duration renew_after = is_linked && link->facts().is_initiator
                                      ? DirectLink::kRenewAfter
                                      : (DirectLink::kRenewAfter + DirectLink::kRetireAfter) / 2;
-    if (!is_linked || link->age(now) >= renew_after) dial(id, host, addresses, now);
+    if (!is_linked || host.has_moved || link->age(now) >= renew_after)
+        dial(id, host, addresses, now);
     return is_linked;
+}
+
+void DirectLinks::note_moved(const crypto::NodeId& id) {
+    if (const auto found = hosts_.find(id); found != hosts_.end()) {
+        found->second.has_moved = true;
+        found->second.dialled_at.reset();
+    }
 }
 
 void DirectLinks::dial(const crypto::NodeId& id, Host& host, const Addresses& addresses,
@@ -65,6 +73,7 @@ void DirectLinks::note_confirmed(const DirectLink& link) {
     Host& host = host_of(facts.peer);
     host.session = facts.our_session;
     host.epoch = std::max(host.epoch, facts.peer_epoch);
+    host.has_moved = false;
     if (facts.is_initiator) host.is_unanswered = false;
     has_news_ = true;
 }

@@ -52,6 +52,8 @@ public:
     // one is old, the host is dialled when that is due.
     bool reach(const crypto::NodeId& host, std::uint64_t epoch, const Addresses& addresses,
                Instant now);
+    // The link to this neighbour has moved to another path, so its direct link is renewed there.
+    void note_moved(const crypto::NodeId& host);
     // When the dial began that may yet lead to a link; nullopt if the one before it has failed.
     std::optional<Instant> hopeful_since(const crypto::NodeId& host) const;
     bool has_room(const crypto::NodeId& host, std::size_t size) const;
@@ -102,6 +104,7 @@ private:
         Duration pause{};
         bool is_unanswered = false;   // its last dial, so far
         bool was_unanswered = false;  // the one before
+        bool has_moved = false;       // since that link came
     };
     struct Ended {
         crypto::NodeId host;

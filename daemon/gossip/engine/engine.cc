@@ -115,7 +115,8 @@ Engine::~Engine() = default;
 // The way of a datagram, cheapest check first; every step that refuses counts why.
 //   version, type -> known session -> AEAD and replay window -> frames with their limits
 //   anything else -> the source's bucket -> a handshake by stateless cookie, or a beacon
-Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now) {
+Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now,
+                                const Endpoint& local) {
     parts_->begin(now);
     Core& core = parts_->core;
     core.count(Counter::datagrams_received);
@@ -137,7 +138,7 @@ Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now
                 break;
         }
     } else if (*type == wire::PacketType::sealed) {
-        parts_->handle_sealed(from, datagram, now);
+        parts_->handle_sealed({local, from}, datagram, now);
     } else if (!parts_->sources.take(from, now.monotonic, parts_->beacons.is_on_link(from))) {
         core.count(Counter::refused_source_rate);
     } else if (!parts_->departure.has_said_goodbye()) {
@@ -204,13 +205,8 @@ void Engine::handle_refused_size(const Endpoint& to, std::size_t size, Now now) 
 Outputs Engine::handle_interfaces(std::span<const Interface> interfaces, Now now) {
     parts_->begin(now);
     parts_->beacons.set_interfaces(interfaces, now.monotonic);
-    std::vector<Endpoint> addresses;
-    for (const Interface& interface : interfaces) {
-        const Endpoint at = interface.address.with_port(parts_->core.self.port);
-        if (at.is_dialable() && !at.is_link_local() && addresses.size() < kOwnAddressesMax)
-            addresses.push_back(at);
-    }
-    parts_->membership.own().set_addresses(std::move(addresses), now.monotonic);
+    parts_->paths.set_interfaces(interfaces);
+    parts_->announce_addresses(now.monotonic);
     return finish(now);
 }
 
@@ -474,7 +470,9 @@ DiscoverySnapshot Engine::discovery(Now now) const {
         result.heard.push_back(heard);
     }
     parts.links.for_each([&](const Link& link) {
-        const Interface* interface = parts.beacons.interface_of(link.at());
+        // Beacons need not arrive on a path that the link has only moved to.
+        const Interface* interface =
+            link.at() == link.origin() ? parts.beacons.interface_of(link.at()) : nullptr;
         result.neighbours.push_back({link.at(), interface == nullptr ? 0 : interface->index,
                                      now.monotonic - link.opened_at});
     });

@@ -77,7 +77,9 @@ public:
     Engine(const Engine&) = delete;
     Engine& operator=(const Engine&) = delete;
 
-    [[nodiscard]] Outputs handle_datagram(const Endpoint& from, ByteView datagram, Now now);
+    // `local`: the address of this host to which it was sent, without a port.
+    [[nodiscard]] Outputs handle_datagram(const Endpoint& from, ByteView datagram, Now now,
+                                          const Endpoint& local = {});
     [[nodiscard]] Outputs handle_timeout(Now now);
     [[nodiscard]] Outputs handle_verified(VerifyTicket ticket, bool is_valid, Now now);
     // A place where a member may be. Dialled soon, again and again with growing pauses; seeds

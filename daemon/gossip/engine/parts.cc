@@ -119,18 +119,20 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
     overlay.add_hint(hint->at, hint->node, now.monotonic);
 }
 
-void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now now) {
+void Engine::Parts::handle_sealed(const NetworkPath& path, ByteView datagram, Now now) {
     const auto packet = wire::parse_sealed(datagram);
     if (!packet || packet->sealed.size() > wire::kPlaintextSizeMax + crypto::kTagSize)
         return core.count(Counter::refused_malformed_packet);
     Link* link = links.find(packet->session);
     if (link == nullptr) {
-        if (direct_links.handle_packet(from, *packet, now.monotonic)) return;
+        if (direct_links.handle_packet(path.remote, *packet, now.monotonic)) return;
         links.answer_closed(packet->session, now);
         return core.count(Counter::refused_unknown_session);
     }
     Channel& channel = *link->channel(packet->session);
-    if (from != channel.facts().at) return core.count(Counter::refused_unknown_session);
+    const bool is_probe = packet->codec == wire::kPathProbeCodec && channel.facts().probes_paths;
+    if (path.remote != channel.facts().at && !is_probe)
+        return core.count(Counter::refused_unknown_session);
 
     alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax + crypto::kTagSize> plain;
     const auto opened = channel.open(*packet, plain);
@@ -138,6 +140,17 @@ void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now n
         core.count(opened.error() == crypto::OpenError::replayed ? Counter::refused_replayed
                                                                  : Counter::refused_forged);
         return;
+    }
+    if (is_probe) {
+        const auto probe = wire::decode_path_probe(ByteView(plain).first(*opened));
+        if (!probe) return core.count(Counter::refused_malformed_frames);
+        return paths.handle_probe(*link, path, *probe, now.monotonic);
+    }
+    if (channel.local() != path.local) {
+        channel.set_local(path.local);
+        // A move changes no address that other hosts list.
+        if (path.remote == link->origin() && announced.note_used(path.local))
+            announce_addresses(now.monotonic);
     }
     link->note_received(datagram.size(), now.monotonic);
     if (&channel != &link->current()) link->follow_neighbour(channel, now.monotonic);
@@ -204,6 +217,7 @@ void Engine::Parts::handle_timeout(Now now) {
         scan.handle_timeout(now.monotonic);
         sweep.handle_timeout(now.monotonic);
     }
+    paths.handle_timeout(now.monotonic);
     rekey(now);
     settle(now);
     backpressure.update(now.monotonic);
@@ -339,6 +353,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, fetch.next_deadline());
     next = earliest(next, offers.next_deadline());
     next = earliest(next, handshakes.next_deadline());
+    next = earliest(next, paths.next_deadline());
     next = earliest(next, desk.next_deadline());
     next = earliest(next, direct_links.next_deadline());
     next = earliest(next, direct.next_deadline());
@@ -397,6 +412,7 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
         // A Close, or what made us close, ends the link and all that is left of the datagram.
         if (links.find(peer) != &link) return;
     }
+    if ((hints & wire::kHintPathTooNarrow) != 0) link.check_path(now.monotonic);
     if (is_acknowledged)
         channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic,
                               hints);
@@ -631,7 +647,9 @@ void Engine::Parts::open_link(Established established, Now now) {
     const bool is_out = keeping.is_out(id);
     if (overlay.is_refused(id, now.monotonic) || (is_out && !may_try(id)))
         return refuse_link(std::move(established), now);
-    if (links.find(id) == nullptr && !is_out) overlay.make_room(now);
+    const Link* const known = links.find(id);
+    if (known == nullptr && !is_out) overlay.make_room(now);
+    if (known != nullptr && known->at() != at) direct_links.note_moved(id);
     bool is_new = false;
     Link* link = links.establish(std::move(established), now.monotonic, is_new);
     handle_closed(now.monotonic);  // a restarted neighbour's old link, before its slot is used
@@ -689,9 +707,20 @@ void Engine::Parts::refuse_link(Established established, Now now) {
 }
 
 void Engine::Parts::learn_addresses(const crypto::NodeId& id, Instant now) {
-    if (const Link* const link = links.find(id))
-        membership.handle_link_up(id, link->slot(), link->at(), now);
+    const Member* const member = membership.find(id);
+    if (const Link* const link = links.find(id); link != nullptr && member != nullptr) {
+        // A member is listed where its link has opened, whatever path that takes later, for as
+        // long as it has that address.
+        const Endpoint& origin = link->origin();
+        const bool has_origin =
+            origin.is_link_local() || std::ranges::count(member->presence().addresses, origin) > 0;
+        membership.handle_link_up(id, link->slot(), has_origin ? origin : link->at(), now);
+    }
     overlay.add_member(id, now);
+}
+
+void Engine::Parts::announce_addresses(Instant now) {
+    membership.own().set_addresses(announced.choose(beacons.interfaces(), core.self.port), now);
 }
 
 void Engine::Parts::rekey(Now now) {

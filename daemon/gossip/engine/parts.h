@@ -21,6 +21,8 @@
 #include "daemon/gossip/overlay/overlay.h"
 #include "daemon/gossip/overlay/scan.h"
 #include "daemon/gossip/overlay/sweep.h"
+#include "daemon/gossip/paths/announced_addresses.h"
+#include "daemon/gossip/paths/path_selector.h"
 #include "daemon/gossip/routes/fetcher.h"
 #include "daemon/gossip/routes/router.h"
 #include "daemon/gossip/statements/access/keeping.h"
@@ -44,7 +46,7 @@ struct Engine::Parts {
     }
 
     void begin(Now now);
-    void handle_sealed(const Endpoint& from, ByteView datagram, Now now);
+    void handle_sealed(const NetworkPath& path, ByteView datagram, Now now);
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
                           ByteView plaintext, Now now);
     void handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now);
@@ -86,6 +88,7 @@ struct Engine::Parts {
     void refuse_link(Established established, Now now);
     void introduce(Link& link, Now now);
     void learn_addresses(const crypto::NodeId& id, Instant now);
+    void announce_addresses(Instant now);
 
     Core core;
     ChunkStore store;
@@ -128,6 +131,8 @@ struct Engine::Parts {
     Overlay overlay;
     Sweep sweep;
     Scan scan;
+    AnnouncedAddresses announced;
+    PathSelector paths{core, links, membership, handshakes};
     Forgetting forgetting{core, links, membership, overlay};
     PreviousRun previous_run{core, streams, deliverer, overlay};
     SourceBuckets sources;

@@ -4,6 +4,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "wire/path_probe.h"
 
 namespace hearsay::gossip {
 
@@ -31,10 +32,10 @@ void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now,
                             std::uint8_t hints) {
     if (received_.empty() || number > received_.largest()) largest_at_ = now;
     const bool is_gap = !received_.empty() && number > received_.largest() + 1;
+    const bool is_loss = is_gap && (hints & wire::kHintFollowsProbe) == 0;
     gaps_.note_packet();
-    if (is_gap) gaps_.note_loss();
-    if (is_gap && (hints & wire::kHintFollowsProbe) == 0 && now - opened_at_ >= kGapsCountAfter)
-        gap_at_ = now;
+    if (is_loss) gaps_.note_loss();
+    if (is_loss && now - opened_at_ >= kGapsCountAfter) gap_at_ = now;
     received_.add(number);
     lowest_arrived_.front() = std::min(lowest_arrived_.front(), number);
     if (unacked_ == 0) ack_due_at_ = now + kAckDelay + RoundTrip::kAckDelayExtra;
@@ -59,7 +60,16 @@ void Channel::note_ack(const wire::Ack& ack, Instant now) {
 
 std::size_t Channel::seal(ByteView plaintext, MutableBytes out, std::uint64_t& number) {
     number = session_.next_counter();
-    wire::write_sealed_header(facts_.codec->id(), facts_.their_session, number, out);
+    return seal_as(facts_.codec->id(), plaintext, out);
+}
+
+std::size_t Channel::seal_path_probe(ByteView plaintext, MutableBytes out) {
+    note_probe(next_number());
+    return seal_as(wire::kPathProbeCodec, plaintext, out);
+}
+
+std::size_t Channel::seal_as(wire::CodecId codec, ByteView plaintext, MutableBytes out) {
+    wire::write_sealed_header(codec, facts_.their_session, next_number(), out);
     session_.seal(out.first(wire::kSealedAssociatedSize), plaintext,
                   out.subspan(wire::kSealedHeaderSize));
     return plaintext.size() + wire::kSealedOverhead;

@@ -71,6 +71,7 @@ struct Established {
     bool is_direct = false;             // wire::kFlagDirect: for DirectLinks, and no neighbour
     bool takes_unsigned = false;        // wire::kFlagTakesUnsigned
     bool takes_unsigned_questions = false;  // wire::kFlagTakesUnsignedQuestions
+    bool probes_paths = false;              // wire::kFlagProbesPaths
     bool has_small_buffer = false;          // wire::kFlagSmallBuffer
     ReceiveBudget* receive_budget = nullptr;  // that grants the peer its window; null: it has none
     std::size_t secret_place = 0;       // which network secret it was made under
@@ -115,6 +116,11 @@ public:
 
     // Seals `plaintext` as a datagram into `out`; returns its size. `number` is the packet's.
     std::size_t seal(ByteView plaintext, MutableBytes out, std::uint64_t& number);
+    // The same for a wire::PathProbe, which is never acknowledged.
+    std::size_t seal_path_probe(ByteView plaintext, MutableBytes out);
+    // This host's address, to which the session's packets come; unspecified until one has.
+    const Endpoint& local() const { return local_; }
+    void set_local(const Endpoint& local) { local_ = local; }
 
     std::uint64_t next_number() const { return session_.next_counter(); }
     // Whether an ack names only numbers that packets have had.
@@ -154,8 +160,10 @@ public:
 
 private:
     std::size_t ack_threshold(Instant now) const;
+    std::size_t seal_as(wire::CodecId codec, ByteView plaintext, MutableBytes out);
 
     Established facts_;
+    Endpoint local_;
     crypto::Session session_;
     Instant opened_at_;
     bool is_confirmed_ = false;

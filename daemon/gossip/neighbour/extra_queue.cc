@@ -57,10 +57,7 @@ bool ExtraQueue::fill(wire::PlaintextWriter& writer, wire::SessionId session, st
 void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack, Instant now) {
     if (ack.ranges.empty()) return;
     const auto is_acked = [&](const Held& held) {
-        return held.session == session &&
-               std::any_of(ack.ranges.begin(), ack.ranges.end(), [&](const auto& range) {
-                   return range.first <= held.number && held.number <= range.last;
-               });
+        return held.session == session && acknowledges(ack, held.number);
     };
     // Numbers do not compare across sessions, but places in the queue do.
     bool is_reached = false;

@@ -16,6 +16,21 @@ constexpr Duration kBundleTimeMax = DrainMeter::kSlice;
 // Up to this, both directions are taken to be equally long. The offset's users allow that error.
 constexpr Duration kOneWayEvenMax = 250ms;
 
+// Follows which datagrams of a flush the socket passes to the kernel in one buffer: those of equal
+// size, and a smaller one at their end (udp(7), UDP_SEGMENT).
+class SegmentRun {
+public:
+    // Returns whether the datagram joins the one before it.
+    bool add(std::size_t size) {
+        const bool joins = size <= size_;
+        size_ = joins && size < size_ ? 0 : size;
+        return joins;
+    }
+
+private:
+    std::size_t size_ = 0;
+};
+
 }  // namespace
 
 Link::Link(Core& core, std::size_t slot, Established established, Instant now)
@@ -27,6 +42,8 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       is_chosen_(established.is_initiator),
       tracks_streams_(established.tracks_streams),
       is_leaf_(established.is_leaf),
+      origin_(established.at),
+      measured_at_(established.at),
       path_(established.datagram_size),
       served_since_(now),
       clean_from_(now + kCleanAfterOpening),
@@ -58,7 +75,12 @@ void Link::add_channel(Established established, Instant now) {
                      old.is_initiator != established.is_initiator && old.at == established.at;
     const bool new_initiator_is_higher = established.is_initiator == (core_.self_id > id_);
     const bool prefers_new = !met || new_initiator_is_higher;
-    if (old.at != established.at) path_ = PathSize(established.datagram_size);
+    if (old.at != established.at) {
+        // The old path may be dead, so the handshake counts as a sign of life, and the initiator
+        // hears at once that the new session stands.
+        last_received_ = now;
+        reply_due_ |= !established.is_initiator;
+    }
     auto channel = std::make_unique<Channel>(std::move(established), now);
     if (prefers_new) {
         for (auto& other : channels_) other->retire(now + kRetireAfter);
@@ -68,6 +90,38 @@ void Link::add_channel(Established established, Instant now) {
         channel->retire(now + kRetireAfter);
         channels_.push_back(std::move(channel));
     }
+    follow_move(now);
+}
+
+// What was learnt of the old path says nothing of the new one (RFC 9000 section 9.4). Packets in
+// flight are sent again at once, ahead of later ones: the old path may be dead or slow.
+void Link::follow_move(Instant now) {
+    const Established& facts = preferred().facts();
+    if (facts.at == measured_at_) return;
+    measured_at_ = facts.at;
+    ++moves_;
+    round_trip_ = {};
+    if (facts.round_trip) round_trip_.add_sample(*facts.round_trip, Duration::zero());
+    path_ = PathSize(facts.datagram_size);
+    black_holes_ = {};
+    pacer_ = {};
+    drain_ = {};
+    if (std::exchange(is_slow_, false)) served_since_ = now;
+    for (auto& channel : channels_) {
+        if (channel.get() == &preferred()) continue;
+        lost_.clear();
+        channel->recovery().take_all(lost_);
+        chunks_.put_back(lost_);
+    }
+    tell_of_path(EventKind::link_moved);
+}
+
+void Link::tell_of_path(EventKind kind) {
+    Event event;
+    event.kind = kind;
+    event.member = id_;
+    event.at = measured_at_;
+    core_.outbox.tell(std::move(event));
 }
 
 // Two handshakes that overlap, as over IPv4 and IPv6, can end in a different order on each side.
@@ -80,11 +134,11 @@ void Link::follow_neighbour(const Channel& used, Instant now) {
         now - std::max(own.opened_at(), used.opened_at()) < patience ||
         now - own.heard_at() < core_.config.link.probe_after)
         return;
-    if (own.facts().at != used.facts().at) path_ = PathSize(used.facts().datagram_size);
     channels_.front()->retire(now + kRetireAfter);
     const auto is_used = [&](const auto& channel) { return channel.get() == &used; };
     std::swap(channels_.front(), *std::ranges::find_if(channels_, is_used));
     channels_.front()->retire(std::nullopt);
+    follow_move(now);
 }
 
 Channel* Link::channel(wire::SessionId our_session) {
@@ -130,6 +184,8 @@ void Link::note_received(std::size_t bytes, Instant now) {
     last_received_ = now;
     ++packets_received_;
     bytes_received_ += bytes;
+    follow_move(now);
+    black_holes_.note_heard(now);
 }
 
 bool Link::is_clean(Instant now) const {
@@ -148,6 +204,8 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     lost_.clear();
     extras_.handle_ack(channel.facts().our_session, ack, now);
     path_.handle_ack(channel.facts().our_session, ack);
+    black_holes_.handle_ack(channel.facts().our_session, ack, now);
+    if (black_holes_.take_offload_fault()) tell_of_path(EventKind::offload_failed);
     channel.recovery().keep_queues_short(core_.has_quiet_publishers);
     channel.recovery().set_narrow(drain_.is_narrow(now));
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
@@ -165,6 +223,7 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
 void Link::handle_fates(const LossRecovery& recovery, Instant now) {
     drain_.note_lost(lost_.size());
     const LossRecovery::Fates& fates = recovery.fates();
+    black_holes_.handle_fates(fates);
     if (path_.handle_fates(fates.smallest_lost, fates.largest_acked, now))
         core_.count(Counter::paths_narrowed);
 }
@@ -334,6 +393,7 @@ void Link::close_with(const wire::Close& close) {
     controls_.clear();
     extras_ = {};
     path_ = PathSize(wire::kDatagramSizeDefault);
+    black_holes_ = {};
     service_ = Service::all;  // this much everybody is told
     queue_control(close);
 }
@@ -365,6 +425,7 @@ wire::Heartbeat Link::make_heartbeat(Now now, bool wants_reply) {
 void Link::handle_timeout(ChunkStore& store, Now now) {
     touch();
     path_.handle_timeout(now.monotonic);
+    black_holes_.handle_timeout(now.monotonic);
     extras_.handle_timeout(round_trip_, now.monotonic);
     watch_progress(store, now.monotonic);
     for (auto& channel : channels_) {
@@ -392,6 +453,7 @@ Instant Link::find_deadline() const {
     const config::Link& timing = core_.config.link;
     Instant next = std::min(next_heartbeat_, rekey_at_);
     next = earliest(next, path_.next_deadline());
+    next = earliest(next, black_holes_.next_deadline());
     next = earliest(next, extras_.next_deadline(round_trip_));
     next = earliest(next, current().opened_at() + kKeyAgeMax);
     const Instant probing = std::max(last_received_ + timing.probe_after, next_asking_);
@@ -632,10 +694,13 @@ void Link::note_sending(const StoredBatch& batch, const ChunkRef& chunk) {
     core_.count(Counter::chunks_sent);
 }
 
-std::uint64_t Link::send(Channel& channel, ByteView plaintext) {
+std::uint64_t Link::send(Channel& channel, ByteView plaintext, bool is_alone) {
     std::uint64_t number = 0;
     const std::size_t size = channel.seal(plaintext, core_.outbox.datagram(), number);
-    core_.outbox.send(channel.facts().at, size);
+    if (is_alone)
+        core_.outbox.send_alone(channel.facts().at, {}, size);
+    else
+        core_.outbox.send(channel.facts().at, size);
     ++packets_sent_;
     bytes_sent_ += size;
     return number;
@@ -652,6 +717,31 @@ void Link::send_size_probe(Now now) {
     path_.note_probe(channel.facts().our_session, number, now.monotonic);
     channel.note_probe(number);
     core_.count(Counter::path_probes_sent);
+}
+
+void Link::send_black_hole_probes(Now now) {
+    Channel& channel = preferred();
+    for (const BlackHoleDetector::Probe& probe : black_holes_.begin_round(
+             channel.facts().our_session, channel.next_number(), now.monotonic)) {
+        if (!core_.outbox.has_room()) return;  // the round times out
+        alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeDefault> plain;
+        wire::PlaintextWriter writer(plain);
+        add_heartbeat(writer, now, false);
+        if (black_holes_.is_bisecting()) add_hint(writer, wire::kHintPathTooNarrow);
+        const std::size_t size = writer.size() + wire::kSealedOverhead;
+        writer.pad(std::max(probe.size, size + wire::kFrameHeaderSize) - size);
+        send(channel, writer.written(), probe.is_alone);
+        core_.count(Counter::path_probes_sent);
+    }
+}
+
+void Link::send_path_probe(const NetworkPath& path, const wire::PathProbe& probe,
+                           std::size_t size) {
+    if (!core_.outbox.has_room()) return;
+    const Bytes plaintext = wire::encode_path_probe(probe, size);
+    core_.outbox.send_alone(path.remote, path.local,
+                            preferred().seal_path_probe(plaintext, core_.outbox.datagram()));
+    if (!probe.is_response) core_.count(Counter::path_probes_sent);
 }
 
 bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
@@ -671,6 +761,8 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         preferred().recovery().flow_control().note_idle(now.monotonic);
     preferred().recovery().cross_traffic().pause_if_due(now, clock_offset_ms_);
     if (path_.probe_due() > 0 && core_.outbox.has_room()) send_size_probe(now);
+    if (black_holes_.is_round_due(now.monotonic)) send_black_hole_probes(now);
+    SegmentRun run;
     while (is_flush_due(now.monotonic)) {
         if (!core_.outbox.has_room()) return true;
         Channel& channel = preferred();
@@ -692,11 +784,12 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         const bool may_wait = let_ack_wait(writer, now.monotonic);
         if (wants_ack_) elicit_ack(writer);
         const std::uint64_t number = send(channel, writer.written());
-        if (sending_bytes_ == 0) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
+        const bool is_segment = run.add(size);
+        if (sending_bytes_ == 0) continue;
         core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_bytes_;
         channel.recovery().note_sent(
-            {number, now.monotonic, size, sending_, is_ending_bundle_, may_wait});
+            {number, now.monotonic, size, sending_, is_ending_bundle_, may_wait, is_segment});
         pacer_.note_sent(weight_of(size), channel.recovery().window(), round_trip_, now.monotonic);
     }
     return false;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 
+#include "daemon/gossip/neighbour/black_hole_detector.h"
 #include "daemon/gossip/neighbour/bundles.h"
 #include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/neighbour/drain_meter.h"
@@ -13,6 +14,7 @@
 #include "daemon/gossip/neighbour/send_queue.h"
 #include "daemon/gossip/store/chunk_store.h"
 #include "daemon/gossip/types/snapshot.h"
+#include "wire/path_probe.h"
 #include "wire/plaintext.h"
 
 namespace hearsay::gossip {
@@ -22,6 +24,13 @@ inline std::uint64_t microseconds(Instant at) {
     return static_cast<std::uint64_t>(
         std::chrono::duration_cast<std::chrono::microseconds>(at.time_since_epoch()).count());
 }
+
+// The two ends of a way to a neighbour. `local` is an address of this host, without a port.
+struct NetworkPath {
+    Endpoint local;
+    Endpoint remote;
+    bool operator==(const NetworkPath&) const = default;
+};
 
 // One neighbour: its sessions, what waits to be sent to it, and how alive it is.
 //
@@ -77,6 +86,16 @@ public:
     bool ask_whole_paths(Instant now);
     const Endpoint& at() const { return current().facts().at; }
     const Channel& current() const { return *channels_.front(); }
+    // The address at which the link has opened. It differs from at() once the link has moved.
+    const Endpoint& origin() const { return origin_; }
+    // On which packets leave now. That is the former path until a move is confirmed.
+    NetworkPath path() const { return {preferred().local(), preferred().facts().at}; }
+    bool probes_paths() const { return current().facts().probes_paths; }
+    // `size`: of the plaintext. The probe is dropped if the outbox is full.
+    void send_path_probe(const NetworkPath& path, const wire::PathProbe& probe,
+                         std::size_t size = wire::PathProbe::kSize);
+    std::optional<std::size_t> size_limit() const { return black_holes_.size_limit(); }
+    void check_path(Instant now) { black_holes_.check(now); }
 
     // Another session with the same neighbour: a rekey, both sides having dialled, or a new
     // address. Precondition: same peer and epoch.
@@ -202,6 +221,9 @@ public:
     void forgive(Instant now);
 
     std::optional<Duration> round_trip() const;
+    std::optional<Duration> least_round_trip() const {
+        return round_trip_.has_sample() ? std::optional(round_trip_.least()) : std::nullopt;
+    }
     // The part of it that packets spend in queues on the way.
     Duration queueing_delay() const { return round_trip_.smoothed() - round_trip_.least(); }
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
@@ -261,6 +283,8 @@ private:
     std::size_t drop_chunks_if(ChunkStore& store, const Fits& fits);
     const Channel& preferred() const;
     Channel& preferred() { return const_cast<Channel&>(std::as_const(*this).preferred()); }
+    void follow_move(Instant now);
+    void tell_of_path(EventKind kind);
     void handle_fates(const LossRecovery& recovery, Instant now);
     void watch_progress(ChunkStore& store, Instant now);
     bool is_flush_due(Instant now) const;
@@ -292,8 +316,9 @@ private:
     // False: the ack for this packet is needed soon.
     bool let_ack_wait(wire::PlaintextWriter& writer, Instant now);
     void send_size_probe(Now now);
+    void send_black_hole_probes(Now now);
     // Returns the packet's number.
-    std::uint64_t send(Channel& channel, ByteView plaintext);
+    std::uint64_t send(Channel& channel, ByteView plaintext, bool is_alone = false);
     wire::Heartbeat make_heartbeat(Now now, bool wants_reply);
     void set_rekey(Instant now);
 
@@ -306,10 +331,14 @@ private:
     bool is_leaf_;
     std::vector<std::unique_ptr<Channel>> channels_;  // the one we send in first
     Instant rekey_at_;
+    Endpoint origin_;
+    Endpoint measured_at_;  // the address of the path that the following describe
     RoundTrip round_trip_;
     PathSize path_;
+    BlackHoleDetector black_holes_;
     Pacer pacer_;
     DrainMeter drain_;
+    std::uint64_t moves_ = 0;
 
     SendQueue chunks_;
     BundleSender bundles_sent_;

@@ -138,6 +138,7 @@ void Links::handle_close(Link& link, wire::CloseReason reason) {
 void Links::forget(Link& link, std::string why, bool is_silent) {
     core_.count(Counter::links_lost);
     closed_.push_back({link.slot(), link.id(), link.at(), std::move(why), is_silent});
+    closed_.back().origin = link.origin();
     for (const wire::SessionId session : link.sessions()) by_session_.erase(session);
     by_id_.erase(link.id());
     SiteRoutes& sites = core_.sites;

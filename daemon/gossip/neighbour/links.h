@@ -16,6 +16,7 @@ struct ClosedLink {
     bool is_surplus = false;  // one of its ends had too many
     // The neighbour had too many, or had been chosen by us among those that have links.
     bool has_other_links = false;
+    Endpoint origin = at;  // Link::origin()
 };
 
 // Why the neighbour closed the link, for people.

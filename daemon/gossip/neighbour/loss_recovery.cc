@@ -111,7 +111,8 @@ void LossRecovery::note_sent(const SentPacket& packet) {
     if (sent_.empty() && probe_count_ == 0) progress_at_ = packet.sent_at;
     sent_.push_back({packet.number, packet.sent_at, chunks_begin_ + chunks_.size(),
                      static_cast<std::uint16_t>(packet.chunks.size()),
-                     static_cast<std::uint16_t>(packet.size), packet.ends_bundle, packet.may_wait});
+                     static_cast<std::uint16_t>(packet.size), packet.ends_bundle, packet.may_wait,
+                     packet.is_segment});
     chunks_.insert(chunks_.end(), packet.chunks.begin(), packet.chunks.end());
     weight_ += weight_of(packet.size);
     flow_control_.note_sent(weight_of(packet.size));
@@ -123,11 +124,7 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
     fates_ = {};
     own_acked_.clear();
     flow_control_.note_ack();
-    const auto is_acked = [&](const Sent& packet) {
-        return std::any_of(ack.ranges.begin(), ack.ranges.end(), [&](const auto& range) {
-            return range.first <= packet.number && packet.number <= range.last;
-        });
-    };
+    const auto is_acked = [&](const Sent& packet) { return acknowledges(ack, packet.number); };
     if (ack.ranges.empty()) return;
     const auto named_end = std::upper_bound(
         sent_.begin(), sent_.end(), ack.ranges.front().last,
@@ -176,6 +173,7 @@ std::size_t LossRecovery::take_acked(const wire::Ack& ack, std::size_t count) {
         std::copy_if(first, first + sent_[i].chunk_count, std::back_inserter(own_acked_),
                      [](const ChunkRef& chunk) { return chunk.is_own; });
         fates_.largest_acked = std::max<std::size_t>(fates_.largest_acked, sent_[i].size);
+        fates_.has_acked_segment |= sent_[i].is_segment;
     }
     weight_ -= weight;
     forget_first(count - kept);
@@ -220,6 +218,8 @@ void LossRecovery::give_up(const Sent& packet, std::vector<ChunkRef>& lost) {
     ++lost_count_;
     weight_ -= weight_of(packet.size);
     copy_chunks(packet, lost);
+    fates_.largest_lost = std::max<std::size_t>(fates_.largest_lost, packet.size);
+    fates_.has_lost_segment |= packet.is_segment;
     // The short end of a bundle may well have arrived, and must not hide that large ones do not.
     if (packet.ends_bundle && packet.size <= wire::kDatagramSizeDefault) return;
     std::size_t& smallest = fates_.smallest_lost;

@@ -142,6 +142,13 @@ private:
     bool is_sharing_ = false;
 };
 
+// Returns whether the ack says that the packet with this number has arrived.
+inline bool acknowledges(const wire::Ack& ack, std::uint64_t number) {
+    return std::ranges::any_of(ack.ranges, [&](const wire::NumberRange& range) {
+        return range.first <= number && number <= range.last;
+    });
+}
+
 // What a packet counts against the window and towards the next ack.
 constexpr std::size_t weight_of(std::size_t datagram_size) {
     return std::max<std::size_t>(
@@ -167,11 +174,15 @@ public:
         std::span<const ChunkRef> chunks;  // copied
         bool ends_bundle = false;          // not acknowledged if an earlier packet was lost
         bool may_wait = false;             // wire::kHintAckMayWait
+        bool is_segment = false;           // the kernel may have cut it from the packet before
     };
     // What the last handle_ack() or handle_timeout() found, by the size of the datagrams; 0: none.
     struct Fates {
         std::size_t smallest_lost = 0;
         std::size_t largest_acked = 0;
+        std::size_t largest_lost = 0;
+        bool has_lost_segment = false;
+        bool has_acked_segment = false;
     };
 
     bool has_room() const { return weight_ < window_.size() && flow_control_.room(weight_) > 0; }
@@ -226,6 +237,7 @@ private:
         std::uint16_t size = 0;
         bool ends_bundle = false;
         bool may_wait = false;
+        bool is_segment = false;
     };
     static_assert(wire::kDatagramSizeMax <= UINT16_MAX);
 

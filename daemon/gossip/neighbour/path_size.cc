@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/gossip/neighbour/loss_recovery.h"
+
 namespace hearsay::gossip {
 
 std::size_t PathSize::next_size() const {
@@ -37,12 +39,7 @@ void PathSize::rest(Duration pause, Instant now) {
 }
 
 void PathSize::handle_ack(wire::SessionId session, const wire::Ack& ack) {
-    if (!probe_ || probe_->session != session) return;
-    const bool has_arrived =
-        std::any_of(ack.ranges.begin(), ack.ranges.end(), [&](const wire::NumberRange& range) {
-            return range.first <= probe_->number && probe_->number <= range.last;
-        });
-    if (!has_arrived) return;
+    if (!probe_ || probe_->session != session || !acknowledges(ack, probe_->number)) return;
     size_ = probe_->size;
     probe_.reset();
     tries_ = 0;

@@ -17,14 +17,6 @@ constexpr std::uint64_t kOffsetShownMax = 100ULL * 365 * 24 * 3600 * 1000;
 // A host that has just started or got an address is found quickly, then it stays quiet.
 constexpr std::array<Duration, 4> kFirstPauses{300ms, 700ms, 1s, 2s};
 
-bool shares_prefix(const Endpoint& a, const Endpoint& b, std::size_t bits) {
-    for (std::size_t bit = 0; bit < bits; ++bit) {
-        const auto mask = static_cast<std::uint8_t>(0x80U >> (bit % 8));
-        if (((a.address[bit / 8] ^ b.address[bit / 8]) & mask) != 0) return false;
-    }
-    return true;
-}
-
 }  // namespace
 
 Beacons::Beacons(Core& core, Instant now) : core_(core), rate_(kRate, kRate), next_at_(now) {}
@@ -42,10 +34,7 @@ void Beacons::set_interfaces(std::span<const Interface> interfaces, Instant now)
 const Interface* Beacons::interface_of(const Endpoint& at) const {
     const Interface* found = nullptr;
     for (const Interface& interface : interfaces_) {
-        if (at.is_ipv4() != interface.address.is_ipv4()) continue;
-        if (at.scope != 0 && at.scope != interface.index) continue;
-        const std::size_t bits = interface.prefix_size + (at.is_ipv4() ? 96U : 0U);
-        if (!shares_prefix(at, interface.address, std::min<std::size_t>(bits, 128))) continue;
+        if (!interface.contains(at)) continue;
         if (interface.is_multicast) return &interface;
         if (found == nullptr) found = &interface;
     }

@@ -36,7 +36,7 @@ Overlay::Overlay(Core& core, Links& links, Membership& membership, Handshakes& h
 
 bool Overlay::is_small() const {
     return !links_.acts_as_leaf() && membership_.alive_count() <= kEveryoneMax &&
-           candidates_.size() - hint_count_ <= 4 * kEveryoneMax;
+           candidates_.size() - hint_count_ - further_count_ <= 4 * kEveryoneMax;
 }
 
 bool Overlay::is_counted(const Link& link) const {
@@ -96,6 +96,7 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
         candidate.source = source;
     }
     if (id) candidate.id = id;
+    candidate.is_urged |= source == LearntFrom::operator_;
     // Whoever asks by hand has changed their mind about a disconnect.
     if (source == LearntFrom::operator_ && candidate.id) {
         avoided_.erase(*candidate.id);
@@ -126,7 +127,18 @@ void Overlay::add_member(const crypto::NodeId& id, Instant now) {
     const Member* member = membership_.find(id);
     if (member == nullptr || member->state == MemberState::left || !is_small()) return;
     if (member->is_linked) return;
-    for (const Endpoint& at : member->presence().addresses) add(at, LearntFrom::presence, id, now);
+    add_all(member->presence().addresses, LearntFrom::presence, id, now);
+}
+
+// A host with many addresses counts once for is_small().
+void Overlay::add_all(std::span<const Endpoint> addresses, LearntFrom source,
+                      const crypto::NodeId& id, Instant now) {
+    for (const Endpoint& at : addresses) {
+        add(at, source, id, now);
+        const auto found = candidates_.find(at);
+        if (found == candidates_.end() || at == addresses.front()) continue;
+        further_count_ += std::exchange(found->second.is_further, true) ? 0U : 1U;
+    }
 }
 
 void Overlay::forget_worst_candidate() {
@@ -145,6 +157,7 @@ void Overlay::forget_worst_candidate() {
 void Overlay::forget(std::map<Endpoint, Candidate>::iterator candidate) {
     due_.erase({candidate->second.next_try, candidate->first});
     hint_count_ -= is_hint(candidate->second) ? 1U : 0U;
+    further_count_ -= candidate->second.is_further ? 1U : 0U;
     candidates_.erase(candidate);
 }
 
@@ -167,7 +180,7 @@ void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant 
     const crypto::NodeId& id = closed.id;
     tend_at_ = std::min(tend_at_, now);
     sites_.handle_link_down(closed.slot);
-    if (has_several_sides()) thinned_sides_.insert(side_of(closed.at));
+    if (has_several_sides()) thinned_sides_.insert(side_of(closed.origin));
     if (!closed.is_surplus) {
         links_lost_ = now - link_lost_at_ < core_.config.link.dead_after ? links_lost_ + 1 : 1;
         link_lost_at_ = watch_at_ = now;
@@ -218,7 +231,7 @@ std::vector<Whereabouts> Overlay::remembered() const {
 
 void Overlay::restore(const Whereabouts& member, Instant now) {
     known_before_[member.id] = member.known_for;
-    for (const Endpoint& at : member.addresses) add(at, LearntFrom::remembered, member.id, now);
+    add_all(member.addresses, LearntFrom::remembered, member.id, now);
 }
 
 Duration Overlay::known_before(const crypto::NodeId& id) const {
@@ -289,8 +302,8 @@ bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Insta
     if (links_.is_linked_at(at) || handshakes_.is_dialling(at)) return true;
     if (!candidate.id) return false;
     const Member* const member = membership_.find(*candidate.id);
-    return *candidate.id == core_.self_id || links_.find(*candidate.id) != nullptr ||
-           is_avoided(*candidate.id, now) ||
+    if (links_.find(*candidate.id) != nullptr) return !candidate.is_urged;
+    return *candidate.id == core_.self_id || is_avoided(*candidate.id, now) ||
            (links_.size() > 0 &&
             (has_no_room(*candidate.id, now) || (member != nullptr && is_spared_leaf(*member))));
 }
@@ -365,7 +378,10 @@ void Overlay::dial_due(Instant now) {
             give_up(at);
             continue;
         }
-        if (is_pointless(at, candidate, now) || !is_wanted(candidate, now) || links_.is_full()) {
+        const bool is_spared =
+            is_pointless(at, candidate, now) || !is_wanted(candidate, now) || links_.is_full();
+        candidate.is_urged &= !is_spared && !core_.outbox.has_room();
+        if (is_spared) {
             schedule(at, candidate, now + core_.random.between(4s, 6s));
             continue;
         }
@@ -436,7 +452,10 @@ std::optional<Endpoint> Overlay::draw_address(const Member& member) const {
     std::vector<Endpoint> places = member.presence().addresses;
     if (member.reached_at.port != 0) places.push_back(member.reached_at);
     if (places.empty()) return std::nullopt;
-    const Endpoint at = places[core_.random.below(places.size())];
+    // A full list has probably been ranked, and then begins with an address that works.
+    const bool takes_first =
+        member.presence().addresses.size() >= kOwnAddressesMax && core_.random.below(2) == 0;
+    const Endpoint at = places[takes_first ? 0 : core_.random.below(places.size())];
     const auto has_it = [&](const Presence& presence) {
         return std::ranges::count(presence.addresses, at) > 0;
     };
@@ -655,7 +674,7 @@ void Overlay::close_newest_chosen(Now now) {
     Link* newest = nullptr;
     links_.for_each([&](Link& link) {
         if (!link.is_chosen() || now.monotonic - link.opened_at < kSurplusTime) return;
-        if (is_asked_for(link.at()) || is_needed(link) || !is_counted(link)) return;
+        if (is_asked_for(link) || is_needed(link) || !is_counted(link)) return;
         if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
     });
     if (newest != nullptr) close_full(*newest, now);
@@ -700,7 +719,7 @@ void Overlay::tend_hubs(Now now) {
         (is_hub ? hubs : surplus).push_back(&link);
     });
     std::ranges::stable_sort(hubs, {}, [&](const Link* link) {
-        return std::tuple(!is_asked_for(link->at()), !sites_.partners().contains(link->id()),
+        return std::tuple(!is_asked_for(*link), !sites_.partners().contains(link->id()),
                           link->opened_at);
     });
     for (; hubs.size() > kHubs; hubs.pop_back()) surplus.push_back(hubs.back());
@@ -814,14 +833,14 @@ bool Overlay::has_several_sides() const {
 std::size_t Overlay::count_on_side(std::uint32_t side) const {
     std::size_t count = 0;
     links_.for_each([&](const Link& link) {
-        count += !link.is_leaf() && side_of(link.at()) == side ? 1U : 0U;
+        count += !link.is_leaf() && side_of(link.origin()) == side ? 1U : 0U;
     });
     return count;
 }
 
 bool Overlay::is_needed(const Link& link) const {
     return is_needed_kin(link) ||
-           (has_several_sides() && count_on_side(side_of(link.at())) <= kRelaysMin);
+           (has_several_sides() && count_on_side(side_of(link.origin())) <= kRelaysMin);
 }
 
 // Where there is no link left, also who has just had no room: rule 3 makes it take this node.

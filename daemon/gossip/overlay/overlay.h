@@ -164,6 +164,8 @@ private:
         Instant added_at;
         Instant next_try;
         std::optional<Instant> tried_at;
+        bool is_further = false;  // not the first of its owner's addresses
+        bool is_urged = false;    // by an operator: dialled once, even if its owner is linked
     };
 
     bool is_hint(const Candidate& candidate) const {
@@ -242,6 +244,11 @@ private:
     Link* oldest_guest(Instant now);
     void close_newest_chosen(Now now);
     bool is_asked_for(const Endpoint& at) const;
+    bool is_asked_for(const Link& link) const {
+        return is_asked_for(link.origin()) || is_asked_for(link.at());
+    }
+    void add_all(std::span<const Endpoint> addresses, LearntFrom source, const crypto::NodeId& id,
+                 Instant now);
     void close_full(Link& link, Now now);
 
     Core& core_;
@@ -252,6 +259,7 @@ private:
     std::set<std::uint32_t> thinned_sides_;  // a link there was closed since the last tend()
     std::map<Endpoint, Candidate> candidates_;
     std::size_t hint_count_ = 0;  // of the candidates
+    std::size_t further_count_ = 0;  // likewise; none of them is a hint
     std::set<std::pair<Instant, Endpoint>> due_;
     struct Avoided {
         Instant until;

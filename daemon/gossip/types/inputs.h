@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -25,6 +26,19 @@ struct Interface {
     Endpoint address;              // port 0
     std::uint8_t prefix_size = 0;  // bits; of 32 for IPv4
     bool is_multicast = false;     // up, not loopback unless chosen by name: beacons go here
+    bool is_bridge = false;
+    bool is_mobile = false;  // a cellular modem or a tethered phone, whose traffic may cost money
+
+    // Returns whether that address is in this interface's subnet.
+    bool contains(const Endpoint& at) const {
+        if (at.is_ipv4() != address.is_ipv4() || (at.scope != 0 && at.scope != index)) return false;
+        const std::size_t bits = std::min(prefix_size + (at.is_ipv4() ? 96U : 0U), 128U);
+        for (std::size_t bit = 0; bit < bits; ++bit) {
+            const auto mask = static_cast<std::uint8_t>(0x80U >> (bit % 8));
+            if (((at.address[bit / 8] ^ address.address[bit / 8]) & mask) != 0) return false;
+        }
+        return true;
+    }
 };
 
 enum class LearntFrom : std::uint8_t { seed, operator_, beacon, remembered, presence, close, scan };

@@ -23,6 +23,10 @@ std::string_view name_of(EventKind kind) {
             return "member_left";
         case EventKind::member_recalled:
             return "member_recalled";
+        case EventKind::link_moved:
+            return "link_moved";
+        case EventKind::offload_failed:
+            return "offload_failed";
         case EventKind::requests_missed:
             return "requests_missed";
         case EventKind::sync_changed:

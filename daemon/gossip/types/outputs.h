@@ -20,6 +20,8 @@ namespace hearsay::gossip {
 struct Transmit {
     Endpoint to;
     ByteView datagram;
+    Endpoint from{};        // this host's address; unspecified: the one that `to` last sent to
+    bool is_alone = false;  // the kernel must not segment it from one buffer with others
 };
 
 using VerifyTicket = std::uint64_t;
@@ -131,6 +133,8 @@ enum class EventKind : std::uint8_t {
     member_recalled,  // a record of the past has added or changed `member`; for the host alone
     requests_missed,  // requests or replies of `member` have not arrived; for the host alone
     sync_changed,     // Engine::sync() returns something else; for the host alone
+    link_moved,       // the link with `member` now leads to `at`; for the host alone
+    offload_failed,   // segmented datagrams to `at` are lost; for the host alone
 };
 
 std::string_view name_of(EventKind kind);

@@ -123,13 +123,14 @@ void UdpSocket::receive_message(std::size_t i) {
     }
 }
 
-bool UdpSocket::send(const Endpoint& to, const LocalAddress& from, ByteView datagram) {
+bool UdpSocket::send(const Endpoint& to, const LocalAddress& from, ByteView datagram,
+                     bool is_alone) {
     if (family_ == AF_INET && !to.is_ipv4()) return false;
     if (datagram.size() > kDatagramMax || !send_queue_.has_room_for(datagram.size())) {
         ++counts_.send_dropped;
         return true;
     }
-    send_queue_.add(to, from, datagram);
+    send_queue_.add(to, from, datagram, is_alone);
     return true;
 }
 
@@ -262,14 +263,15 @@ UdpSendQueue::Route& UdpSendQueue::route_for(const Endpoint& to, const LocalAddr
     return route;
 }
 
-void UdpSendQueue::add(const Endpoint& to, const LocalAddress& from, ByteView datagram) {
+void UdpSendQueue::add(const Endpoint& to, const LocalAddress& from, ByteView datagram,
+                       bool is_alone) {
     INSIST(has_room_for(datagram.size()) && datagram.size() <= kDatagramMax);
     Route& route = route_for(to, from);
     const auto size = static_cast<std::uint16_t>(datagram.size());
     do {
         const std::uint32_t place = take_item();
         const ByteView piece = datagram.first(std::min(datagram.size(), kPlaceSize));
-        items_[place] = {kNone, size};
+        items_[place] = {kNone, size, is_alone};
         std::copy(piece.begin(), piece.end(), bytes_.get() + place * kPlaceSize);
         (route.last == kNone ? route.first : items_[route.last].next) = place;
         route.last = place;
@@ -312,13 +314,14 @@ std::uint32_t UdpSendQueue::add_vectors(std::uint32_t item) {
 std::uint32_t UdpSendQueue::fill_message(Message& message, std::uint32_t item) {
     const std::size_t first_vector = vectors_.size();
     const std::size_t size = items_[item].size;
-    const bool is_alone = !segments || size == 0 || singly_ > 0;
+    const bool is_alone = !segments || size == 0 || singly_ > 0 || items_[item].is_alone;
     const std::size_t count_max = is_alone ? 1 : std::min(kSegmentsMax, kMessageSizeMax / size);
     message.count = 0;
     bool is_last = false;
     while (item != kNone && message.count < count_max && !is_last) {
         const std::size_t next_size = items_[item].size;
-        if (message.count > 0 && (next_size > size || next_size == 0)) break;
+        if (message.count > 0 && (next_size > size || next_size == 0 || items_[item].is_alone))
+            break;
         is_last = next_size < size;
         item = add_vectors(item);
         ++message.count;

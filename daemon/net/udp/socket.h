@@ -77,7 +77,9 @@ public:
     bool segments = false;
 
     // Copies it. Precondition: has_room_for() its size, which is at most kDatagramMax.
-    void add(const Endpoint& to, const LocalAddress& from, ByteView datagram);
+    // `is_alone`: it shares no message with others.
+    void add(const Endpoint& to, const LocalAddress& from, ByteView datagram,
+             bool is_alone = false);
     bool has_room_for(std::size_t size) const {
         return items_.size() - free_.size() + places_of(size) <= kQueueMax;
     }
@@ -106,6 +108,7 @@ private:
     struct Item {
         std::uint32_t next = kNone;
         std::uint16_t size = 0;  // of the whole datagram
+        bool is_alone = false;
     };
     struct Route {
         os::SocketAddress address;
@@ -211,7 +214,8 @@ public:
 
     // Copies the datagram into the queue; dropped and counted when that is full. False when it
     // cannot go by this socket: an IPv6 destination on an IPv4 socket.
-    bool send(const Endpoint& to, const LocalAddress& from, ByteView datagram);
+    bool send(const Endpoint& to, const LocalAddress& from, ByteView datagram,
+              bool is_alone = false);
     void flush();
     std::size_t queued() const { return send_queue_.waiting(); }
 
@@ -221,6 +225,7 @@ public:
     const UdpSocketCounts& counts() const { return counts_; }
     // What the kernel does for it now.
     bool sends_together() const { return send_queue_.segments; }
+    void stop_sending_together() { send_queue_.segments = false; }
     bool receives_together() const { return receives_together_; }
     // Called with destination and source address of what the kernel would not send from there:
     // the source may be an address this host no longer has.

@@ -93,14 +93,14 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
     config.node = {"web-1", "/srv/a \"b\"\\c", {{"a.b", "tab \xc3\xa9 #\"'"}, {"role", ""}}};
     config.network.file = "/etc/hearsay/token";
     config.network.keeper = std::string(52, 'a');  // a key of zeros
-    config.listen = {{"127.0.0.1", "fe80::1%3"}, 0, 65'537, 100'000};
+    config.listen = {{"127.0.0.1", "fe80::1%3"}, 0, 65'537, 100'000, false};
     config.discovery = {{{"::1", 1}, {"fe80::1%eth0", 2}, {"a.b", 3}},
                         false,
                         90s,
                         {"eth0"},
                         false,
                         {{Endpoint::ipv4(10, 1, 2, 0, 0), 24}}};
-    config.link = {51ms, 61'001us, 10min / 2};
+    config.link = {51ms, 61'001us, 10min / 2, false};
     config.flood = {3600s,      1001ms, 0s,  4, false, 0, true, false, {"alarm/*", "a\"b"},
                     {"logs/*"}, "site", true};
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};

@@ -1,0 +1,225 @@
+#include "daemon/gossip/paths/path_selector.h"
+
+#include <algorithm>
+
+namespace hearsay::gossip {
+
+void PathSelector::set_interfaces(std::span<const Interface> interfaces) {
+    interfaces_.assign(interfaces.begin(), interfaces.end());
+    // It stays set when a cable is pulled, which is when the other interface is needed.
+    has_several_interfaces_ |= std::ranges::any_of(
+        interfaces, [&](const Interface& each) { return each.index != interfaces.front().index; });
+    review_at_ = {};
+}
+
+const Interface* PathSelector::interface_with(const Endpoint& local) const {
+    const auto found = std::ranges::find(interfaces_, local, &Interface::address);
+    return found == interfaces_.end() ? nullptr : &*found;
+}
+
+std::uint32_t PathSelector::index_of(const Endpoint& local) const {
+    const Interface* const interface = interface_with(local);
+    return interface != nullptr ? interface->index : 0;
+}
+
+bool PathSelector::is_allowed(const Interface& interface) const {
+    const std::vector<std::string>& chosen = core_.config.discovery.interfaces;
+    return !interface.is_mobile &&
+           (chosen.empty() || std::ranges::count(chosen, interface.name) > 0);
+}
+
+// One request for a heartbeat has gone unanswered.
+bool PathSelector::is_failing(const Link& link, Instant now) const {
+    return link.silence(now) >= core_.config.link.probe_after + Link::kAskInterval;
+}
+
+// ---- probes that arrive -------------------------------------------------------------------------
+
+void PathSelector::handle_probe(Link& link, const NetworkPath& path, const wire::PathProbe& probe,
+                                Instant now) {
+    if (!probe.is_response) {
+        if (may_answer(link, path))
+            link.send_path_probe(path, {true, probe.token, microseconds(now)});
+        return;
+    }
+    if (comparison_ && comparison_->neighbour() == link.id())
+        comparison_->handle_response(probe, now);
+    handle_response(link, path, probe.token, now);
+}
+
+// A host refuses a path by not answering on it.
+bool PathSelector::may_answer(const Link& link, const NetworkPath& path) const {
+    if (!core_.config.link.migration) return false;
+    if (path == link.path()) return true;
+    const Interface* const interface = interface_with(path.local);
+    if (interface == nullptr || interface->is_mobile) return false;
+    if (is_allowed(*interface) && interface->contains(path.remote)) return true;
+    const auto found = neighbours_.find(link.id());
+    return found != neighbours_.end() &&
+           std::ranges::count(found->second.former, path, &Former::path) > 0;
+}
+
+void PathSelector::handle_response(Link& link, const NetworkPath& path, std::uint64_t token,
+                                   Instant now) {
+    const auto found = neighbours_.find(link.id());
+    if (found == neighbours_.end() || found->second.path != link.path()) return;
+    Neighbour& neighbour = found->second;
+    const auto alternative = std::ranges::find(neighbour.alternatives, path, &Alternative::path);
+    if (alternative == neighbour.alternatives.end() || alternative->token != token) return;
+    alternative->token.reset();
+    alternative->retry = kRetryMin;
+    if (is_failing(link, now)) {
+        failovers_.try_emplace(link.id(), Failover{path.remote, now + kFailoverDelay});
+    } else if (!comparison_ && link.current().facts().is_initiator) {
+        const std::optional<Hold>& hold = neighbour.hold;
+        const bool is_held = hold && now < hold->until && hold->moved_to == link.at() &&
+                             hold->interface == index_of(path.local);
+        comparison_.emplace(link, path, is_held ? std::optional(hold->quality) : std::nullopt, now);
+    }
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+void PathSelector::handle_timeout(Instant now) {
+    if (!is_on()) {
+        neighbours_.clear();
+        failovers_.clear();
+        comparison_.reset();
+        return;
+    }
+    if (review_at_ <= now) review(now);
+    fail_over(now);
+    if (comparison_ && comparison_->next_deadline() <= now) compare(now);
+}
+
+std::optional<Instant> PathSelector::next_deadline() const {
+    std::optional<Instant> next;
+    if (comparison_) next = comparison_->next_deadline();
+    for (const auto& [id, failover] : failovers_) next = earliest(next, failover.at);
+    return next;
+}
+
+void PathSelector::review(Instant now) {
+    review_at_ = now + kReviewInterval;
+    links_.for_each([&](Link& link) {
+        if (!link.probes_paths() || link.service() == Link::Service::nothing) return;
+        Neighbour& neighbour = neighbours_[link.id()];
+        follow(neighbour, link, now);
+        if (!comparison_ && link.current().facts().is_initiator)
+            challenge_due(neighbour, link, now);
+    });
+    // A link that has died may open again on a worse path, so its former one is kept.
+    while (neighbours_.size() > 2 * kLinksMax)
+        neighbours_.erase(std::ranges::min_element(
+            neighbours_, {}, [](const auto& entry) { return entry.second.reviewed_at; }));
+}
+
+void PathSelector::follow(Neighbour& neighbour, const Link& link, Instant now) {
+    const NetworkPath path = link.path();
+    if (neighbour.path != path || link.opened_at > neighbour.reviewed_at)
+        neighbour.alternatives.clear();
+    if (neighbour.path != path && neighbour.path.remote.is_dialable())
+        neighbour.former.push_back({neighbour.path, now});
+    neighbour.path = path;
+    neighbour.reviewed_at = now;
+    std::erase_if(neighbour.former, [&](const Former& former) {
+        return former.path.remote == path.remote || now - former.left_at > kFormerTime;
+    });
+    if (neighbour.former.size() > kFormerMax) neighbour.former.erase(neighbour.former.begin());
+
+    std::vector<Alternative> alternatives;
+    for (const NetworkPath& each : find_alternatives(neighbour, link)) {
+        const auto known = std::ranges::find(neighbour.alternatives, each, &Alternative::path);
+        alternatives.push_back(
+            known != neighbour.alternatives.end() ? *known : Alternative{each, now + kRetryMin});
+    }
+    neighbour.alternatives = std::move(alternatives);
+}
+
+std::vector<NetworkPath> PathSelector::find_alternatives(const Neighbour& neighbour,
+                                                         const Link& link) const {
+    const std::uint32_t current = index_of(neighbour.path.local);
+    std::vector<NetworkPath> paths;
+    const auto add = [&](const Interface& interface, const Endpoint& remote) {
+        // Hosts of containers have the same addresses on their bridges.
+        if (interface.index != current && remote != link.at() &&
+            interface_with(remote.with_port(0)) == nullptr &&
+            std::ranges::count(paths, remote, &NetworkPath::remote) == 0)
+            paths.push_back({interface.address, remote});
+    };
+    for (const Former& former : neighbour.former)
+        if (const Interface* const interface = interface_with(former.path.local);
+            interface != nullptr && !interface->is_mobile)
+            add(*interface, former.path.remote);
+    if (const Member* const member = membership_.find(link.id()))
+        for (const Endpoint& remote : member->presence().addresses)
+            for (const Interface& interface : interfaces_)
+                if (interface.contains(remote) && is_allowed(interface)) add(interface, remote);
+    return paths;
+}
+
+// An unanswered token is repeated, so that a response that takes longer than the pause still
+// counts.
+void PathSelector::challenge(Link& link, Alternative& alternative) {
+    if (!alternative.token) alternative.token = core_.random.next();
+    link.send_path_probe(alternative.path, {false, *alternative.token, 0});
+}
+
+void PathSelector::challenge_due(Neighbour& neighbour, Link& link, Instant now) {
+    const bool is_in_trouble = link.drain().is_narrow(now) || link.size_limit();
+    for (Alternative& alternative : neighbour.alternatives) {
+        const bool is_urgent = is_in_trouble && alternative.compared_at <= now - kRestCongested;
+        if (alternative.challenge_at > now && !is_urgent) continue;
+        challenge(link, alternative);
+        alternative.compared_at = Instant::max();
+        alternative.challenge_at = now + alternative.retry;
+        alternative.retry = std::min(2 * alternative.retry, kRetryMax);
+    }
+}
+
+void PathSelector::compare(Instant now) {
+    Link* const link = links_.find(comparison_->neighbour());
+    if (link == nullptr || comparison_->is_outdated(*link)) return comparison_.reset();
+    if (core_.outbox.datagram_count() > Outbox::kDatagramsMax / 2) return;  // a train leaves whole
+    const auto verdict = comparison_->handle_timeout(*link, core_.random.next(), now);
+    if (verdict == PathComparison::Verdict::open) return;
+    Neighbour& neighbour = neighbours_[link->id()];
+    const NetworkPath other = comparison_->other();
+    if (verdict == PathComparison::Verdict::move) {
+        neighbour.hold = Hold{index_of(link->path().local), other.remote,
+                              comparison_->other_quality(), now + kHoldTime};
+        handshakes_.dial(other.remote, Handshakes::kHellosToSeed, now);
+        review_at_ = now + kReviewInterval;  // nothing else is compared with the old path
+    }
+    comparison_.reset();
+    const auto alternative = std::ranges::find(neighbour.alternatives, other, &Alternative::path);
+    if (alternative == neighbour.alternatives.end()) return;
+    alternative->compared_at = now;
+    alternative->challenge_at = now + alternative->rest;
+    alternative->rest = std::min(4 * alternative->rest, kRestMax);
+}
+
+void PathSelector::fail_over(Instant now) {
+    std::erase_if(failovers_, [&](const auto& entry) {
+        if (entry.second.at > now) return false;
+        const Link* const link = links_.find(entry.first);
+        if (link != nullptr && is_failing(*link, now))
+            handshakes_.dial(entry.second.to, Handshakes::kHellosToSeed, now);
+        return true;
+    });
+    links_.for_each([&](Link& link) {
+        if (!is_failing(link, now)) return;
+        const auto found = neighbours_.find(link.id());
+        if (found == neighbours_.end() || found->second.failover_challenge_at > now) return;
+        Neighbour& neighbour = found->second;
+        neighbour.failover_challenge_at = now + Link::kAskInterval / 2;
+        follow(neighbour, link, now);
+        const auto is_dialled = [&](const Alternative& each) {
+            return handshakes_.is_dialling(each.path.remote);
+        };
+        if (std::ranges::any_of(neighbour.alternatives, is_dialled)) return;
+        for (Alternative& alternative : neighbour.alternatives) challenge(link, alternative);
+    });
+}
+
+}  // namespace hearsay::gossip
