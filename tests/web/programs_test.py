@@ -136,6 +136,17 @@ class Programs(Console):
         b.stop()
         self.soon(lambda: "Not available" in self.browser.text("#failed-section"), "unknown jobs not to be none")
 
+    def test_a_job_whose_pause_is_over_says_what_it_waits_for(self):
+        a, = self.network_of("alpha")
+        with a.api() as worker:
+            worker.call("subscribe", topics=["mail/*"], queue="mail")
+            job = a.call("publish", b"", topic="mail/welcome")["message"]
+            worker.next_event("message")
+            worker.call("release", message=job, failed=True, error="no server", delay=1)
+        self.browser.open(self.web(a).url + "#queue?name=mail", 1280)
+        self.soon(lambda: self.rows("retrying").get(job, "").endswith("|no server|when a worker is free"), "the job")
+        self.look("due")
+
     def test_the_network_is_asked_only_while_somebody_looks_and_once_for_all(self):
         a, = self.network_of("alpha")
         a.call("queue.create", queue="mail", topics=["mail/*"])

@@ -32,13 +32,27 @@ const failure = [
   { name: "Last error", value: (j) => j.error ?? "" },
 ];
 
+const due = timeColumn("Next attempt", (j) => j.due_ms);
+const kDueNow = "when a worker is free";
+
+/**
+ * A job whose pause is over has no time, and is the first to run.
+ * @type {Column<Job>}
+ */
+const nextAttempt = {
+  name: due.name,
+  value: (job) => (job.due_ms ? due.value(job) : kDueNow),
+  order: (job) => job.due_ms ?? 0,
+  show: (job) => (job.due_ms && due.show ? due.show(job) : [kDueNow]),
+};
+
 const jobListings = [
   jobListing("running", "Running jobs", "No job is running.", (job) => Boolean(job.lease),
     { name: "Host", value: (j) => j.lease?.host ?? "" },
     { name: "Worker", value: (j) => j.lease?.worker ?? "" },
     timeColumn("Since", (j) => j.lease?.since_ms)),
   jobListing("retrying", "Retrying jobs", "No job waits for another attempt.",
-    (job) => !job.lease && job.state !== "failed", ...failure, timeColumn("Next attempt", (j) => j.due_ms)),
+    (job) => !job.lease && job.state !== "failed", ...failure, nextAttempt),
   jobListing("failed", "Failed jobs", "No job has failed for good.", (job) => !job.lease && job.state === "failed",
     ...failure, timeColumn("Published", (j) => j.created_ms)),
 ];
