@@ -108,7 +108,10 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
             wait_beside(pool, client, earlier(held.wait_ms(), earlier(look_ms, end_ms)));
         } else if (const std::string id = item->id; item->kind != HEARSAY_MESSAGE) {
             held.take_report(*item);
-            if (held.is_cancelled(id)) pool.cancel(id, "was cancelled");
+            if (held.is_recalled(id) && pool.withdraw(id))
+                held.end(id, HeldJobs::Outcome::not_started);
+            else if (held.is_cancelled(id))
+                pool.cancel(id, "was cancelled");
         } else if (held.add(*item)) {
             ++seen;
             if (!pool.add(command_for(*item, held, final_exit_code)))
