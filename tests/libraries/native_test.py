@@ -64,6 +64,10 @@ class Native(unittest.TestCase):
     def test_the_go_tests_pass_without_a_race(self):
         self.assertIn("--- PASS", self.typed(f"cd '{ROOT}/client/go' && go test -race -v ./..."))
 
+    def test_the_go_module_and_its_tests_compile_for_macos_and_windows(self):
+        for system, processor in (("darwin", "arm64"), ("windows", "amd64")):
+            self.typed(f"cd '{ROOT}/client/go' && GOOS={system} GOARCH={processor} go vet ./...")
+
     def test_the_node_tests_pass(self):
         self.assertIn("# fail 0", self.typed(f"node '{ROOT}/tests/libraries/node_test.js'").replace("ℹ", "#"))
 

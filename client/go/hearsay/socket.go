@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 )
 
 // DefaultSocket is where the system's daemon listens.
@@ -45,10 +44,4 @@ func usualSocket() string {
 func mayExist(path string) bool {
 	_, err := os.Lstat(path)
 	return !os.IsNotExist(err)
-}
-
-func isPrivate(folder string) bool {
-	var about syscall.Stat_t
-	return filepath.IsAbs(folder) && syscall.Stat(folder+"/", &about) == nil &&
-		int(about.Uid) == os.Geteuid() && about.Mode&0o022 == 0
 }
