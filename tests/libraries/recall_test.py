@@ -170,6 +170,9 @@ class Libraries(Table):
     def test_python(self):
         self.check("run")
 
+    def test_python_threads(self):
+        self.check("threads")
+
     def test_asyncio_loop(self):
         self.check("loop")
 

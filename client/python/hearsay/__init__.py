@@ -15,7 +15,7 @@
         async for message in await client.subscribe("deploy"):
             await client.publish("deployed", message.payload)
 
-    with hearsay.jobs("orders/*", queue="billing") as jobs:  # each waits on disk until one worker has done it
+    with hearsay.jobs(queue="billing") as jobs:  # each waits on disk until one worker has done it
         jobs.run(lambda job: print(job.headers, job.payload))
 
     print(hearsay.ask_one("price", "tea").text())  # one responder of many
@@ -27,6 +27,9 @@
 
     with hearsay.Client() as client:  # only hosts with the role db can read it
         client.publish("db/password", secret, to="@db", sealed=True)
+
+A Client has these calls as methods too: subscribe(), ask_all(), ask_one(), answer(), work() and others.
+Every duration is a number of seconds or a datetime.timedelta.
 
 Every call may raise an Error: Refused when the daemon says no, NotRunning when there is none,
 Closed when it went away, NoAnswer when it took too long.
@@ -59,6 +62,7 @@ from ._run import Run, run, run_results
 from ._run_plan import Result
 from ._subscriptions import (AsyncEvents, AsyncSubscription, Events, Subscription, events, events_async, follow,
                              follow_async, subscribe, subscribe_async)
+from ._threads import ThreadService, ThreadWorker
 from ._values import AsyncValues, Values, hold, watch
 
 __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "Closed", "Error",
@@ -68,7 +72,7 @@ __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "C
            "Result", "Run", "run", "run_results", "TooOld",
            "AsyncJobs", "Job", "Jobs", "Unanswered", "ask_one", "ask_one_async", "jobs", "jobs_async",
            "AnswerList", "AsyncClient", "AsyncValues", "Service", "Worker", "Enqueued", "PermanentFailure",
-           "set_program_name", "PostFailed"]
+           "set_program_name", "PostFailed", "ThreadService", "ThreadWorker"]
 
 # Tracebacks and pickles name these as in every release. Their type hints then need `datetime` and `Any` here.
 for _class in (Answer, Closed, Error, Event, Kept, Message, NoAnswer, NotRunning, Question, Refused, Result, TooOld,

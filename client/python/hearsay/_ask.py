@@ -7,6 +7,7 @@ from typing import Any
 from ._feed import _Listener
 from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _tell_too_old
 from ._records import Answer, _answer_of
+from ._times import Duration
 
 
 class _Tally:
@@ -25,7 +26,7 @@ class _Tally:
 
 
 class AnswerList(_Tally, list[Answer]):
-    """All answers to AsyncClient.ask(), with `hosts`, `too_old`, `missing` and `left` as of Answers."""
+    """All answers to a client's ask_all(), with `hosts`, `too_old`, `missing` and `left` as of Answers."""
 
 
 class Answers(_Tally, _Listener[Answer]):
@@ -51,7 +52,7 @@ class Answers(_Tally, _Listener[Answer]):
 
 
 def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+        timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
         headers: Mapping[str, str] | None = None) -> Answers:
     """Puts a question to all hosts, or to those that `to` names as for Client.publish().
 

@@ -5,11 +5,10 @@ import _thread
 import contextlib
 import math
 import os
-import select
 import time
 from typing import Any
 
-from ._connection import _LINGER, _SHORT, _Connection, _ShortLines
+from ._connection import _LINGER, _READABLE, _SHORT, _Connection, _ShortLines
 from ._errors import NoAnswer, NotRunning, Refused
 from ._protocol import ANSWER_TIMEOUT, _checked, _explained, _line_of, _tell_too_old, _tell_warnings
 from ._records import Answer, _answer_of
@@ -43,7 +42,7 @@ class _Kept:
         with contextlib.suppress(IndexError):
             connection = self._idle.pop()
             # If it can be read, the daemon has gone.
-            if connection.key == (path, os.geteuid()) and not connection.wait(select.POLLIN, 0.0):
+            if connection.key == (path, os.geteuid()) and not connection.wait(_READABLE, 0.0):
                 return connection
             connection.end()
         return None

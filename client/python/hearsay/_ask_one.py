@@ -19,6 +19,7 @@ from ._connection import _LINGER, _reached, _socket_path
 from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
 from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings
 from ._records import Answer, _answer_of
+from ._times import Duration, _seconds
 
 if TYPE_CHECKING:
     import asyncio
@@ -38,7 +39,7 @@ _own_connections = [None] * 8
 
 
 def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-            timeout: float | None = None, path: str | None = None, sealed: bool = False,
+            timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
             headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
     """Puts a question to one responder of many, chosen by load; the options are those of ask().
 
@@ -64,16 +65,11 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
                 raise
         finally:
             _own_connections.append(None)
-    import asyncio
-    call = asyncio.run_coroutine_threadsafe(_ask_shared(request, data, _socket_path(path)), _background_loop())
-    try:
-        return _only_answer(call.result(), topic)
-    finally:
-        call.cancel()
+    return _only_answer(_ask_in_background(request, data, _socket_path(path)), topic)
 
 
 async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-                        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+                        timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
                         headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
     """The same as ask_one() for asyncio. The calls under way in a loop share a connection, and none holds up another.
     If a task is cancelled, so is its request."""
@@ -82,8 +78,9 @@ async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Ite
     return _only_answer(await _ask_shared(request, data, _socket_path(path)), topic)
 
 
-def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
+def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: Duration | None, sealed: bool,
                      headers: Mapping[str, str] | None, retry: bool) -> dict[str, Any]:
+    timeout = _seconds(timeout)
     if isinstance(timeout, float) and 0 < timeout < _TIMEOUT_MIN:  # the rest of a caller's own deadline
         timeout = _TIMEOUT_MIN
     return {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "while_connected": True,
@@ -97,6 +94,16 @@ def _only_answer(answers: Iterable[Answer], topic: str) -> Answer:
     if one.status != "ok":
         raise Unanswered(one)
     return one
+
+
+def _ask_in_background(request: dict[str, Any], payload: bytes, path: str, patience: float | None = None) -> AnswerList:
+    """_ask_shared() for a caller that blocks."""
+    import asyncio
+    call = asyncio.run_coroutine_threadsafe(_ask_shared(request, payload, path, patience), _background_loop())
+    try:
+        return call.result()
+    finally:
+        call.cancel()
 
 
 async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,

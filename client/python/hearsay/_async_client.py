@@ -18,14 +18,15 @@ from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._connection import _socket_path
 from ._errors import Closed, Error, PostFailed, Refused, _log
 from ._feed import _AsyncListener
-from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _check_retry_delay, jobs_async
+from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _checked_retry_delay, _topics_and_handler, jobs_async
 from ._operations import _Operations
 from ._outbox import _ANSWERED, _Outbox
 from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained,
-                        _has_cut_off, _request_of, _tell_warnings, _words)
+                        _has_cut_off, _request_of, _tell_warnings)
 from ._records import Answer
 from ._responder import Question, _AsyncQuestions
 from ._subscriptions import AsyncEvents, AsyncSubscription
+from ._times import Duration, _seconds
 from ._values import AsyncValues, _AsyncHeld, _hold_request, _values_in
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ _serving: contextvars.ContextVar[Sequence[Service]] = contextvars.ContextVar("he
 
 
 class AsyncClient(_Operations):
-    """A client for the tasks of one asyncio loop, with the methods of Client and those below.
+    """A client for the tasks of one asyncio loop, with the methods of Client.
 
     `async with` raises NotRunning if there is no daemon, and closes the client at its end. After that a call waits up
     to `restart_wait` seconds for a daemon that is restarted, while subscriptions, workers, responders, watches and held
@@ -46,10 +47,10 @@ class AsyncClient(_Operations):
     a call by cancelling it, as asyncio.wait_for() does.
     """
 
-    def __init__(self, path: str | None = None, *, restart_wait: float = ANSWER_TIMEOUT) -> None:
-        self._path, self._restart_wait = _socket_path(path), restart_wait
+    def __init__(self, path: str | None = None, *, restart_wait: Duration = ANSWER_TIMEOUT) -> None:
+        self._path, self._restart_wait = _socket_path(path), _seconds(restart_wait)
         self._is_open = True
-        self._outbox = _Outbox(self._path, restart_wait, ANSWER_TIMEOUT, True)
+        self._outbox = _Outbox(self._path, self._restart_wait, ANSWER_TIMEOUT, True)
         # Backpressure stalls a whole connection.
         self._control, self._publishing = _Lane(self._path), _Lane(self._path, self._outbox)
         self._feeds: weakref.WeakSet[_AsyncListener[Any]] = weakref.WeakSet()
@@ -86,7 +87,7 @@ class AsyncClient(_Operations):
         await self.flush()
 
     async def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
-        """Any operation of docs/reference/API.md that has one reply, as with Client.ask()."""
+        """Any operation of docs/reference/API.md that has one reply, as with Client.call()."""
         data = _bytes_of(payload)
         if "sizes" not in keys:
             _check_size(data)
@@ -104,7 +105,7 @@ class AsyncClient(_Operations):
     async def _await_outbox(self, until: bytes) -> None:
         await self._outbox.wait_async(until)
 
-    async def subscribe(self, *topics: str, name: str | None = None, since: str | float | None = None,
+    async def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
                         ordered: bool = False) -> AsyncSubscription:
         """As hearsay.subscribe(), and with a `name` as hearsay.follow_async(). `async for` gives the messages."""
         return await self._open(AsyncSubscription(topics, self._path, self._restart_wait, since, ordered, True, name))
@@ -114,15 +115,17 @@ class AsyncClient(_Operations):
         return await self._open(AsyncEvents(self._path, self._restart_wait))
 
     async def ask(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-                  timeout: float | None = None, sealed: bool = False,
+                  timeout: Duration | None = None, sealed: bool = False,
                   headers: Mapping[str, str] | None = None) -> AnswerList:
         """As hearsay.ask(), but it returns when all hosts have answered, failed or were silent."""
         data = _bytes_of(payload)
         return await self._ask({**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True},
                                data)
 
+    ask_all = ask  # its name in Client, whose ask() is call()
+
     async def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-                      timeout: float | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
+                      timeout: Duration | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
                       retry: bool = False) -> Answer:
         """As hearsay.ask_one(). If the task is cancelled, so is its request."""
         data = _bytes_of(payload)
@@ -136,17 +139,20 @@ class AsyncClient(_Operations):
         questions = await self._open(_AsyncQuestions(topics, self._path, self._restart_wait, limit))
         return Service(questions, questions.run, handler, self._services)
 
-    async def work(self, topics: str | Iterable[str], handler: Callable[[Job], Awaitable[object]], *,
-                   queue: str | None = None, group: str | None = None, limit: int = 1, timeout: float | None = None,
-                   attempts: int | None = None, since: float | None = None, run_max: float | None = None,
-                   retry_delay: float = _RETRY_DELAY, grace: float | None = None,
-                   cut_off_wait: float | None = None) -> Worker:
-        """Does jobs in the background, in up to `limit` tasks, as hearsay.jobs() and AsyncJobs.run() describe."""
-        _check_retry_delay(retry_delay)
-        jobs = await self._open(jobs_async(*_words(topics), queue=queue, group=group, limit=limit, timeout=timeout,
+    async def work(self, topics: str | Iterable[str] | Callable[[Job], Awaitable[object]] = (),
+                   handler: Callable[[Job], Awaitable[object]] | None = None, *,
+                   queue: str | None = None, group: str | None = None, limit: int = 1, timeout: Duration | None = None,
+                   attempts: int | None = None, since: Duration | None = None, run_max: Duration | None = None,
+                   retry_delay: Duration = _RETRY_DELAY, grace: Duration | None = None,
+                   cut_off_wait: Duration | None = None) -> Worker:
+        """Does jobs in the background, in up to `limit` tasks, as hearsay.jobs() and AsyncJobs.run() describe.
+        The worker of a queue needs no topics: `await client.work(handler, queue="billing")`."""
+        patterns, function = _topics_and_handler(topics, handler)
+        _checked_retry_delay(retry_delay)
+        jobs = await self._open(jobs_async(*patterns, queue=queue, group=group, limit=limit, timeout=timeout,
                                            attempts=attempts, since=since, run_max=run_max, path=self._path,
                                            grace=grace, cut_off_wait=cut_off_wait))
-        return Worker(jobs, functools.partial(jobs.run, retry_delay=retry_delay), handler, self._services)
+        return Worker(jobs, functools.partial(jobs.run, retry_delay=retry_delay), function, self._services)
 
     async def watch(self, *keys: str) -> AsyncValues:
         """As hearsay.watch()."""

@@ -2,19 +2,34 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import weakref
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
-from typing import Any
+from typing import Any, TypeVar
 
+from ._ask import AnswerList
+from ._ask_one import _ask_in_background, ask_one
 from ._connection import _connect_within, _Connection, _holds_back, _socket_path
 from ._errors import Closed, NoAnswer, NotRunning, PostFailed, Refused
+from ._feed import _Listener
+from ._jobs import _RETRY_DELAY, Job, _checked_retry_delay, _topics_and_handler, jobs
 from ._operations import _blocking, _Operations
 from ._outbox import _ANSWERED, _Outbox
-from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _bytes_of, _checked, _explained, _has_cut_off, _line_of,
-                        _request_of, _tell_warnings)
+from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _checked, _explained, _has_cut_off,
+                        _line_of, _request_of, _tell_warnings)
+from ._records import Answer
+from ._responder import Question, Questions
+from ._subscriptions import Events, Subscription
+from ._threads import ThreadService, ThreadWorker
+from ._times import Duration, _seconds
+from ._values import Values, _holding
+
+_Listening = TypeVar("_Listening", bound="_Listener[Any]")
 
 
 class Client:
-    """Requests and their answers.
+    """Publishes, subscribes, asks, answers and works, with calls that block. AsyncClient does the same for asyncio.
 
     `path` is the daemon's socket (None: $HEARSAY_SOCKET or SOCKET), `timeout` how many seconds an
     answer may take. When the daemon has been restarted or has not answered, the next call connects again.
@@ -27,10 +42,11 @@ class Client:
     The daemon's warnings go to the log of `hearsay`.
     """
 
-    def __init__(self, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+    def __init__(self, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  reconnect: bool | None = None) -> None:
         self._path = _socket_path(path)
-        self._timeout = timeout
+        self._timeout = timeout = _seconds(timeout)
+        self._feeds: weakref.WeakSet[_Listener[Any]] = weakref.WeakSet()
         self._reconnect = reconnect
         self._is_open = True
         self.slowed = ""
@@ -40,8 +56,11 @@ class Client:
         self._outbox = _Outbox(self._path, 0.0 if reconnect is False else timeout, timeout, timeout == ANSWER_TIMEOUT)
 
     def close(self) -> None:
-        """Ends the connection; harmless when it has ended. It waits for the messages of post() as flush() does."""
+        """Ends the connection and all that this client has started; harmless when it has ended. Drain workers and
+        responders first to let their handlers finish. It waits for the messages of post() as flush() does."""
         self._end()
+        for feed in list(self._feeds):
+            feed.close()
         self.flush()
 
     def __enter__(self) -> Client:
@@ -49,10 +68,13 @@ class Client:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
                  trace: TracebackType | None) -> None:
+        for feed in list(self._feeds):
+            if isinstance(feed, Subscription) and feed._is_open:
+                feed._end(kind is None)  # as the end of its own `with`, which finishes the message at hand
         with contextlib.suppress(PostFailed) if kind else contextlib.nullcontext():  # the log has it too
             self.close()
 
-    def ask(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
+    def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
         """Any operation of docs/reference/API.md, with its keys; returns the reply.
 
         Keys that are None are left out. The `size` of a payload is added; several in one have
@@ -63,6 +85,79 @@ class Client:
         reply = _checked(self._ask(request, data))
         _tell_warnings(reply)
         return reply
+
+    def ask(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
+        """The same as call(). To put a question to other hosts, use ask_all() or ask_one()."""
+        try:
+            return Client.call(self, op, payload, **keys)
+        except Refused as error:
+            if error.code == "unknown_op":
+                error.args = (f'"{op}" is not an operation of the local API; to put a question to hosts, '
+                              f"use ask_all({op!r}) or ask_one({op!r})",)
+            raise
+
+    def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
+                  ordered: bool = False) -> Subscription:
+        """As hearsay.subscribe(), and with a `name` as hearsay.follow(). A loop gives the messages. It goes on when
+        the daemon is restarted, unless this client has `reconnect=False`."""
+        self._check_open()
+        return self._own(Subscription(topics, self._path, self._timeout, since, ordered,
+                                      self._reconnect is not False, name))
+
+    def events(self) -> Events:
+        """As hearsay.events()."""
+        self._check_open()
+        return self._own(Events(self._path, self._timeout, self._reconnect is not False))
+
+    def ask_all(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                timeout: Duration | None = None, sealed: bool = False,
+                headers: Mapping[str, str] | None = None) -> AnswerList:
+        """As hearsay.ask(), but it returns when all hosts have answered, failed or were silent."""
+        self._check_open()
+        data = _bytes_of(payload)
+        request = {**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True}
+        return _ask_in_background(request, data, self._path, 0.0 if self._reconnect is False else self._timeout)
+
+    def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                timeout: Duration | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
+                retry: bool = False) -> Answer:
+        """As hearsay.ask_one()."""
+        self._check_open()
+        return ask_one(topic, payload, to=to, timeout=timeout, path=self._path, sealed=sealed, headers=headers,
+                       retry=retry)
+
+    def answer(self, topics: str | Iterable[str], handler: Callable[[Question], bytes | str], *,
+               limit: int = 1) -> ThreadService:
+        """Answers questions in the background with what `handler` returns or raises, in up to `limit` threads."""
+        self._check_open()
+        questions = self._own(Questions(topics, self._path, self._timeout, limit))
+        return ThreadService(questions, questions.run, handler)
+
+    def work(self, topics: str | Iterable[str] | Callable[[Job], object] = (),
+             handler: Callable[[Job], object] | None = None, *, queue: str | None = None, group: str | None = None,
+             limit: int = 1, timeout: Duration | None = None, attempts: int | None = None,
+             since: Duration | None = None, run_max: Duration | None = None, retry_delay: Duration = _RETRY_DELAY,
+             grace: Duration | None = None, cut_off_wait: Duration | None = None) -> ThreadWorker:
+        """Does jobs in the background, in up to `limit` threads, as hearsay.jobs() and Jobs.run() describe.
+        The worker of a queue needs no topics: `client.work(handler, queue="billing")`."""
+        self._check_open()
+        patterns, function = _topics_and_handler(topics, handler)
+        seconds = _checked_retry_delay(retry_delay)
+        worker = self._own(jobs(*patterns, queue=queue, group=group, limit=limit, timeout=timeout, attempts=attempts,
+                                since=since, run_max=run_max, path=self._path, grace=grace, cut_off_wait=cut_off_wait))
+        return ThreadWorker(worker, functools.partial(worker._run_in_threads, retry_delay=seconds), function)
+
+    def watch(self, *keys: str) -> Values:
+        """As hearsay.watch()."""
+        self._check_open()
+        return self._own(Values(keys, self._path, self._timeout))
+
+    @contextlib.contextmanager
+    def hold(self, key: str, value: str) -> Iterator[None]:
+        """As hearsay.hold(), for `with`."""
+        self._check_open()
+        with self._own(_holding(key, value, self._path, self._timeout)):
+            yield
 
     publish = _blocking(_Operations.publish)
     post = _blocking(_Operations.post)
@@ -162,10 +257,17 @@ class Client:
         while (connection := self._idle_one()) is not None:
             connection.end()
 
-    def _connection(self) -> _Connection:
-        """One that no other call uses."""
+    def _check_open(self) -> None:
         if not self._is_open:
             raise Closed("this connection has been closed")
+
+    def _own(self, feed: _Listening) -> _Listening:
+        self._feeds.add(feed)
+        return feed
+
+    def _connection(self) -> _Connection:
+        """One that no other call uses."""
+        self._check_open()
         while (connection := self._idle_one()) is not None:
             if connection.is_ours() and (self._reconnect is False or not connection.has_ended()):
                 return connection

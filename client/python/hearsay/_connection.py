@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import _socket
+import errno
 import fcntl
 import os
 import select
@@ -25,6 +26,12 @@ _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
 _PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messages back
 # Seconds for which an idle connection waits for the next call. To connect after a longer pause costs under 1% of it.
 _LINGER = 0.02
+
+# Some builds for macOS have neither poll() nor its constants, and _poll() then takes any two bits.
+_READABLE: int = getattr(select, "POLLIN", 1)
+_WRITABLE: int = getattr(select, "POLLOUT", 4)
+# Where this flag is missing, a write to a daemon that has gone is harmless as long as Python ignores SIGPIPE.
+_NO_SIGPIPE: int = getattr(socket, "MSG_NOSIGNAL", 0)
 
 # Which process this is; to ask the system for every message would take longer.
 _process = os.getpid()
@@ -136,8 +143,12 @@ class _Connection:
 
     def end(self) -> None:
         """Wakes whoever waits for it. The descriptor goes with its last user."""
-        if self._process == _process:  # else it is another process's too
-            self._socket.shutdown(socket.SHUT_RDWR)
+        try:
+            if self._process == _process:  # else it is another process's too
+                self._socket.shutdown(socket.SHUT_RDWR)
+        except OSError as error:
+            if error.errno != errno.ENOTCONN:  # macOS says that once the other end has closed
+                raise
 
     def is_ours(self) -> bool:
         """Not after a fork: two processes would take each other's replies. It passes on to one that
@@ -161,18 +172,18 @@ class _Connection:
         """All of it; NoAnswer when the daemon reads nothing for so long, unless `is_held()`."""
         rest = memoryview(data)
         while rest := self.send_some(rest):
-            ready = self.wait(select.POLLIN | select.POLLOUT, _deadline(patience))
+            ready = self.wait(_READABLE | _WRITABLE, _deadline(patience))
             if not ready and not is_held():
                 raise NoAnswer(f"the daemon has read nothing for {patience:g} s")
             # It reads no further while its replies are not read.
-            if ready & select.POLLIN and self.has_ended():
+            if ready & _READABLE and self.has_ended():
                 return
 
     def send_some(self, data: memoryview) -> memoryview:
         """Without waiting. Returns what there was no room for."""
         try:
             while data:
-                count = self._socket.send(data, socket.MSG_NOSIGNAL)
+                count = self._socket.send(data, _NO_SIGPIPE)
                 self.written += count
                 data = data[count:]
         except OSError as error:
@@ -190,7 +201,7 @@ class _Connection:
         taken: list[Any] = []
         deadline = _deadline(timeout)
         while not self.take(taken):
-            if not self.wait(select.POLLIN, deadline):
+            if not self.wait(_READABLE, deadline):
                 return None
             self.fill()
         return taken[0]
@@ -322,14 +333,14 @@ def _poll(descriptor: int, events: int, seconds: float) -> int:
         poll.register(descriptor, events)
         ready = poll.poll(seconds * 1000)
         return ready[0][1] if ready else 0
-    # eventlet has only select(), and lets only one green thread wait for a descriptor.
+    # eventlet has only select() too, and lets only one green thread wait for a descriptor.
     own = os.dup(descriptor)
     try:
-        readable, writable, _ = select.select([own] if events & select.POLLIN else [],
-                                              [own] if events & select.POLLOUT else [], [], seconds)
+        readable, writable, _ = select.select([own] if events & _READABLE else [],
+                                              [own] if events & _WRITABLE else [], [], seconds)
     finally:
         os.close(own)
-    return (select.POLLIN if readable else 0) | (select.POLLOUT if writable else 0)
+    return (_READABLE if readable else 0) | (_WRITABLE if writable else 0)
 
 
 def _is_of_call(error: BaseException) -> bool:

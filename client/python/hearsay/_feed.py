@@ -5,7 +5,6 @@ import contextlib
 import dataclasses
 import functools
 import math
-import select
 import threading
 import time
 import weakref
@@ -14,12 +13,12 @@ from types import MethodType, TracebackType
 from typing import Any, Generic, TypeVar, cast
 
 from ._channel import _Channel, _NoChannels
-from ._connection import _RETRY_PAUSE, _ask_all, _Connection, _Items, _socket_path, _this_process
+from ._connection import _READABLE, _RETRY_PAUSE, _WRITABLE, _ask_all, _Connection, _Items, _socket_path, _this_process
 from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
 from ._followed import _FINISHED_AT_ONCE, _LIFETIME_MAX, _Followed, _who
 from ._protocol import _checked, _explained, _is_transient, _line_of, _tell_warnings
 from ._records import Message
-from ._times import _deadline, _has_passed, _patience
+from ._times import Duration, _deadline, _has_passed, _patience, _seconds
 
 _GAP_TEXTS = {
     "never_came": "messages may be missing here: some of unknown topic never reached this host",
@@ -57,7 +56,7 @@ class _Feed(Generic[_Item]):
     Nothing here waits: that differs between the two below.
     """
 
-    def __init__(self, request: dict[str, Any], items: _Items, path: str | None, timeout: float,
+    def __init__(self, request: dict[str, Any], items: _Items, path: str | None, timeout: Duration,
                  reconnect: bool | None, payload: bytes = b"") -> None:
         self.lagged = 0
         self.gaps = 0
@@ -66,7 +65,7 @@ class _Feed(Generic[_Item]):
         self._payload = payload
         self._items = items
         self._path = _socket_path(path)
-        self._timeout = timeout
+        self._timeout = _seconds(timeout)
         self._reconnect = reconnect
         self._lock = threading.RLock()  # held for moments, never while waiting
         self._process = _this_process()
@@ -137,7 +136,7 @@ class _Feed(Generic[_Item]):
         if self._followed is None or connection is None or not connection.is_ours():
             return
         # Without room it is told later: the answers to what fills the socket wake this reader.
-        if not self._followed.has_finished(at_least) or not connection.wait(select.POLLOUT, _deadline(0)):
+        if not self._followed.has_finished(at_least) or not connection.wait(_WRITABLE, _deadline(0)):
             return
         if requests := self._followed.take_finished():
             try:
@@ -386,7 +385,7 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
                 self._end(True)
             raise StopIteration from None
 
-    def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
+    def _receive(self, timeout: Duration | None, patience: float, wants_reply: bool = False) -> Any:
         taken: list[Any] = []
         who = self._finish()
         try:
@@ -410,7 +409,7 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
         """Until there is something to read or to try; False: there is none before the deadline."""
         connection = self._connection
         if connection is not None:
-            return not connection.is_ours() or connection.wait(select.POLLIN, deadline) != 0
+            return not connection.is_ours() or connection.wait(_READABLE, deadline) != 0
         time.sleep(self._pause(deadline))
         return time.monotonic() >= self._retry_at or not _has_passed(deadline)
 
@@ -477,7 +476,7 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
                 raise
             raise StopAsyncIteration from None
 
-    async def _receive(self, timeout: float | None, patience: float,
+    async def _receive(self, timeout: Duration | None, patience: float,
                        wants_reply: bool = False, who: Any = None) -> Any:
         taken: list[Any] = []
         deadline = _deadline(timeout)

@@ -12,7 +12,8 @@ from ._errors import PermanentFailure, _log
 from ._feed import _AsyncListener, _Listener
 from ._protocol import _words
 from ._records import Message, _message_of
-from ._times import _Default
+from ._threads import _run_in_threads
+from ._times import Duration, _Default, _seconds
 from ._worker import _Claim, _Worker
 
 _DELAY_MAX = 30 * 24 * 3600.0
@@ -46,10 +47,11 @@ class Job(Message):
         else:
             claim.send({"op": "confirm", "message": self.id})
 
-    def release(self, delay: float | None = None, *, failed: bool = False, error: str = "",
+    def release(self, delay: Duration | None = None, *, failed: bool = False, error: str = "",
                 final: bool = False) -> None:
         """Hands it back, to be offered again after `delay` seconds. With `failed` that counts as an attempt; a queue
         then keeps the `error`, and without a `delay` waits longer after each. With `final` it has failed for good."""
+        delay = _seconds(delay)
         request = {"op": "release", "message": self.id, "failed": failed or final,
                    "delay": delay if self.queue else delay or None}
         if self.queue and error:  # older daemons, which have only groups, refuse the key
@@ -91,29 +93,45 @@ class _Runner(_Worker):
             job.confirm()
 
 
-def _check_retry_delay(seconds: float) -> None:
+def _checked_retry_delay(delay: Duration) -> float:
     """The daemon would refuse it only when a job has failed."""
+    seconds = _seconds(delay)
     if not 0 <= seconds <= _DELAY_MAX:
         raise ValueError(f"`retry_delay` is from 0 seconds to 30 days, not {seconds}")
+    return seconds
 
 
 class Jobs(_Runner, _Listener[Job]):
     """This worker's share of a queue or a group; jobs() makes it. Call run(), or loop over it in one thread and
     confirm or release each Job. Leaving the `with` drains it."""
 
-    def receive(self, timeout: float | None = None) -> Job | None:
+    def receive(self, timeout: Duration | None = None) -> Job | None:
         """The next job; None when none comes in `timeout` seconds (None: waits for ever)."""
         job: Job | None = self._receive(timeout, math.inf)
         return job
 
-    def run(self, function: Callable[[Job], object], *, retry_delay: float = _RETRY_DELAY) -> None:
+    def run(self, function: Callable[[Job], object], *, retry_delay: Duration = _RETRY_DELAY) -> None:
         """Calls `function` with one job after the other until drain(), and confirms each when that returns.
 
         What it raises is logged and counts as a failed attempt. The next follows after `retry_delay` seconds; by
         default a queue waits longer after each. After a PermanentFailure there is none.
         """
-        _check_retry_delay(retry_delay)
+        seconds = _checked_retry_delay(retry_delay)
         for job in self:
+            self._do(job, function, seconds)
+
+    def _run_in_threads(self, function: Callable[[Job], object], retry_delay: float) -> None:
+        """As run(), with a thread for each job that this worker may hold."""
+        def postponed() -> Iterator[Job]:
+            for job in self:
+                job._claim.postpone()
+                yield job
+
+        _run_in_threads(postponed(), lambda job: self._do(job, function, retry_delay), lambda: self._request["limit"],
+                        self.close, "hearsay.work")
+
+    def _do(self, job: Job, function: Callable[[Job], object], retry_delay: float) -> None:
+        if job._claim.start():
             with self._attempt(job, retry_delay):
                 if isinstance(result := function(job), Awaitable):
                     raise TypeError(f"{result!r} would never run; use jobs_async()")
@@ -122,23 +140,23 @@ class Jobs(_Runner, _Listener[Job]):
 class AsyncJobs(_Runner, _AsyncListener[Job]):
     """Jobs for asyncio; jobs_async() makes it."""
 
-    async def receive(self, timeout: float | None = None) -> Job | None:
+    async def receive(self, timeout: Duration | None = None) -> Job | None:
         """The next job; None when none comes in `timeout` seconds (None: waits for ever)."""
         job: Job | None = await self._receive(timeout, math.inf)
         return job
 
-    async def run(self, function: Callable[[Job], Awaitable[object]], *, retry_delay: float = _RETRY_DELAY) -> None:
+    async def run(self, function: Callable[[Job], Awaitable[object]], *, retry_delay: Duration = _RETRY_DELAY) -> None:
         """As Jobs.run(), with up to `limit` tasks at a time. After drain() it waits for them; if it is cancelled,
         so are they. A task is also cancelled after `run_max`, and if its job is cancelled with `stop`."""
         import asyncio
-        _check_retry_delay(retry_delay)
+        seconds = _checked_retry_delay(retry_delay)
         running: set[asyncio.Task[None]] = set()
         is_ending = False
 
         async def attempt(job: Job) -> None:
             if not job._claim.start():
                 return
-            with self._attempt(job, retry_delay):
+            with self._attempt(job, seconds):
                 handler = asyncio.ensure_future(function(job))
                 job._claim.on_stop = functools.partial(handler.get_loop().call_soon_threadsafe, handler.cancel)
                 if job._claim.is_stopped:
@@ -174,12 +192,15 @@ class AsyncJobs(_Runner, _AsyncListener[Job]):
         await asyncio.to_thread(self._end, kind is None)
 
 
-def jobs(*topics: str, group: str | None = None, queue: str | None = None, limit: int = 1, timeout: float | None = None,
-         attempts: int | None = None, since: float | None = None, run_max: float | None = None,
-         path: str | None = None, grace: float | None = None, cut_off_wait: float | None = None) -> Jobs:
+def jobs(*topics: str, group: str | None = None, queue: str | None = None, limit: int = 1,
+         timeout: Duration | None = None, attempts: int | None = None, since: Duration | None = None,
+         run_max: Duration | None = None, path: str | None = None, grace: Duration | None = None,
+         cut_off_wait: Duration | None = None) -> Jobs:
     """Works on a durable `queue`, which keeps each job on disk until it is done, or in a `group`, which has it for the
-    message's lifetime. Each message of these topics goes to one worker on any host. Without topics it serves a
-    queue that exists, and changes nothing of it.
+    message's lifetime. Each job goes to one worker on any host.
+
+    jobs(queue="billing") serves a queue that exists, and changes nothing of it. With topics it takes only their jobs,
+    and creates the queue or adds them to it, so a mistyped name makes a second queue. A group needs topics.
 
     This worker holds up to `limit` unconfirmed jobs. One that it has not confirmed within `timeout` seconds (30),
     the time in which it waited here included, goes to another worker. A thread extends that time while the job runs,
@@ -199,16 +220,26 @@ def jobs(*topics: str, group: str | None = None, queue: str | None = None, limit
 
 
 def jobs_async(*topics: str, group: str | None = None, queue: str | None = None, limit: int = 1,
-               timeout: float | None = None, attempts: int | None = None, since: float | None = None,
-               run_max: float | None = None, path: str | None = None, grace: float | None = None,
-               cut_off_wait: float | None = None) -> AsyncJobs:
+               timeout: Duration | None = None, attempts: int | None = None, since: Duration | None = None,
+               run_max: Duration | None = None, path: str | None = None, grace: Duration | None = None,
+               cut_off_wait: Duration | None = None) -> AsyncJobs:
     """The same as jobs() for asyncio: `async with` joins, and `await run()` or `async for` gives the jobs."""
     return AsyncJobs(_join_request(topics, group, queue, limit, timeout=timeout, attempts=attempts, since=since,
                                    grace=grace, cut_off_wait=cut_off_wait), path, run_max)
 
 
+def _topics_and_handler(topics: Any, handler: Any) -> tuple[list[str], Any]:
+    """The first two arguments of a client's work(), of which the topics may be left out."""
+    if handler is None:
+        topics, handler = (), topics
+    if not callable(handler):
+        raise TypeError(f"work() takes a function as its handler, not {type(handler).__name__}")
+    return _words(topics), handler
+
+
 def _join_request(topics: Iterable[str], group: str | None, queue: str | None, limit: int,
-                  **optional: float | str | None) -> dict[str, Any]:
+                  **optional: Duration | str | None) -> dict[str, Any]:
+    optional = {key: _seconds(value) for key, value in optional.items()}
     key, name = ("group", group) if queue is None else ("queue", queue)
     # The daemon would take None for a plain subscription.
     if not isinstance(name, str) or None not in (group, queue):

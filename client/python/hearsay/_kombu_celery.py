@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import collections
 import datetime
-import functools
 import re
 import sys
 import time
@@ -65,7 +64,8 @@ class _Task:
     def _execute(self, pool: Any, **options: Any) -> Any:
         """Stands in for Request.execute_using_pool(), which the prefork and solo pools call when they have room."""
         del self._request.execute_using_pool
-        if _has_threads(type(pool)):  # the subclass that Celery makes for each task ignores the pool that it is given
+        if any(base.__module__ in _THREAD_POOLS for base in type(pool).__mro__):
+            # The subclass that Celery makes for each task ignores the pool that it is given.
             return sys.modules["celery.worker.request"].Request.execute_using_pool(self._request, self, **options)
         if self._begin():
             return self._request.execute_using_pool(pool, **options)
@@ -110,11 +110,6 @@ def _free_place(semaphore: Any) -> None:
             _places_to_free -= 1
     finally:
         _places_to_free = 0
-
-
-@functools.lru_cache(maxsize=8)
-def _has_threads(pool: type) -> bool:
-    return any(base.__module__ in _THREAD_POOLS for base in pool.__mro__)
 
 
 def _is_for_results(queue: str) -> bool:

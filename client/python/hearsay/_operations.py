@@ -11,6 +11,7 @@ from ._outbox import _ANSWERED, _TAKEN, _head_of, _Outbox, _plain_head_of
 from ._protocol import (_bytes_of, _check_size, _headers, _parts_of, _request_of, _selection, _tell_too_old, _topic,
                         _words)
 from ._records import Enqueued, Kept, Value, _kept_of, _value_of
+from ._times import Duration
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -44,9 +45,9 @@ class _Operations:
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         raise NotImplementedError
 
-    async def publish(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+    async def publish(self, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
-                      headers: Mapping[str, str] | None = None, delay: float | None = None,
+                      headers: Mapping[str, str] | None = None, delay: Duration | None = None,
                       job_id: str | None = None, copies: int | None = None, queue: str | None = None) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
@@ -74,9 +75,9 @@ class _Operations:
                                **_job_keys(delay, job_id, copies, queue))
         return str(reply["message"])
 
-    async def post(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+    async def post(self, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                    to: str | Iterable[str] | None = None, sealed: bool = False,
-                   headers: Mapping[str, str] | None = None, delay: float | None = None, job_id: str | None = None,
+                   headers: Mapping[str, str] | None = None, delay: Duration | None = None, job_id: str | None = None,
                    copies: int | None = None, queue: str | None = None) -> None:
         """As publish(), but it puts the message into a buffer and returns. A thread sends it at once, together with
         others and in order, also before that of a later publish(). This waits only while 8,192 messages or 4 MiB are
@@ -103,9 +104,9 @@ class _Operations:
             await self._await_outbox(_ANSWERED)
         self._outbox.check()
 
-    async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: float | None = None,
+    async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
-                      headers: Mapping[str, str] | None = None, delay: float | None = None,
+                      headers: Mapping[str, str] | None = None, delay: Duration | None = None,
                       job_id: str | None = None, copies: int | None = None) -> Enqueued:
         """As publish() with a `queue`, but it also tells whether the job was a duplicate."""
         if not isinstance(queue, str):
@@ -146,8 +147,8 @@ class _Operations:
         await self._call("tags.remove", tags=_words(keys))
 
     async def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
-                           lifetime: float | None = None, wait: bool = True,
-                           headers: Mapping[str, str] | None = None, delay: float | None = None,
+                           lifetime: Duration | None = None, wait: bool = True,
+                           headers: Mapping[str, str] | None = None, delay: Duration | None = None,
                            copies: int | None = None, queue: str | None = None) -> list[str | None]:
         """Publishes many messages of one topic, with the same options, at little cost.
 
@@ -184,7 +185,7 @@ class _Operations:
         """Ends a kept message early, on every host: its publisher may, and who keeps the network."""
         await self._call("withdraw", message=message)
 
-    async def set(self, key: str, value: str, *, lifetime: float | None = None) -> None:
+    async def set(self, key: str, value: str, *, lifetime: Duration | None = None) -> None:
         """This host says that `key` is `value`, and every host can get it, also one that comes later.
 
         Until unset(), over restarts too, or for `lifetime` seconds; hold() does it for as long as a
@@ -237,9 +238,9 @@ class _Operations:
         queues: list[dict[str, Any]] = (await self._call("queues"))["queues"]
         return queues
 
-    async def create_queue(self, queue: str, *topics: str, since: float | None = None, max_jobs: int | None = None,
+    async def create_queue(self, queue: str, *topics: str, since: Duration | None = None, max_jobs: int | None = None,
                            max_bytes: int | None = None, holders: str | Iterable[str] | None = None,
-                           expires: float | None = None) -> None:
+                           expires: Duration | None = None) -> None:
         """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
         hosts that store it, and an empty list makes that choice automatic again. With `expires` it is deleted once it
         has been empty and unused for so many seconds."""
@@ -318,7 +319,7 @@ async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | 
     return count
 
 
-def _job_keys(delay: float | None, job_id: str | None, copies: int | None, queue: str | None) -> dict[str, Any]:
+def _job_keys(delay: Duration | None, job_id: str | None, copies: int | None, queue: str | None) -> dict[str, Any]:
     """Without `copies`, an older daemon, or one whose queues lack the topic, would deliver at once."""
     if copies is None and (delay or job_id is not None):
         copies = 1

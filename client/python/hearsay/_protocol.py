@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ._errors import _TRANSIENT, Closed, Refused, _log
+from ._times import Duration, _seconds
 
 ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
 PUBLISH_MAX = 1024     # messages in one request
@@ -154,10 +155,10 @@ def _checked(reply: dict[str, Any]) -> dict[str, Any]:
     return reply
 
 
-def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
-                 headers: Mapping[str, str] | None) -> dict[str, Any]:
+def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: Duration | None,
+                 sealed: bool, headers: Mapping[str, str] | None) -> dict[str, Any]:
     return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
-            **_selection(to, sealed), **({} if timeout is None else {"timeout": timeout}), **_headers(headers)}
+            **_selection(to, sealed), **({} if timeout is None else {"timeout": _seconds(timeout)}), **_headers(headers)}
 
 
 def _check_size(payload: bytes) -> None:
@@ -167,7 +168,7 @@ def _check_size(payload: bytes) -> None:
 
 
 def _request_of(op: str, payload: bytes, keys: dict[str, Any]) -> dict[str, Any]:
-    request: dict[str, Any] = {"op": op, **{name: value for name, value in keys.items() if value is not None}}
+    request: dict[str, Any] = {"op": op, **{key: _seconds(each) for key, each in keys.items() if each is not None}}
     if payload and not request.keys() & {"size", "sizes"}:
         request["size"] = len(payload)
     return request

@@ -7,21 +7,19 @@ import dataclasses
 import datetime
 import functools
 import math
-import queue
-import select
 import signal
-import threading
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ._async_connection import _settle, _Writer
-from ._connection import _SHORT, _Connection, _ShortLines
+from ._connection import _READABLE, _SHORT, _Connection, _ShortLines
 from ._errors import Closed, Error, _log
 from ._feed import _AsyncListener, _Feed, _Listener
 from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
 from ._records import _time_of
-from ._times import _deadline, _has_passed
+from ._threads import _run_in_threads
+from ._times import Duration, _deadline, _has_passed
 
 if TYPE_CHECKING:
     import asyncio
@@ -87,7 +85,7 @@ class _Wait:
 class _Responder(_Feed[Question]):
     """What Questions and _AsyncQuestions share."""
 
-    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  limit: int | None = None) -> None:
         if limit is not None and not 1 <= limit <= _LIMIT_MAX:
             raise ValueError(f"`limit` is from 1 to {_LIMIT_MAX}, not {limit}")
@@ -237,7 +235,7 @@ class _Responder(_Feed[Question]):
         try:
             with contextlib.suppress(Error):
                 while (connection := self._connection_to_await()) and not _has_passed(deadline):
-                    if connection.wait(select.POLLIN, _deadline(_LEAVE_LOOK)):
+                    if connection.wait(_READABLE, _deadline(_LEAVE_LOOK)):
                         self._read(0.0)
         finally:
             self.close()
@@ -259,12 +257,12 @@ class Questions(_Responder, _Listener[Question]):
     """The questions that hosts put to this program; questions() makes it. Call run(), or loop over it in one thread
     and reply() to each, from any thread."""
 
-    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+    def __init__(self, topics: Iterable[str], path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  limit: int | None = None) -> None:
         super().__init__(topics, path, timeout, limit)
         self._open()
 
-    def receive(self, timeout: float | None = None) -> Question | None:
+    def receive(self, timeout: Duration | None = None) -> Question | None:
         """The next question; None when none comes in `timeout` seconds (None: waits for ever)."""
         question: Question | None = self._receive(timeout, math.inf)
         return question
@@ -274,8 +272,12 @@ class Questions(_Responder, _Listener[Question]):
 
         What it raises is an answer too, one that says what went wrong, and goes to the log.
         """
-        if self._limit is not None and self._limit > 1:
-            self._run_in_threads(function, self._limit)
+        def respond_if_wanted(question: Question) -> None:
+            if not self._skips(question):  # an older daemon sends more than the limit
+                self._respond(function, question)
+
+        if (limit := self._limit or 1) > 1:
+            _run_in_threads(self, respond_if_wanted, lambda: limit, self.close, "hearsay.answer")
         else:
             for question in self:
                 self._respond(function, question)
@@ -286,38 +288,7 @@ class Questions(_Responder, _Listener[Question]):
         except Exception as error:
             self._reply_failure(question, error)
 
-    def _run_in_threads(self, function: Callable[[Question], bytes | str], limit: int) -> None:
-        """Not with a ThreadPoolExecutor, which takes no work once the main thread has returned."""
-        waiting: queue.SimpleQueue[Question | None] = queue.SimpleQueue()
-        threads: list[threading.Thread] = []
-        idle = threading.Semaphore(0)
-        fatal: list[BaseException] = []
-
-        def work() -> None:
-            try:
-                while question := waiting.get():
-                    if not self._skips(question):  # an older daemon sends more than the limit
-                        self._respond(function, question)
-                    idle.release()
-            except BaseException as error:  # such as SystemExit, which ends run() as it would without threads
-                fatal.append(error)
-                self.close()
-
-        try:
-            for question in self:
-                waiting.put(question)
-                if len(threads) < limit and not idle.acquire(blocking=False):
-                    threads.append(threading.Thread(target=work, name="hearsay.answer", daemon=True))
-                    threads[-1].start()
-        finally:
-            for _ in threads:
-                waiting.put(None)
-        for thread in threads:
-            thread.join()
-        if fatal:
-            raise fatal[0]
-
-    def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
+    def _receive(self, timeout: Duration | None, patience: float, wants_reply: bool = False) -> Any:
         if self._limit is not None:  # so that the time for which a question waits here is known
             self._look_ahead(self._connection)
         return super()._receive(timeout, patience, wants_reply)
@@ -443,7 +414,7 @@ class _AsyncQuestions(_Responder, _AsyncListener[Question]):
             self.close()
 
 
-def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+def questions(*topics: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
               limit: int | None = None) -> Questions:
     """Answers questions of these topics, patterns as for subscribe(): a loop gives them, reply() answers.
 

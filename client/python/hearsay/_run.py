@@ -24,7 +24,7 @@ from ._run_plan import (_KEPT_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_LOOK_STAND
                         _RUN_SERVICE_BACK, _RUN_SILENT, _RUN_TOPIC, _RUN_WAIT_TIMEOUT, Result, _check_plan, _has_ended,
                         _is_recovering, _order_of, _Plan, _result_in)
 from ._run_promise import _Promise, _QueuedOrder, _RunLine
-from ._times import _has_passed
+from ._times import Duration, _has_passed, _seconds
 
 
 class Run(Iterator[Result]):
@@ -464,10 +464,10 @@ class Run(Iterator[Result]):
             self._line.unwritten.add(host.key)
 
 
-def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None, timeout: float | None = None,
-        later: float | None = None, at_once: int | str | None = None, path: str | None = None, sealed: bool = False,
-        pause: float = 0, max_failures: int | str = 0, wait_reboot: bool = False, wait_healthy: str | None = None,
-        wait_timeout: float = _RUN_WAIT_TIMEOUT, stdin: bytes | str = b"", script: bytes | str = b"",
+def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None, timeout: Duration | None = None,
+        later: Duration | None = None, at_once: int | str | None = None, path: str | None = None, sealed: bool = False,
+        pause: Duration = 0, max_failures: int | str = 0, wait_reboot: bool = False, wait_healthy: str | None = None,
+        wait_timeout: Duration = _RUN_WAIT_TIMEOUT, stdin: bytes | str = b"", script: bytes | str = b"",
         chdir: str | None = None, env: Mapping[str, str] | None = None, needs: Iterable[str] | None = None) -> Run:
     """Runs a program with its words, without a shell, once on each host that allows it: on all, or on
     those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it. Every
@@ -487,6 +487,7 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     """
     if isinstance(command, (str, bytes)):
         raise TypeError(f'run() takes a list of words; with a shell: ["sh", "-c", {command!r}]')
+    timeout, later, pause, wait_timeout = _seconds(timeout), _seconds(later), _seconds(pause), _seconds(wait_timeout)
     begun = Run(os.urandom(8).hex(), to, path, sealed)
     plan = begun._plan
     if needs is not None:

@@ -8,7 +8,7 @@ from typing import Any
 from ._feed import _as_coroutine_function, _AsyncListener, _Listener, _Missing
 from ._protocol import ANSWER_TIMEOUT, _topic
 from ._records import Event, Message, _event_of, _subscribed_message_of
-from ._times import _patience
+from ._times import Duration, _patience, _seconds
 
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
 _KEEP_OWN = 60            # of a subscription that nobody can come back to
@@ -26,14 +26,14 @@ class Subscription(_Listener[Message]):
     """
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT, since: str | float | None = None,
+                 timeout: Duration = ANSWER_TIMEOUT, since: str | Duration | None = None,
                  ordered: bool = False, reconnect: bool | None = None,
                  name: str | None = None) -> None:
         super().__init__(_subscribe_request(topics, since, ordered, name), _messages_in, path,
                          timeout, reconnect)
         self._open()
 
-    def receive(self, timeout: float | None = None) -> Message | None:
+    def receive(self, timeout: Duration | None = None) -> Message | None:
         """The next message; None when none comes in `timeout` seconds (None: waits for ever)."""
         message: Message | None = self._receive(timeout, _patience(self._reconnect))
         return message
@@ -46,12 +46,12 @@ class Events(_Listener[Event]):
     the daemon went away with `reconnect`: what happened meanwhile is not told.
     """
 
-    def __init__(self, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+    def __init__(self, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  reconnect: bool | None = None) -> None:
         super().__init__({"op": "events"}, _events_in, path, timeout, reconnect)
         self._open()
 
-    def receive(self, timeout: float | None = None) -> Event | None:
+    def receive(self, timeout: Duration | None = None) -> Event | None:
         """The next event; None when none comes in `timeout` seconds (None: waits for ever)."""
         event: Event | None = self._receive(timeout, _patience(self._reconnect))
         return event
@@ -61,13 +61,13 @@ class AsyncSubscription(_AsyncListener[Message]):
     """A Subscription for asyncio; subscribe_async() makes it."""
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT, since: str | float | None = None,
+                 timeout: Duration = ANSWER_TIMEOUT, since: str | Duration | None = None,
                  ordered: bool = False, reconnect: bool = True, name: str | None = None) -> None:
         super().__init__(_subscribe_request(topics, since, ordered, name), _messages_in, path,
                          timeout, reconnect)
 
     @_as_coroutine_function
-    def receive(self, timeout: float | None = None) -> Coroutine[Any, Any, Message | None]:
+    def receive(self, timeout: Duration | None = None) -> Coroutine[Any, Any, Message | None]:
         """The next message; None when none comes in `timeout` seconds (None: waits for ever)."""
         return self._receive(timeout, _patience(self._reconnect), who=self._finish())
 
@@ -82,18 +82,18 @@ class AsyncSubscription(_AsyncListener[Message]):
 class AsyncEvents(_AsyncListener[Event]):
     """Events for asyncio; events_async() makes it."""
 
-    def __init__(self, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+    def __init__(self, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  reconnect: bool = True) -> None:
         super().__init__({"op": "events"}, _events_in, path, timeout, reconnect)
 
-    async def receive(self, timeout: float | None = None) -> Event | None:
+    async def receive(self, timeout: Duration | None = None) -> Event | None:
         """The next event; None when none comes in `timeout` seconds (None: waits for ever)."""
         event: Event | None = await self._receive(timeout, _patience(self._reconnect))
         return event
 
 
-def subscribe(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
-              since: str | float | None = None, ordered: bool = False,
+def subscribe(*topics: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
+              since: str | Duration | None = None, ordered: bool = False,
               reconnect: bool | None = None) -> Subscription:
     """Subscribes. A program may have 16,000 subscriptions: beyond the first eight they share a connection.
 
@@ -111,7 +111,7 @@ def subscribe(*topics: str, path: str | None = None, timeout: float = ANSWER_TIM
 
 
 def follow(*topics: str, name: str | None = None, path: str | None = None,
-           timeout: float = ANSWER_TIMEOUT, since: float | None = None,
+           timeout: Duration = ANSWER_TIMEOUT, since: Duration | None = None,
            ordered: bool = False) -> Subscription:
     """The ordinary way to subscribe in a service: no message is missed while the network still holds
     it, however often the daemon, the host or, with a `name`, this program is restarted or crashes.
@@ -125,7 +125,7 @@ def follow(*topics: str, name: str | None = None, path: str | None = None,
 
 
 def follow_async(*topics: str, name: str | None = None, path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT, since: float | None = None,
+                 timeout: Duration = ANSWER_TIMEOUT, since: Duration | None = None,
                  ordered: bool = False) -> AsyncSubscription:
     """The same as follow() for asyncio, where each task finishes its own messages.
 
@@ -136,14 +136,14 @@ def follow_async(*topics: str, name: str | None = None, path: str | None = None,
     return AsyncSubscription(topics, path, timeout, since, ordered, True, name or "")
 
 
-def events(path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+def events(path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
            reconnect: bool | None = None) -> Events:
     """Listens to events. `reconnect` is as for subscribe()."""
     return Events(path, timeout, reconnect)
 
 
-def subscribe_async(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
-                    since: str | float | None = None, ordered: bool = False,
+def subscribe_async(*topics: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
+                    since: str | Duration | None = None, ordered: bool = False,
                     reconnect: bool = True) -> AsyncSubscription:
     """The same as subscribe() for asyncio: `async with` connects, `async for` gives the messages.
 
@@ -152,18 +152,18 @@ def subscribe_async(*topics: str, path: str | None = None, timeout: float = ANSW
     return AsyncSubscription(topics, path, timeout, since, ordered, reconnect)
 
 
-def events_async(path: str | None = None, timeout: float = ANSWER_TIMEOUT,
+def events_async(path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
                  reconnect: bool = True) -> AsyncEvents:
     """The same as events() for asyncio."""
     return AsyncEvents(path, timeout, reconnect)
 
 
-def _subscribe_request(topics: Iterable[str], since: str | float | None,
+def _subscribe_request(topics: Iterable[str], since: str | Duration | None,
                        ordered: bool, name: str | None) -> dict[str, Any]:
     wanted = [topics] if isinstance(topics, str) else [_topic(topic) for topic in topics]
     request: dict[str, Any] = {"op": "subscribe", "topics": wanted, "batch": True}
     if since is not None:
-        request["since"] = since.strip() if isinstance(since, str) else since
+        request["since"] = since.strip() if isinstance(since, str) else _seconds(since)
     if ordered:
         request["ordered"] = True
     if name is not None:

@@ -13,6 +13,7 @@ from ._errors import Error, _log
 from ._feed import _AsyncListener, _Feed, _Listener, _Missing
 from ._protocol import ANSWER_TIMEOUT, _line_of, _words
 from ._records import Value, _time_of, _value_of
+from ._times import Duration
 
 # Seconds that a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
 _ASSUMED_SYNC_TIME = 6.0
@@ -23,7 +24,7 @@ class _Watch(_Feed[Value]):
     A daemon that stays isolated has none, and then the held and expired ones are given up."""
 
     def __init__(self, keys: Iterable[str], path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT) -> None:
+                 timeout: Duration = ANSWER_TIMEOUT) -> None:
         self._known: dict[tuple[str, str], Value] = {}
         self._unconfirmed: set[tuple[str, str]] = set()  # of those, by the present connection
         self._asks_for_sync = True
@@ -107,11 +108,11 @@ class Values(_Watch, _Listener[Value]):
     """What hosts say of some keys: first all there is, the newest of a key last, then each change; watch() makes it."""
 
     def __init__(self, keys: Iterable[str], path: str | None = None,
-                 timeout: float = ANSWER_TIMEOUT) -> None:
+                 timeout: Duration = ANSWER_TIMEOUT) -> None:
         super().__init__(keys, path, timeout)
         self._open()
 
-    def receive(self, timeout: float | None = None) -> Value | None:
+    def receive(self, timeout: Duration | None = None) -> Value | None:
         """The next one; None when none comes in `timeout` seconds (None: waits for ever)."""
         value: Value | None = self._receive(timeout, math.inf)
         return value
@@ -120,7 +121,7 @@ class Values(_Watch, _Listener[Value]):
 class AsyncValues(_Watch, _AsyncListener[Value]):
     """Values for asyncio; AsyncClient.watch() makes it."""
 
-    async def receive(self, timeout: float | None = None) -> Value | None:
+    async def receive(self, timeout: Duration | None = None) -> Value | None:
         """The next one; None when none comes in `timeout` seconds (None: waits for ever)."""
         value: Value | None = await self._receive(timeout, math.inf)
         return value
@@ -148,7 +149,7 @@ class _Held(_Listener[Value]):
             _log.warning("%s is set no more: %s", self._request["key"], error)
 
 
-def watch(*keys: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT) -> Values:
+def watch(*keys: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT) -> Values:
     """What hosts say of these keys, patterns as for subscribe(), or of all, and then each change.
 
     It goes on when the daemon is restarted.
@@ -158,16 +159,20 @@ def watch(*keys: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT) 
 
 @contextlib.contextmanager
 def hold(key: str, value: str, *, path: str | None = None,
-         timeout: float = ANSWER_TIMEOUT) -> Iterator[None]:
+         timeout: Duration = ANSWER_TIMEOUT) -> Iterator[None]:
     """This host says that `key` is `value` for as long as the `with` lasts, or this process.
 
     Over a restart of the daemon a thread sets it again.
     """
+    with _holding(key, value, path, timeout):
+        yield
+
+
+def _holding(key: str, value: str, path: str | None, timeout: Duration) -> _Held:
     held = _Held(_hold_request(key, value), _values_in, path, timeout, True)
     held._open()
-    with held:
-        threading.Thread(target=held.keep, name=f"hearsay.hold({key!r})", daemon=True).start()
-        yield
+    threading.Thread(target=held.keep, name=f"hearsay.hold({key!r})", daemon=True).start()
+    return held
 
 
 def _hold_request(key: str, value: str) -> dict[str, Any]:

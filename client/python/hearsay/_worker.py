@@ -6,19 +6,18 @@ import contextlib
 import dataclasses
 import itertools
 import math
-import select
 import threading
 import time
 import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ._connection import _RETRY_PAUSE, _this_process
+from ._connection import _READABLE, _RETRY_PAUSE, _this_process
 from ._errors import Closed, Error, Refused, _log
 from ._feed import _Feed
 from ._protocol import ANSWER_TIMEOUT, PUBLISH_MAX, _line_of, _refuses_key
 from ._subscriptions import _messages_in
-from ._times import _deadline, _Default, _has_passed
+from ._times import Duration, _deadline, _Default, _has_passed, _seconds
 
 if TYPE_CHECKING:
     from ._jobs import Job
@@ -67,7 +66,7 @@ class _Claim:
 
     def start(self) -> bool:
         """False: it has been handed back, and must not run."""
-        with self.worker._lock if self.worker is not None else contextlib.nullcontext():
+        with self.worker._lock if self.worker is not None else threading.RLock():
             self.is_started |= not self.is_settled
             return self.is_started
 
@@ -91,7 +90,8 @@ class _Worker(_Feed["Job"]):
     """The jobs of a queue outlive a connection if the daemon can resume them. The worker then names them when it joins
     again, and repeats the requests that got no reply. While the program is busy, a thread reads and connects for it."""
 
-    def __init__(self, request: dict[str, Any], path: str | None, run_max: float | None = None) -> None:
+    def __init__(self, request: dict[str, Any], path: str | None, run_max: Duration | None = None) -> None:
+        run_max = _seconds(run_max)
         if run_max is not None and not run_max >= 0:
             raise ValueError(f"`run_max` is 0 or more seconds, not {run_max}")
         self._kind = "queue" if "queue" in request else "group"
@@ -193,7 +193,7 @@ class _Worker(_Feed["Job"]):
 
     def _wait_briefly(self) -> None:
         if self._is_joined and (connection := self._connection) is not None:
-            connection.wait(select.POLLIN, _deadline(_LOOK_PAUSE))
+            connection.wait(_READABLE, _deadline(_LOOK_PAUSE))
         else:
             time.sleep(_RETRY_PAUSE / 4)
 
@@ -330,10 +330,12 @@ class _Worker(_Feed["Job"]):
         taken: list[Any] = []
         try:
             while super()._take(taken, False):
-                if isinstance(order := taken[0], _Order):
-                    self._note_stopped(order.job) if order.stops else self._note_recalled(order.job)
+                if not isinstance(item := taken[0], _Order):
+                    self._note_job(item)
+                elif item.stops:
+                    self._note_stopped(item.job)
                 else:
-                    self._note_job(taken[0])
+                    self._note_recalled(item.job)
                 taken.clear()
         except Error:
             raise
@@ -353,9 +355,9 @@ class _Worker(_Feed["Job"]):
         if claim := self._claims.get(job):
             claim.is_stopped = True
             self._stopped.append(job)
-            if job in self._waiting:
-                self._waiting[job].release()
-            elif claim.on_stop is not None:
+            if claim.on_stop is None:
+                self._note_recalled(job)
+            else:
                 claim.on_stop()
 
     def _note_recalled(self, job: str) -> None:
@@ -377,7 +379,7 @@ class _Worker(_Feed["Job"]):
     def _look_for_recalls(self) -> None:
         """They come behind the jobs that wait, and nobody may have read while the program was busy."""
         if self._waiting and time.monotonic() >= self._looked_at + _RECALL_LAG:
-            while (connection := self._connection) and connection.wait(select.POLLIN, 0.0):
+            while (connection := self._connection) and connection.wait(_READABLE, 0.0):
                 self._read(math.inf)
                 self._collect()
             self._looked_at = time.monotonic()

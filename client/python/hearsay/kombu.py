@@ -42,7 +42,7 @@ from ._kombu_daemon import _Daemon, _Result
 from ._kombu_inboxes import _Inbox, _Polled, _Share, _Transient
 from ._operations import _JOBS_MAX
 from ._protocol import ANSWER_TIMEOUT
-from ._times import _deadline, _Default
+from ._times import Duration, _deadline, _Default, _seconds
 from ._worker import _LIMIT_MAX, _TIMEOUT_DEFAULT
 
 __all__ = ["Channel", "Transport"]
@@ -298,9 +298,9 @@ class Channel(virtual.Channel):
         self._renew(queue)
         described = self._described(queue)
         patterns = [] if _knows_names(described) else described.get("topics") or [self._topic("", queue)]
-        timeout = min(max(float(self.visibility_timeout or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
+        timeout = min(max(float(_seconds(self.visibility_timeout) or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
         return jobs(*patterns, queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
-                    grace=_seconds(self.grace), cut_off_wait=_seconds(self.cut_off_wait), path=self._path)
+                    grace=_duration(self.grace), cut_off_wait=_duration(self.cut_off_wait), path=self._path)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         if consumer_tag not in self._readers:
@@ -406,9 +406,11 @@ class _Waker:
 
     def readable(self) -> socket.socket:
         if self._ends is None:
-            self._ends = socket.socketpair(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
-            for end in self._ends:
+            ends = socket.socketpair()
+            for end in ends:
+                end.setblocking(False)
                 weakref.finalize(self, end.close).atexit = False
+            self._ends = ends
         return self._ends[0]
 
     def wake(self) -> None:
@@ -496,7 +498,7 @@ def _knows_names(described: dict[str, Any]) -> bool:
     return "running" in described
 
 
-def _seconds(option: float | str | None) -> float | None:
+def _duration(option: Duration | str | None) -> Duration | None:
     """Options from a URL or the environment are text."""
     return float(option.replace("forever", "inf")) if isinstance(option, str) else option
 

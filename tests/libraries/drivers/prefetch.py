@@ -18,6 +18,14 @@ def run(**place):
         jobs.run(work)
 
 
+def threads(**place):
+    def confirm_first(job):  # so that the next job has to wait for its thread
+        job.confirm()
+        work(job)
+
+    hearsay.Client().work(TOPICS, confirm_first, **place).wait()
+
+
 async def loop(**place):
     async with hearsay.jobs_async(*TOPICS, **place, limit=8) as jobs:
         async for job in jobs:
