@@ -32,6 +32,7 @@ from planned_network import planned_network
 from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
 from queue_settings import upgraded_queue
+from recalls import recalls
 from release import GOLDEN, Build
 from routed_topics import routed_topics
 from run_command import run_command
@@ -154,4 +155,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
              loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
-             upgraded_route_reader, clients_and_drain, lossless_upgrade]
+             upgraded_route_reader, clients_and_drain, recalls, lossless_upgrade]
