@@ -523,11 +523,17 @@ typedef struct hearsay_group_options {
 hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
                                 const char* const* topics, size_t count,
                                 const hearsay_group_options* options);
-/* The same for a durable queue, whose jobs stay on disk until they are done. It creates the queue,
- * or adds the topics to it, if need be. With `count` 0 it joins an existing queue, and changes
- * nothing. A job that has run out of attempts is kept as failed, and none expires unless its
- * publisher says so. If the host has just started and cannot tell yet whether the queue exists,
- * this succeeds with a warning, and hearsay_next() joins or returns the refusal.
+/* The same for a durable queue, whose jobs stay on disk until they are done.
+ *
+ *     hearsay_join_queue(client, "resize", NULL, 0, NULL);
+ *
+ * That joins an existing queue, and changes nothing. With topics it creates the queue, or adds them
+ * to it, if need be. A job that hearsay_next() has not given out goes back when the queue is
+ * paused, the job is cancelled or the host drains.
+ *
+ * A job that has run out of attempts is kept as failed, and none expires unless its publisher says
+ * so. If the host has just started and cannot tell yet whether the queue exists, this succeeds with
+ * a warning, and hearsay_next() joins or returns the refusal.
  *
  * The worker keeps its jobs over a restart of the daemon: its next call resumes them, which has to
  * come within `timeout_ms`. A confirmation or release that finds no daemon in time fails, and is

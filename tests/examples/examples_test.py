@@ -7,12 +7,13 @@ Usage: examples_test.py HEADING.
 import dataclasses
 import os
 import pathlib
+import shlex
 import signal
 import subprocess
 import sys
 
 from support import machine
-from support.documents import ROOT, printed
+from support.documents import ROOT, blocks, printed
 from support.harness import Case
 from support.installed import GO_CACHE, install
 from support.typed import Typed
@@ -81,6 +82,9 @@ class Example(Case):
         self.output = pathlib.Path(self.folder) / "output"
         self.alpha = self.daemon("alpha").start()
         self.alpha.call("network.create", name="office")
+        for _, text in blocks(DOCUMENT, HEADING):
+            if text.startswith("sudo hearsay queue create"):
+                self.assertEqual(self.alpha.command(*shlex.split(text)[2:]).returncode, 0)
 
     def test_it_prints_what_comes_also_after_a_restart(self):
         with self.alpha.api() as api:

@@ -80,10 +80,12 @@ type Worker struct {
 	parking     *time.Timer // while it does that
 }
 
-// WorkQueue works on a durable queue, which keeps each message of the topics on disk until one
-// worker on any host has done it. Without topics it joins an existing queue; with them it creates or
-// widens the queue if need be. It returns once the daemon has registered the worker,
-// and calls the handler in new goroutines.
+// WorkQueue works on a durable queue, which keeps each job on disk until one worker on any host has
+// done it. It returns once the daemon has registered the worker, and calls the handler in new goroutines.
+//
+//	worker, err := client.WorkQueue(ctx, "resize", nil, handler, nil)
+//
+// That joins an existing queue. With topics it creates or widens the queue if need be.
 func (c *Client) WorkQueue(ctx context.Context, queue string, topics []string, handler JobHandler,
 	options *WorkOptions) (*Worker, error) {
 	o := orZero(options)
