@@ -11,7 +11,8 @@ hearsay_script(libraries_routed_go "libraries;later" scenarios_test.py go --rout
 foreach(LANGUAGE c python asyncio node)
   hearsay_script(libraries_routed_${LANGUAGE}_long "libraries;long" scenarios_test.py ${LANGUAGE} --routed)
 endforeach()
-foreach(NAME native python_jobs python_leases python_posts python_requests python_faults names example runbook socket_io)
+foreach(NAME native forwarded python_client_calls python_jobs python_leases python_posts python_requests python_faults names
+    example runbook socket_io)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
 hearsay_script(libraries_recall "libraries;later" recall_test.py Daemon Libraries Commands)
