@@ -2,7 +2,6 @@
 import getpass
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -21,7 +20,11 @@ from support.waiting import PATIENCE, SLACK, eventually
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
 
-SSHD = shutil.which("sshd") or "/usr/sbin/sshd"
+UNPACKED = ROOT / "build/sshd"
+# As root, sshd needs a folder and an account that only its package makes. They exist in a mount namespace.
+AS_ROOT = ["unshare", "--mount", "sh", "-ec", "mount -n -t tmpfs run /run; mkdir /run/sshd; cp /etc/passwd /run; "
+           'echo sshd:x:65533:65534::/run/sshd: >> /run/passwd; mount -n --bind /run/passwd /etc/passwd; exec "$@"',
+           "sh"]
 # What Python lacks on macOS, or on some builds for it, and how shutdown() fails there on a closed connection.
 AS_ON_MACOS = """
 import _socket, errno, os, runpy, select, socket, sys, time
@@ -47,6 +50,21 @@ runpy.run_path(sys.argv[1])
 """
 
 
+def unpack_sshd():
+    """Installing the package would start a server on this machine."""
+    if UNPACKED.exists():
+        return
+    UNPACKED.parent.mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=UNPACKED.parent) as name:
+        work = pathlib.Path(name)
+        more = ["libwtmpdb0"] if machine.succeeds("apt-cache", "show", "libwtmpdb0") else []  # from Debian 13 on
+        if subprocess.run(["apt-get", "-qq", "download", "openssh-server", "libwrap0", *more], cwd=work).returncode:
+            raise machine.Skip("openssh-server cannot be downloaded")
+        for package in work.glob("*.deb"):
+            subprocess.run(["dpkg-deb", "--extract", package, work / "root"], check=True)
+        (work / "root").rename(UNPACKED)
+
+
 class Forwarded(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -65,10 +83,12 @@ class Forwarded(unittest.TestCase):
             subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.home / name], check=True)
         (self.home / "sshd_config").write_text(
             f"ListenAddress 127.0.0.1:{port}\nHostKey {self.home}/host\nAuthorizedKeysFile {self.home}/user.pub\n"
-            "PidFile none\nStrictModes no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\n")
-        # As root it needs /run/sshd, which only the system's service makes.
-        prefix = ["unshare", "--mount", "sh", "-c", 'mount -n -t tmpfs run /run && mkdir /run/sshd && exec "$@"', "sh"]
-        self.start(*(prefix if os.geteuid() == 0 else ()), SSHD, "-D", "-e", "-f", self.home / "sshd_config")
+            "PidFile none\nStrictModes no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\n"
+            + "".join(f"Sshd{path.name[5:]}Path {path}\n" for path in UNPACKED.glob("usr/lib/openssh/sshd-*")
+                      if path.name in ("sshd-session", "sshd-auth")))
+        libraries = ":".join(str(path) for path in UNPACKED.glob("usr/lib/*-linux-*"))
+        self.start(*(AS_ROOT if os.geteuid() == 0 else ()), UNPACKED / "usr/sbin/sshd", "-D", "-e", "-f",
+                   self.home / "sshd_config", env={**os.environ, "LD_LIBRARY_PATH": libraries})
         eventually(lambda: "listening" in (self.home / "log").read_text(), "sshd")
 
     def forward(self, port):
@@ -123,4 +143,5 @@ class Forwarded(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    machine.main(SSHD, "ssh", "go", "node", *([machine.NAMESPACES] if os.geteuid() == 0 else []))
+    machine.main("apt-get", "ssh", "go", "node", *([machine.NAMESPACES] if os.geteuid() == 0 else []),
+                 prepare=unpack_sshd)

@@ -50,7 +50,8 @@ class Blocking(Case):
         def read(has_failed):
             eventually(lambda: not self.programs(), "the name to be free")
             with hearsay.Client(self.host.path) as client:
-                seen.append(client.subscribe("t", name="reader", since=60).receive(WAIT).text())
+                messages = client.subscribe("t", name="reader", since=60)
+                seen.append(messages.receive(WAIT).text())
                 if has_failed:
                     raise KeyError
 

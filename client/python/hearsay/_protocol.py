@@ -158,7 +158,8 @@ def _checked(reply: dict[str, Any]) -> dict[str, Any]:
 def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: Duration | None,
                  sealed: bool, headers: Mapping[str, str] | None) -> dict[str, Any]:
     return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
-            **_selection(to, sealed), **({} if timeout is None else {"timeout": _seconds(timeout)}), **_headers(headers)}
+            **_selection(to, sealed), **({} if timeout is None else {"timeout": _seconds(timeout)}),
+            **_headers(headers)}
 
 
 def _check_size(payload: bytes) -> None:
