@@ -131,7 +131,7 @@ bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
         hosts_, [](const auto& entry) { return entry.second.is_secondhand; }));
     for (auto& [id, host] : Roll(part).hosts_) {
         const auto is_text = [](const config::Tag& tag) {
-            return config::is_valid_tag_key(tag.key) && config::printable(tag.value) == tag.value;
+            return config::is_valid_tag_key(tag.key) && config::is_plain_text(tag.value);
         };
         if (hosts_.contains(id) || is_unwanted(id) || !config::is_valid_node_name(host.name) ||
             !std::ranges::all_of(host.tags, is_text))

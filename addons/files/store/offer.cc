@@ -43,8 +43,7 @@ std::string landing_name(const std::string& typed) {
     std::string name = composed == nullptr ? "" : reinterpret_cast<const char*>(composed);
     std::free(composed);
     if (name.empty() || name.size() > NAME_MAX || name == "." || name == ".." ||
-        name == kWorkFolder || name.find('/') != std::string::npos ||
-        config::printable(typed) != typed)
+        name == kWorkFolder || name.find('/') != std::string::npos || !config::is_plain_text(typed))
         throw Trouble("\"" + typed +
                       "\" is not a valid name (one line of up to 255 bytes without \"/\"); choose "
                       "another with --as NAME");

@@ -32,6 +32,16 @@ class Names(SharingCase):
         self.assertEqual(done.returncode, 1, done)
         self.assertRegex(done.stdout + done.stderr, "beta.*hearsay-files")
 
+    def test_a_name_that_reorders_text_is_kept_over_a_restart_and_shown_escaped(self):
+        alpha, beta = self.hosts(alpha={}, beta={})
+        file = self.original("\u202areport.txt", b"x")
+        alpha.do("share", file)
+        beta.kill()
+        beta.start()
+        beta.wait_for(file.name)
+        self.assert_has(beta, file)
+        self.assertIn(r"\xe2\x80\xaareport.txt", beta.run("files").stdout)
+
     def test_a_folder_comes_as_it_is(self):
         alpha, beta = self.hosts(alpha={}, beta={})
         names = ["CON", "a:b", "dots...", "two\nlines", "\u00e4", "a\u0308", "..\\up", "-rf", "latin\udce4", "x" * 255,

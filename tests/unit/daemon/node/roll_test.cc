@@ -90,6 +90,18 @@ gossip::MemberSnapshot bench1_as(std::uint8_t key, gossip::MemberState state) {
     return member;
 }
 
+TEST_CASE("the roll learns a host whose tag has a character that reorders text", "[roll]") {
+    gossip::Snapshot snapshot;
+    snapshot.members = {bench1_as(1, gossip::MemberState::left)};
+    snapshot.members[0].tags = {{"site", "\xe2\x80\xaaoslo\xe2\x80\xac"}};
+    Roll seen;
+    Roll told;
+    const WallTime now{20'000 * kRollDayMs};
+    seen.note(snapshot, nobody_is_unlisted, now);
+    for (const Bytes& part : seen.offline_since(0, {})) told.learn(part, nobody_is_unlisted, now);
+    CHECK(told.all().size() == 1);
+}
+
 TEST_CASE("the roll keeps the last tags of a host, and that it left", "[roll]") {
     Roll roll = roll_of_three();
     gossip::Snapshot snapshot;
