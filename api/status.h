@@ -416,6 +416,7 @@ struct Status {
     Health health;
     std::optional<std::vector<WorkTotals>> work;  // none: the daemon is too old to count it
     std::optional<Drain> drain;                   // none: this host is not draining
+    bool is_stopping = false;                     // after `leave`, while it hands its work over
 
     bool is_synced() const {
         return sync ? sync->state == SyncStage::current : daemon.uptime >= kAssumedSyncTime;
@@ -444,6 +445,7 @@ struct Status {
         field.defaulted("queues", self.queues);
         field.sparse("work", self.work);
         field.sparse("drain", self.drain);
+        field.sparse("stopping", self.is_stopping);
         Health::fields(field, self.health);
     }
 };

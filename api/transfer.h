@@ -7,17 +7,23 @@ namespace hearsay::api {
 
 // In the state directory: the copy of the database that is being imported.
 inline constexpr const char* kImportFile = "import.db";
+// Queues refuse new jobs if their disk has less than the first free, and small queues at the second.
+inline constexpr std::uint64_t kQueueFreeBytesMin = std::uint64_t{32} << 20;
+inline constexpr std::uint64_t kQueueFreeBytesFloor = std::uint64_t{8} << 20;
 
 struct StatePlace {
     std::string directory;
     // Its inode, by which a command in another container sees that its directory is not this one.
     std::string inode;
     std::string network = {};  // for a backup: the content of the file with the token
+    // The daemon knows "copied" in `backup.begin` and "look" in `import.page`. 0.5.0 refuses them.
+    bool takes_reports = false;
 
     static void fields(auto& field, auto& self) {
         field.required("directory", self.directory);
         field.required("inode", self.inode);
         field.sparse("network", self.network);
+        field.sparse("reports", self.takes_reports);
     }
 };
 
@@ -30,6 +36,9 @@ struct ImportedJobs {
     std::uint64_t known = 0;         // they were there, done or cancelled
     std::uint64_t unreadable = 0;
     std::uint64_t left = 0;
+    // On the first page: the mark beside the database shows that its last transactions are missing.
+    bool is_behind = false;
+    Texts former_networks = {};  // with "look": the ids of those for which these jobs are signed
 
     static void fields(auto& field, auto& self) {
         field.required("imported", self.imported);
@@ -38,6 +47,8 @@ struct ImportedJobs {
         field.required("known", self.known);
         field.required("unreadable", self.unreadable);
         field.required("left", self.left);
+        field.sparse("behind", self.is_behind);
+        field.sparse("former_networks", self.former_networks);
     }
 };
 

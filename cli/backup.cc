@@ -5,21 +5,33 @@
 #include "cli/backup/transfer.h"
 #include "cli/shared/arguments.h"
 #include "cli/verbs.h"
+#include "os/signals.h"
 
 namespace hearsay::client {
 namespace {
 
+using RunTransfer = void (*)(const Globals&, const TransferOptions&);
+
+// A signal makes the transfer throw, so its temporary files are gone when the signal ends it here.
+void run_until_signal(const Globals& globals, const TransferOptions& options, RunTransfer run) try {
+    run(globals, options);
+} catch (...) {
+    if (const int signal = os::deferred_signal()) os::die_of_signal(signal);
+    throw;
+}
+
 // `outcome` begins the message of a failure.
 TransferOptions& add_transfer(CLI::App& verb, Globals& globals, const char* file_help,
-                              void (*run)(const Globals&, const TransferOptions&),
+                              RunTransfer run,
                               const char* outcome) {
     auto options = std::make_shared<TransferOptions>();
     verb.add_option("FILE", options->file, file_help)->required();
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, run, outcome](const TransferOptions& chosen) {
         if (chosen.file.empty()) throw CLI::ValidationError("FILE", "it is empty");
+        os::defer_termination();
         try {
-            run(globals, chosen);
+            run_until_signal(globals, chosen, run);
         } catch (const std::system_error& error) {
             const bool needs_root = error.code() == std::errc::permission_denied &&
                                     geteuid() != 0 && !Installation::current().is_of_user;
@@ -54,13 +66,15 @@ void add_backup(CLI::App& app, Globals& globals) {
     CLI::App& importing = *app.get_subcommand("queue")->add_subcommand(
         "import", "Import the jobs of a backup, a damaged database or a former network");
     TransferOptions& imported = add_transfer(
-        importing, globals, "Backup file, or database file of a queue, to read jobs from",
+        importing, globals, "Backup file, or database file of a queue; - is standard input",
         import_jobs, "cannot import: ");
     importing
         .add_option(
             "--queue", imported.queue,
             "Import only this queue of a backup, or import a renamed database into this queue")
         ->type_name("NAME");
+    importing.add_flag("--yes", imported.is_confirmed,
+                       "Import the jobs of another network without asking at a terminal");
 }
 
 }  // namespace hearsay::client

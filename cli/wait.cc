@@ -75,7 +75,10 @@ std::string wait_in(const Globals& globals, const WaitOptions& options, Clock::t
     else
         visit.use([](Client& client) { client.events(); });
     while (true) {
-        std::string unmet = unmet_condition(visit.ask<api::Status>(), options);
+        const auto status = visit.ask<api::Status>();
+        // A script that has restarted the daemon means the next one.
+        if (status.is_stopping) throw Stop{kExitNotRunning, "hearsayd is stopping"};
+        std::string unmet = unmet_condition(status, options);
         if (unmet.empty() || Clock::now() >= end) return unmet;
         progress.note(unmet);
         const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());

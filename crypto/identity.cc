@@ -259,6 +259,12 @@ void make(const std::string& path) {
 
 }  // namespace
 
+std::optional<Secret> decode_identity(std::string_view content) try {
+    return parse_identity("", content.substr(0, content.find('\n')));
+} catch (const IdentityError&) {
+    return std::nullopt;
+}
+
 Secret load_identity(const std::string& path) {
     const File file(open_existing(path));
     if (!file.is_open()) fail_to_open(path, errno);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <stdexcept>
 #include <string>
 
@@ -28,5 +29,7 @@ public:
 // Throws IdentityError.
 Secret load_or_create_identity(const std::string& path);
 Secret load_identity(const std::string& path);
+// Returns the seed in the content of an identity file, or nullopt if that is damaged.
+std::optional<Secret> decode_identity(std::string_view content);
 
 }  // namespace hearsay::crypto

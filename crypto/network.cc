@@ -256,6 +256,12 @@ std::uint64_t network_tag(const NetworkId& id) {
     return ByteReader(blake2b({kNetworkTagLabel.view(), id.view()}).view()).u64();
 }
 
+std::string network_tag_text(const NetworkId& id) {
+    Bytes tag;
+    ByteWriter(tag).u64(network_tag(id));
+    return to_hex(tag);
+}
+
 Mac network_mac(const Secret& secret, const Label& purpose, const NetworkId& id, ByteView bytes) {
     Mac mac;
     keyed_blake2b(mac.mutable_view(), secret.view(), {purpose.view(), id.view(), bytes});

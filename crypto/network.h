@@ -56,6 +56,8 @@ Result<Network, TokenError> decode_token(std::string_view text);
 // Names the network to strangers without telling its id: the first 8 bytes of
 // H(label | id), little-endian. Not secret, not proof of anything.
 std::uint64_t network_tag(const NetworkId& id);
+// The tag in hexadecimal, as `hearsay network show` prints it and the folders of queues are named.
+std::string network_tag_text(const NetworkId& id);
 
 using Mac = FixedBytes<16, struct MacTag>;
 // Keyed BLAKE2b-128 over label | network id | bytes.

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <array>
@@ -21,6 +20,7 @@
 #include "config/text/toml.h"
 #include "daemon/loop/startup_error.h"
 #include "os/atomic_file.h"
+#include "os/state_lock.h"
 
 namespace hearsay::host {
 namespace {
@@ -58,7 +58,7 @@ os::FileDescriptor lock_dev_folder(const std::string& folder) {
     if (!lock.is_open())
         throw StartupError(kExitCannotCreate,
                            "cannot open " + folder + ": " + std::strerror(errno));
-    if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    if (!os::lock_after_stop(lock.get(), folder + "/state") && errno == EWOULDBLOCK)
         throw StartupError(kExitUnavailable, "--dir: another hearsayd uses " + folder +
                                                  "; stop it, or choose another folder");
     return lock;

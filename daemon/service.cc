@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "os/log.h"
+#include "os/state_lock.h"
 
 namespace hearsay::host {
 namespace {
@@ -69,6 +70,7 @@ void Service::reload() {
 
 void Service::stop(const char* signal) {
     if (std::exchange(is_stopping_, true)) return;
+    os::mark_stopping(node_.config().node.state_dir);
     node_.log().info("", std::string("stopping on ") + signal);
     notify_.stopping();
     see_to_unsent();

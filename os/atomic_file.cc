@@ -11,6 +11,14 @@ namespace {
 
 std::string draft_of(const std::string& path) { return path + ".new"; }
 
+std::string folder_of(const std::string& path) {
+    const std::size_t slash = path.rfind('/');
+    return slash == path.npos ? "." : path.substr(0, slash + 1);
+}
+
+// By this path, linkat(2) can give an unnamed file a name without privileges.
+std::string path_of_descriptor(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
+
 std::error_code last_error() { return {errno, std::generic_category()}; }
 
 std::error_code write_draft(const std::string& path, std::string_view content, mode_t mode,
@@ -69,6 +77,22 @@ FileDescriptor open_draft(const std::string& path, mode_t mode) {
     return draft;
 }
 
+FileDescriptor open_unnamed_draft(const std::string& path, mode_t mode) {
+    discard_draft(path);
+    FileDescriptor draft(open(folder_of(path).c_str(), O_WRONLY | O_TMPFILE | O_CLOEXEC, mode));
+    if (!draft.is_open() || access(path_of_descriptor(draft.get()).c_str(), F_OK) != 0)
+        return FileDescriptor();
+    fchmod(draft.get(), mode);
+    return draft;
+}
+
+std::error_code name_draft(int fd, const std::string& path) {
+    return linkat(AT_FDCWD, path_of_descriptor(fd).c_str(), AT_FDCWD, draft_of(path).c_str(),
+                  AT_SYMLINK_FOLLOW) == 0
+               ? std::error_code()
+               : last_error();
+}
+
 std::error_code write_all(int fd, std::string_view content) {
     while (!content.empty()) {
         const ssize_t written = write(fd, content.data(), content.size());
@@ -85,9 +109,7 @@ std::error_code commit_draft(const std::string& path) {
 void discard_draft(const std::string& path) { unlink(draft_of(path).c_str()); }
 
 std::error_code sync_folder_of(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    const std::string folder = slash == path.npos ? "." : path.substr(0, slash + 1);
-    const FileDescriptor fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const FileDescriptor fd(open(folder_of(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     // EINVAL: this file system does not sync folders, see fsync(2).
     if (fd.is_open() && (fsync(fd.get()) == 0 || errno == EINVAL)) return {};
     return last_error();

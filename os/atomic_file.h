@@ -30,6 +30,10 @@ enum class Durability {
 // The single steps, for content that is written in parts. The draft has `mode` from the start,
 // whatever the umask. If it is not open, errno says why.
 FileDescriptor open_draft(const std::string& path, mode_t mode);
+// Opens a draft that has no name until name_draft(), so nothing is left if the process ends before.
+// It is not open where the system or the file system lacks O_TMPFILE.
+FileDescriptor open_unnamed_draft(const std::string& path, mode_t mode);
+[[nodiscard]] std::error_code name_draft(int fd, const std::string& path);
 [[nodiscard]] std::error_code write_all(int fd, std::string_view content);
 [[nodiscard]] std::error_code commit_draft(const std::string& path);
 void discard_draft(const std::string& path);

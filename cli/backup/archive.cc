@@ -1,19 +1,16 @@
 #include "cli/backup/archive.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
+#include <stdexcept>
 #include <utility>
 
 #include "base/byte_io.h"
-#include "os/atomic_file.h"
+#include "cli/backup/file_kind.h"
 
 namespace hearsay::client {
 namespace {
 
 constexpr std::string_view kBackupVersion = "1\n";
-constexpr std::size_t kBackupBlockSize = std::size_t{1} << 20;  // a part of the format
 constexpr std::size_t kEntryHeadSize = 9;
 
 // It must not lead out of the state directory.
@@ -26,27 +23,7 @@ bool is_entry_name(const std::string& name) {
 
 }  // namespace
 
-void read_blocks(int file, std::uint64_t size, const BlockSink& sink) {
-    for (Bytes block; size > 0; size -= block.size()) {
-        block.resize(static_cast<std::size_t>(std::min<std::uint64_t>(size, kBackupBlockSize)));
-        for (std::size_t filled = 0; filled < block.size();) {
-            const ssize_t count = ::read(file, block.data() + filled, block.size() - filled);
-            if (count == 0) throw std::runtime_error("the file is truncated");
-            if (count > 0)
-                filled += static_cast<std::size_t>(count);
-            else if (errno != EINTR)
-                throw std::system_error(errno, std::generic_category(), "cannot read");
-        }
-        sink(block);
-    }
-}
-
-void write_block(int file, ByteView block) {
-    if (const std::error_code error = os::write_all(file, text_of(block)))
-        throw std::system_error(error, "cannot write");
-}
-
-ArchiveWriter::ArchiveWriter(int file) : file_(file) {
+ArchiveWriter::ArchiveWriter(BlockSink output) : output_(std::move(output)) {
     add(bytes_of(kBackupFamily));
     add(bytes_of(kBackupVersion));
 }
@@ -61,23 +38,39 @@ void ArchiveWriter::begin(const std::string& name, std::uint64_t size) {
 
 void ArchiveWriter::add(ByteView block) {
     hash_ = crypto::blake2b({hash_.view(), block});
-    write_block(file_, block);
+    output_(block);
 }
 
 void ArchiveWriter::finish() {
     begin("", 0);
-    write_block(file_, hash_.view());
+    output_(hash_.view());
 }
 
-ArchiveReader::ArchiveReader(int file) : file_(file) {
-    if (text_of(take(kBackupFamily.size())) != kBackupFamily)
-        throw std::runtime_error("that is not a file of `hearsay backup`");
-    if (text_of(take(kBackupVersion.size())) != kBackupVersion)
+void ArchiveReader::check_start(const Source& source) {
+    const std::string_view start = source.start();
+    const std::string expected = std::string(kBackupFamily).append(kBackupVersion);
+    if (start.starts_with(expected)) return;
+    if (const std::string cause = explain_wrong_file(start); !cause.empty())
+        throw std::runtime_error(cause);
+    if (expected.starts_with(start)) throw std::runtime_error("the file is truncated");
+    if (!start.starts_with(kBackupFamily))
+        throw std::runtime_error(
+            std::string("that is not a file of `hearsay backup`") +
+            (may_be_queue_database(start) ? ", but a database for `hearsay queue import`" : ""));
+    const std::size_t end = start.find_first_not_of("0123456789", kBackupFamily.size());
+    if (end != start.npos && end > kBackupFamily.size() && start[end] == '\n')
         throw std::runtime_error("a newer hearsay has written the file; upgrade this host first");
+    throw std::runtime_error("the file is damaged");
+}
+
+ArchiveReader::ArchiveReader(Source& source) : source_(source) {
+    check_start(source);
+    take(kBackupFamily.size());
+    take(kBackupVersion.size());
 }
 
 void ArchiveReader::read(const BlockSink& sink) {
-    read_blocks(file_, std::exchange(unread_, 0), [&](ByteView block) {
+    source_.read(std::exchange(unread_, 0), [&](ByteView block) {
         hash_ = crypto::blake2b({hash_.view(), block});
         sink(block);
     });

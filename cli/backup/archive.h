@@ -1,9 +1,9 @@
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 
+#include "cli/backup/source.h"
 #include "crypto/hash.h"
 
 // The file of `hearsay backup`. Both ends hold one block, and work on a pipe too.
@@ -16,41 +16,42 @@
 namespace hearsay::client {
 
 inline constexpr std::string_view kBackupFamily = "hearsay-backup-";
-
-using BlockSink = std::function<void(ByteView)>;
-
-// Passes so many bytes on in blocks, or throws.
-void read_blocks(int file, std::uint64_t size, const BlockSink& sink);
-void write_block(int file, ByteView block);
+// How `hearsay backup -` begins its refusal of a terminal. `ssh -t` puts that into the file.
+inline constexpr const char* kSharesTerminal = "the backup cannot share a terminal";
 
 class ArchiveWriter {
 public:
-    explicit ArchiveWriter(int file);
+    explicit ArchiveWriter(BlockSink output);
 
-    // Its content follows in the blocks of read_blocks().
+    // Its content follows in the blocks of Source::read().
     void begin(const std::string& name, std::uint64_t size);
     void add(ByteView block);
     void finish();
 
 private:
-    int file_;
+    BlockSink output_;
     crypto::Hash hash_;
 };
 
 class ArchiveReader {
 public:
-    explicit ArchiveReader(int file);
+    // `source` is at its beginning, and outlives this.
+    explicit ArchiveReader(Source& source);
+    // Throws unless the source begins as a backup that this release can read.
+    static void check_start(const Source& source);
 
     // The name of the next file: NAME or jobs/NETWORK/NAME. nullopt: the archive has ended, and
     // only that proves all before it whole.
     std::optional<std::string> next();
     // The content of that file. It need not be read.
     void read(const BlockSink& sink);
+    // The bytes of that content, as long as it is unread.
+    std::uint64_t size() const { return unread_; }
 
 private:
     Bytes take(std::size_t size);
 
-    int file_;
+    Source& source_;
     crypto::Hash hash_;
     std::uint64_t unread_ = 0;
 };

@@ -1,13 +1,20 @@
 // `queue import`: gives the daemon a copy of each database, whose jobs it takes page by page.
+#include <poll.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <set>
 
 #include "api/saved_queues.h"
-#include "cli/backup/archive.h"
+#include "api/status.h"
+#include "cli/backup/contents.h"
+#include "cli/backup/disk_room.h"
+#include "cli/backup/file_kind.h"
 #include "cli/backup/transfer.h"
+#include "cli/shared/sending.h"
+#include "os/signals.h"
 
 namespace hearsay::client {
 namespace {
@@ -15,11 +22,55 @@ namespace {
 using api::SavedQueues;
 
 constexpr const char* kDatabaseLog = "-wal";
+constexpr const char* kDatabaseMark = "-mark";
+// A page has up to 4 MiB of jobs. They go into the queue's log and its file, with their indexes.
+constexpr std::uint64_t kImportPageRoom = std::uint64_t{12} << 20;
+
+// The files that lie beside a database. Its newest jobs are in the log until the daemon closes it,
+// and the mark says how far it has got.
+struct DatabaseCompanions {
+    bool has_log = false;
+    bool has_mark = false;
+};
 
 // Of .../NAME.db, also with a further suffix.
 std::string queue_of_database(const std::filesystem::path& path) {
     const std::string name = path.filename();
     return name.substr(0, name.rfind(".db"));
+}
+
+void warn_of_missing_log(const std::string& database, const char* cause) {
+    warn_once(cause + std::string("; copy ") + database + kDatabaseLog + " and " + database +
+              kDatabaseMark + " beside the database and import it again, or use `hearsay backup`");
+}
+
+// A log can have all that a damaged database has lost, so with one the daemon has to look.
+void check_database(const Source& source, const DatabaseCompanions& beside, bool has_name,
+                    const TransferOptions& options) {
+    if (!beside.has_log) {
+        if (const std::string cause = explain_wrong_file(source.start()); !cause.empty())
+            throw std::runtime_error(cause);
+        if (!may_be_queue_database(source.start()))
+            throw std::runtime_error(
+                "it is not a backup or a queue's database, or nothing of it is left");
+    }
+    if (!has_name && options.queue.empty())
+        throw std::runtime_error("a database on standard input or a pipe needs --queue NAME");
+    if (!beside.has_log && !beside.has_mark)
+        warn_of_missing_log(has_name ? options.file : options.queue + ".db",
+                            "jobs may be missing, as the newest ones can be in the database's log");
+}
+
+// Only a person at a terminal is asked. A script, also one in the background, goes on.
+bool is_confirmed_at(int terminal) {
+    const pid_t foreground = tcgetpgrp(terminal);
+    if (isatty(terminal) == 0 || isatty(STDERR_FILENO) == 0 ||
+        (foreground > 0 && foreground != getpgrp()))
+        return true;
+    advise("Import them? [y/N] ");
+    while (!await_file(terminal, POLLIN, -1)) continue;
+    std::array<char, 64> typed{};
+    return read(terminal, typed.data(), typed.size()) > 0 && (typed[0] == 'y' || typed[0] == 'Y');
 }
 
 class JobImport {
@@ -33,46 +84,62 @@ public:
     JobImport(const JobImport&) = delete;
     JobImport& operator=(const JobImport&) = delete;
 
-    void take_database(const std::string& path) {
-        const std::filesystem::path whole = std::filesystem::absolute(path);
-        if (const auto state = Directory::open(whole.parent_path() / "../../"))
-            add_networks(state->start_of(SavedQueues::kFileName, SavedQueues::kFileSizeMax));
-        for (const char* const suffix : {"", kDatabaseLog}) {
-            if (!std::filesystem::exists(path + suffix)) continue;
-            const os::FileDescriptor file = open_source(path + suffix);
-            read_blocks(file.get(), size_of_file(file.get()), begin_copy(suffix));
-        }
-        import_copy(options_.queue.empty() ? queue_of_database(path) : options_.queue);
+    // A pipe is stored first, because a backup is known to be whole only at its end.
+    Source store_piped(Source& pipe) {
+        constexpr const char* kName = "import.piped";
+        std::vector<std::string> failures;
+        session_.state.remove(kName, failures);
+        const os::FileDescriptor written = session_.state.create_file(kName);
+        os::FileDescriptor stored = session_.state.open_file(kName);
+        session_.state.remove(kName, failures);
+        pipe.read_to_end(copier_to(written));
+        return Source(std::move(stored));
     }
 
-    // The first pass proves the backup whole.
-    void take_backup(int file) {
-        std::set<std::string> names;
-        for (ArchiveReader archive(file); const auto name = archive.next();) {
-            names.insert(*name);
-            progress_.tell("Checking the backup");
-            if (name != SavedQueues::kFileName) continue;
-            std::string content;
-            archive.read([&](ByteView block) {
-                if (content.size() < SavedQueues::kFileSizeMax) content += text_of(block);
-            });
-            add_networks(content);
+    void take_database(Source& database, const DatabaseCompanions& beside) {
+        const std::filesystem::path whole = std::filesystem::absolute(options_.file);
+        if (const auto state = Directory::open(whole.parent_path() / "../../"))
+            add_networks(state->start_of(SavedQueues::kFileName, SavedQueues::kFileSizeMax));
+        // The mark of a database in use may be ahead of any copy, so it counts only without a log.
+        const char* const suffix = beside.has_log ? kDatabaseLog : kDatabaseMark;
+        std::optional<Source> companion;
+        if (beside.has_log || beside.has_mark) companion = Source::open(options_.file + suffix);
+        std::uint64_t size = database.size();
+        if (companion) size += companion->size();
+        require_room(size);
+        database.read(database.size(), begin_copy(""));
+        if (companion) companion->read(companion->size(), begin_copy(suffix));
+        const std::string queue =
+            options_.queue.empty() ? queue_of_database(options_.file) : options_.queue;
+        confirm_networks(former_networks_of_copy(queue));
+        import_copy(queue, size);
+    }
+
+    void take_backup(Source& source) {
+        const BackupContents contents = BackupContents::of(source);
+        advise("This is a backup of " + contents.origin_text() + ".\n");
+        add_networks(contents.text_of_entry(SavedQueues::kFileName));
+        const std::map<std::string, std::uint64_t> databases = chosen_databases(contents);
+        if (databases.empty() && !options_.queue.empty())
+            throw std::runtime_error("the backup has no queue " + options_.queue);
+        std::set<std::string> others;
+        for (const auto& [name, size] : databases) {
+            require_room(size);
+            const std::string id = std::filesystem::path(name).parent_path().filename();
+            if (own_network_ && id != own_network_->id) others.insert(contents.network_text(id));
         }
-        lseek(file, 0, SEEK_SET);
-        bool has_found = false;
-        for (ArchiveReader archive(file); const auto name = archive.next();) {
-            const bool is_log = name->ends_with(std::string(".db") + kDatabaseLog);
-            const std::string queue = queue_of_database(*name);
-            if (!(is_log ? copy_.is_open() : name->ends_with(".db")) ||
-                (!options_.queue.empty() && queue != options_.queue))
-                continue;
-            has_found = true;
+        confirm_networks({others.begin(), others.end()});
+
+        for (ArchiveReader archive(source); const auto name = archive.next();) {
+            const bool is_log = name->ends_with(kDatabaseLog);
+            const auto database =
+                databases.find(is_log ? name->substr(0, name->rfind('-')) : *name);
+            if (database == databases.end()) continue;
             archive.read(begin_copy(is_log ? kDatabaseLog : ""));
             // A log follows its database.
-            if (!names.contains(*name + kDatabaseLog)) import_copy(queue);
+            if (!contents.sizes().contains(*name + kDatabaseLog))
+                import_copy(queue_of_database(*name), database->second);
         }
-        if (!has_found && !options_.queue.empty())
-            throw std::runtime_error("the backup has no queue " + options_.queue);
     }
 
     void finish() const {
@@ -92,24 +159,77 @@ private:
         for (const auto& queue : saved->queues) networks_.insert(crypto::base32(queue.network));
     }
 
+    // Returns the size of each with its log, by the name of its entry.
+    std::map<std::string, std::uint64_t> chosen_databases(const BackupContents& contents) const {
+        std::map<std::string, std::uint64_t> chosen;
+        for (const auto& [name, size] : contents.sizes()) {
+            if (!name.ends_with(".db") ||
+                (!options_.queue.empty() && queue_of_database(name) != options_.queue))
+                continue;
+            const auto log = contents.sizes().find(name + kDatabaseLog);
+            chosen[name] = size + (log == contents.sizes().end() ? 0 : log->second);
+        }
+        return chosen;
+    }
+
+    // A database does not say whose it is, but the signatures of its first jobs do.
+    api::Texts former_networks_of_copy(const std::string& queue) try {
+        if (!session_.place.takes_reports) return {};
+        return session_.visit
+            .ask<api::ImportedJobs>({{"queue", queue}, {"networks", networks_}, {"look", true}})
+            .former_networks;
+    } catch (const Stop& stop) {
+        if (stop.exit_code != kExitRefused) throw;
+        return {};  // the import is going to report it
+    }
+
+    void confirm_networks(const api::Texts& others) const {
+        if (others.empty() || !own_network_) return;
+        warn_once("the file has queues of another network, " + all_of(others) +
+                  ", and this host is in " + own_network_->name + " (" + own_network_->id +
+                  "); workers here will run their jobs");
+        if (options_.is_confirmed || options_.is_json) return;
+        // While standard input has the file, the answer comes from the terminal of the messages.
+        if (!is_confirmed_at(options_.file == "-" ? STDERR_FILENO : STDIN_FILENO))
+            throw Stop{kExitRefused, "nothing was imported"};
+    }
+
+    // The jobs may all be there already, so only the first page is sure to need room beside the
+    // copy.
+    void require_room(std::uint64_t database_size) const {
+        room_.require(database_size + std::min(database_size, kImportPageRoom));
+    }
+
+    BlockSink copier_to(const os::FileDescriptor& file) {
+        return [this, &file](ByteView block) {
+            room_.require(block.size());
+            write_block(file.get(), block);
+            progress_.tell("Copied " + size_text(size_of_file(file.get())));
+        };
+    }
+
     BlockSink begin_copy(const std::string& suffix) {
         copy_ = session_.state.create_file(api::kImportFile + suffix);
-        return [this](ByteView block) {
-            write_block(copy_.get(), block);
-            progress_.tell("Copied " + size_text(size_of_file(copy_.get())));
-        };
+        return copier_to(copy_);
     }
 
     // If this fails, so does the next copy.
     void remove_copy() {
         copy_ = os::FileDescriptor();
         std::vector<std::string> failures;
-        for (const char* const suffix : {"", kDatabaseLog})
+        for (const char* const suffix : {"", kDatabaseLog, kDatabaseMark})
             session_.state.remove(std::string(api::kImportFile) + suffix, failures);
     }
 
+    void require_page_room(std::uint64_t database_size) const try {
+        room_.require(std::min(database_size, kImportPageRoom));
+    } catch (const std::runtime_error& error) {
+        throw Stop{kExitRefused,
+                   printable(error.what()) + "; make room, and import the file again"};
+    }
+
     // One queue that fails does not keep the others from being imported.
-    void import_copy(const std::string& queue) {
+    void import_copy(const std::string& queue, std::uint64_t size) {
         const std::string label = printable(queue) + ": ";
         api::ImportedJobs all;
         try {
@@ -120,6 +240,11 @@ private:
                        all.not_admitted + page.not_admitted, all.known + page.known,
                        all.unreadable + page.unreadable,     page.left};
                 progress_.tell(label + std::to_string(all.left) + " jobs to go");
+                if (page.is_behind)
+                    warn_of_missing_log(options_.file,
+                                        "jobs may be missing, as the database is behind its mark");
+                if (os::deferred_signal() != 0) throw std::runtime_error("it was interrupted");
+                if (page.left > 0 && page.imported + page.forwarded > 0) require_page_room(size);
             } while (all.left > 0);
         } catch (const Stop& stop) {
             if (stop.exit_code != kExitRefused) throw;
@@ -146,6 +271,8 @@ private:
 
     const TransferOptions& options_;
     StateSession session_;
+    std::optional<api::Network> own_network_ = session_.visit.ask<api::NetworkState>().network;
+    DiskRoom room_{session_.state.descriptor(), session_.state.path(), true};
     SlowProgress progress_;
     std::set<std::string> networks_;
     os::FileDescriptor copy_;
@@ -157,13 +284,18 @@ private:
 
 void import_jobs(const Globals& globals, const TransferOptions& options) {
     JobImport jobs(globals, options);
-    const os::FileDescriptor file = open_source(options.file);
-    std::string start(kBackupFamily.size(), '\0');
-    if (!std::filesystem::is_regular_file(options.file) ||
-        pread(file.get(), start.data(), start.size(), 0) < 0)
-        throw std::runtime_error(options.file +
-                                 " is not a readable file; give a backup, or jobs/NETWORK/NAME.db");
-    start == kBackupFamily ? jobs.take_backup(file.get()) : jobs.take_database(options.file);
+    Source source = Source::open(options.file);
+    const bool is_backup = source.start().starts_with(kBackupFamily);
+    const bool has_name = source.is_file() && options.file != "-";
+    const DatabaseCompanions beside{
+        has_name && std::filesystem::exists(options.file + kDatabaseLog),
+        has_name && std::filesystem::exists(options.file + kDatabaseMark)};
+    if (is_backup)
+        ArchiveReader::check_start(source);
+    else
+        check_database(source, beside, has_name, options);
+    if (!source.is_file()) source = jobs.store_piped(source);
+    is_backup ? jobs.take_backup(source) : jobs.take_database(source, beside);
     jobs.finish();
 }
 

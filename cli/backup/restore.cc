@@ -6,7 +6,8 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/backup/archive.h"
+#include "cli/backup/contents.h"
+#include "cli/backup/disk_room.h"
 #include "cli/backup/transfer.h"
 #include "cli/image/inventory.h"
 #include "cli/image/queued_jobs.h"
@@ -38,15 +39,40 @@ Directory lock_state_directory(const std::string& path) {
     return state;
 }
 
-void unpack_backup(ArchiveReader& archive, const Directory& target) {
+void tell_origin(const BackupContents& contents, const Directory& state) {
+    std::string text = "This is a backup of " + contents.origin_text() + ".\n";
+    const std::string own = key_in_identity(state.start_of("identity", kSmallStateMax));
+    if (!own.empty() && own != key_in_identity(contents.text_of_entry("identity")))
+        text += "It replaces this host's identity, " + own +
+                ". Do not start hearsay here while the host of the backup runs.\n";
+    advise(text);
+}
+
+// A file is checked whole before a byte is written. A pipe can only be checked as it is unpacked.
+void unpack_backup(Source& source, const Directory& state) {
+    const DiskRoom room(state.descriptor(), state.path(), false);
+    BackupContents contents;
+    if (source.is_file()) {
+        contents = BackupContents::of(source);
+        tell_origin(contents, state);
+        std::uint64_t total = 0;
+        for (const auto& [name, size] : contents.sizes()) total += size;
+        room.require(total);
+    }
+    const Directory target = state.make_inside(kUnpackedStateFolder);
     SlowProgress progress;
     std::uint64_t copied = 0;
-    while (const auto name = archive.next()) {
+    for (ArchiveReader archive(source); const auto name = archive.next();) {
+        if (name == kOriginEntry) {
+            contents.add(*name, archive, [](ByteView) {});
+            continue;
+        }
+        room.require(archive.size());
         const std::filesystem::path path(*name);
         Directory folder = target.open_inside(".").value();
         for (const auto& part : path.parent_path()) folder = folder.make_inside(part);
         const os::FileDescriptor file = folder.create_file(path.filename());
-        archive.read([&](ByteView block) {
+        contents.add(*name, archive, [&](ByteView block) {
             write_block(file.get(), block);
             copied += block.size();
             progress.tell("Read " + size_text(copied));
@@ -54,6 +80,7 @@ void unpack_backup(ArchiveReader& archive, const Directory& target) {
         sync_file(file.get());
         folder.sync();
     }
+    if (!source.is_file()) tell_origin(contents, state);
 }
 
 // 0: there is none. The number follows the file's first line.
@@ -121,8 +148,8 @@ void restore(const Globals& globals, const TransferOptions& options) {
         Installation::current() = {};
     const config::Config config =
         config_of_stopped_daemon(globals, options.config_file, "nothing was restored: ");
-    const os::FileDescriptor file = open_source(options.file);
-    ArchiveReader archive(file.get());
+    Source source = Source::open(options.file);
+    ArchiveReader::check_start(source);
     const bool is_new = !std::filesystem::exists(config.node.state_dir);
     if (is_new) make_state_directory(config.node.state_dir);
     const Directory state = lock_state_directory(config.node.state_dir);
@@ -131,7 +158,7 @@ void restore(const Globals& globals, const TransferOptions& options) {
     state.remove(kUnpackedStateFolder, failures);
     if (!failures.empty()) throw std::runtime_error(failures.front());
     try {
-        unpack_backup(archive, state.make_inside(kUnpackedStateFolder));
+        unpack_backup(source, state);
     } catch (const std::runtime_error&) {
         state.remove(kUnpackedStateFolder, failures);
         if (is_new) rmdir(config.node.state_dir.c_str());

@@ -1,10 +1,6 @@
 #include "cli/backup/transfer.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <system_error>
+#include <stdexcept>
 
 namespace hearsay::client {
 namespace {
@@ -37,24 +33,6 @@ void SlowProgress::tell(const std::string& text) {
     if (now < told_at_ + std::chrono::seconds(2)) return;
     told_at_ = now;
     advise(text + "...\n");
-}
-
-os::FileDescriptor open_source(const std::string& path) {
-    os::FileDescriptor file(path == "-" ? dup(STDIN_FILENO)
-                                        : ::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!file.is_open()) throw std::system_error(errno, std::generic_category(), path);
-    return file;
-}
-
-std::uint64_t size_of_file(int file) {
-    struct stat status {};
-    if (fstat(file, &status) != 0) throw std::system_error(errno, std::generic_category());
-    return static_cast<std::uint64_t>(status.st_size);
-}
-
-void sync_file(int file) {
-    if (fsync(file) != 0 && errno != EINVAL)
-        throw std::system_error(errno, std::generic_category(), "cannot write");
 }
 
 }  // namespace hearsay::client

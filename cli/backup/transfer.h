@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "api/transfer.h"
+#include "cli/backup/source.h"
 #include "cli/image/directory.h"
 #include "cli/shared/visit.h"
 
@@ -14,7 +15,8 @@ struct TransferOptions {
     std::string file;
     std::string config_file;  // of `restore`, as is:
     bool is_of_user = false;
-    std::string queue;  // of `queue import`
+    std::string queue;  // of `queue import`, as is:
+    bool is_confirmed = false;
     bool is_json = false;
 };
 
@@ -40,11 +42,5 @@ public:
 private:
     std::chrono::steady_clock::time_point told_at_ = std::chrono::steady_clock::now();
 };
-
-// "-" is standard input.
-os::FileDescriptor open_source(const std::string& path);
-std::uint64_t size_of_file(int file);
-// Puts it on disk, unless it is a pipe.
-void sync_file(int file);
 
 }  // namespace hearsay::client

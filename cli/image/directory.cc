@@ -2,7 +2,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "config/text/escape.h"
+#include "os/state_lock.h"
 
 namespace hearsay::client {
 namespace {
@@ -127,7 +127,8 @@ void Directory::move(const std::string& name, const Directory& to) const {
 }
 
 bool Directory::try_lock() const {
-    if (flock(fd_.get(), LOCK_EX | LOCK_NB) == 0) return true;
+    const auto tell = [] { std::fprintf(stderr, "hearsay: %s\n", os::kAwaitingStop); };
+    if (os::lock_after_stop(fd_.get(), path_, tell)) return true;
     if (errno != EWOULDBLOCK) throw_errno("cannot lock ", path_);
     return false;
 }

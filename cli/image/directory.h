@@ -21,6 +21,7 @@ public:
     std::optional<Directory> open_inside(const std::string& name) const;
 
     const std::string& path() const { return path_; }
+    int descriptor() const { return fd_.get(); }
     std::string path_of(const std::string& name) const;
     // Sorted.
     std::vector<std::string> names() const;
@@ -37,7 +38,8 @@ public:
     void give_to_owner(int file) const;
     void move(const std::string& name, const Directory& to) const;
 
-    // Takes flock(2) until this object ends. False: another process holds it.
+    // Takes flock(2) until this object ends. It waits for a daemon that is stopping. False:
+    // another process holds it.
     bool try_lock() const;
     // Deletes as much of the entry as it can, but nothing below a mount point, and appends a
     // sentence to `failures` for each thing that remains.

@@ -72,6 +72,7 @@ public:
     bool takes_bulk_input() const;
 
     const Caller& caller() const { return caller_; }
+    ApiHub& hub() { return hub_; }
     ApiChannels& channels() { return channels_; }
     // Those of the connection itself.
     Output& output() { return output_; }

@@ -6,6 +6,8 @@
 #include "api/names.h"
 #include "base/deadline.h"
 #include "daemon/api/programs/events.h"
+#include "daemon/api/state_transfer.h"
+#include "os/state_lock.h"
 
 namespace hearsay::host {
 namespace {
@@ -90,6 +92,11 @@ void ApiHub::handle_reload() {
     queues().handle_reload();
 }
 
+void ApiHub::note_stopping() {
+    is_stopping_ = true;
+    os::mark_stopping(target_.config().node.state_dir);
+}
+
 void ApiHub::sample_rates() {
     rates_.sample(target_.snapshot().counters, now().monotonic);
     messaging_.keep_house();
@@ -129,6 +136,8 @@ std::optional<Finding> ApiHub::memory_finding() {
 ApiContext ApiHub::context() {
     ApiUse use{{0, 0, lagged_before_, missed_before_, memory_.used(), memory_.limit()}};
     use.memory = memory_finding();
+    use.is_stopping = is_stopping_;
+    if (transfer != nullptr) use.backup = transfer->finding();
     if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
     use.groups = [this](bool only_own) { return groups().list(only_own); };
     use.queues = [this] { return queues().list(); };

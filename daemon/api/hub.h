@@ -57,6 +57,8 @@ public:
     void handle_delivery(gossip::DeliveryRun run);
     void handle_event(const gossip::Event& event);
     void handle_reload();
+    // A program has asked the daemon to stop. It goes on serving until it has handed over its work.
+    void note_stopping();
     // To be called every 10 seconds.
     void sample_rates();
     // To be called every second. It wakes those that have waited for memory.
@@ -142,6 +144,7 @@ private:
     std::uint64_t lagged_before_ = 0;  // of connections that have gone
     std::uint64_t missed_before_ = 0;  // likewise
     bool have_rules_changed_ = false;
+    bool is_stopping_ = false;
     crypto::Uid last_batch_;
     Instant delivered_at_{};
 };

@@ -247,6 +247,7 @@ void drain_host(ApiChannel& from, const DrainRequest& request) {
 }
 
 void leave(Conversation& from, const ApiRequest& request) {
+    from.hub().note_stopping();
     from.output().reply_result(request);
     if (from.on_leave) from.on_leave();
 }

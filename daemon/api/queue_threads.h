@@ -32,6 +32,7 @@ public:
     void run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) override;
     // See JobFiles::freeze(). After switching it off, `on_done` is told whether it has lasted.
     void freeze(bool is_on, std::function<void(bool)> on_done);
+    bool is_frozen() const { return files_.is_frozen(); }
     // For the end: waits until all work is on disk.
     void finish();
 

@@ -10,6 +10,7 @@
 #include "api/transfer.h"
 #include "crypto/network.h"
 #include "daemon/job_store/sqlite_repair.h"
+#include "daemon/job_store/store_mark.h"
 #include "daemon/state/state_file.h"
 
 namespace hearsay::host {
@@ -23,7 +24,7 @@ api::StatePlace place_of_state(const config::Config& config) {
     struct stat status {};
     stat(config.node.state_dir.c_str(), &status);
     return {std::filesystem::canonical(config.node.state_dir, ignored),
-            std::to_string(status.st_ino)};
+            std::to_string(status.st_ino), "", true};
 }
 
 }  // namespace
@@ -50,6 +51,7 @@ struct LaterReply {
 // One page on its way: it is read on a thread, judged on the loop, and stored on another thread.
 struct StateTransfer::Step {
     void read(const std::string& path);
+    api::Texts former_networks() const;
     void bar_publishers(const NodePort& node);
     std::optional<ApiError> allow_networks(const NodePort& node, DurableQueues& queues) const;
     // False: the disk is full.
@@ -60,6 +62,7 @@ struct StateTransfer::Step {
     JobScanner::Options options;
     std::weak_ptr<Session> session;
     std::shared_ptr<JobScanner> source;
+    bool is_look = false;
     std::string problem{};
     JobScanner::Page page{};
     std::vector<std::uint64_t> barred{};  // jobs, for each batch
@@ -73,6 +76,9 @@ void StateTransfer::Step::read(const std::string& path) try {
         if (!source->progress() && source->jobs_left() == 0)
             problem = "it is not a backup or a queue's database, or nothing of it is left";
         counts.unreadable = had - std::min(had, source->jobs_left());
+        const std::optional<StoreMark> mark = StoreMark::read(path);
+        counts.is_behind =
+            mark && source->progress().value_or(StoreProgress()).is_behind(mark->progress);
     }
     page = source->read_page();
     counts.unreadable += page.unreadable;
@@ -80,6 +86,14 @@ void StateTransfer::Step::read(const std::string& path) try {
     if (counts.left == 0) source.reset();
 } catch (const SqliteError& error) {
     problem = error.what();
+}
+
+api::Texts StateTransfer::Step::former_networks() const {
+    std::set<std::string> ids;
+    for (const JobBatch& batch : page.batches)
+        if (const auto former = gossip::former_network_of(batch.bytes))
+            ids.insert(crypto::network_tag_text(*former));
+    return {ids.begin(), ids.end()};
 }
 
 void StateTransfer::Step::bar_publishers(const NodePort& node) {
@@ -147,15 +161,45 @@ bool StateTransfer::has_session(const TypedRequest& request, Output& output, boo
     if (session_ && session_->is_backup == is_backup &&
         session_->connection.lock() == output.lifetime().lock())
         return true;
-    output.reply_error(request, {"bad_request", "this connection has not begun that"});
+    if (is_backup && ended_.connection.lock() == output.lifetime().lock())
+        output.reply_error(request, {"cannot_write_state", ended_.why});
+    else
+        output.reply_error(request, {"bad_request", "this connection has not begun that"});
     return false;
 }
 
 void StateTransfer::watch_session() {
     if (!session_) return;
-    if (!session_->connection.expired()) return timer_.start_in(kSessionWatchPause);
+    if (!session_->connection.expired()) {
+        timer_.start_in(kSessionWatchPause);
+        return watch_backup();
+    }
     if (std::exchange(session_, nullptr)->is_backup) return disk_.freeze(false, [](bool) {});
-    for (const char* const suffix : {"", kLogSuffix}) unlink((import_file() + suffix).c_str());
+    for (const char* const suffix : {"", kLogSuffix, StoreMark::kSuffix})
+        unlink((import_file() + suffix).c_str());
+}
+
+// Ending the session lets the logs shrink, and the next backup begin.
+void StateTransfer::watch_backup() {
+    if (!session_->watch || session_->is_measuring) return;
+    const auto judge = [this, watched = std::weak_ptr(session_)](const LogUse& use) {
+        if (session_ == nullptr || session_ != watched.lock()) return;
+        session_->is_measuring = false;
+        session_->watch->note_use(use);
+        const std::string why =
+            disk_.is_frozen() ? session_->watch->why_ended(Loop::now()) : BackupWatch::kNoRoom;
+        if (why.empty()) return;
+        ended_ = {std::exchange(session_, nullptr)->connection, why};
+        disk_.freeze(false, [](bool) {});
+    };
+    session_->is_measuring =
+        reader_.run([judge, folder = node_.config().node.state_dir]() -> Background::Finish {
+            return std::bind_front(judge, LogUse::of(folder));
+        });
+}
+
+std::optional<Finding> StateTransfer::finding() const {
+    return session_ && session_->watch ? session_->watch->finding(Loop::now()) : std::nullopt;
 }
 
 std::string StateTransfer::import_file() const {
@@ -163,7 +207,12 @@ std::string StateTransfer::import_file() const {
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
-void StateTransfer::begin_backup(const TypedRequest& request, Output& output) {
+void StateTransfer::begin_backup(const BackupRequest& request, Output& output) {
+    if (request.copied) {
+        if (!has_session(request, output, true)) return;
+        if (session_->watch) session_->watch->note_copied(*request.copied, Loop::now());
+        return LaterReply{request.id, output.defer()}.finish(std::nullopt);
+    }
     if (!begin_session(request, output, true)) return;
     const LaterReply reply{request.id, output.defer()};
     api::StatePlace place = place_of_state(node_.config());
@@ -175,7 +224,11 @@ void StateTransfer::begin_backup(const TypedRequest& request, Output& output) {
         place.network = crypto::encode_token(*network) + '\n';
     else if (!node_.identity().network.is_zero())
         return reply.finish(ApiError{"cannot_write_state", "the network's token cannot be read"});
-    disk_.freeze(true, [reply, place](bool) { reply.send(place); });
+    const auto pid = static_cast<std::uint64_t>(output.caller().peer().pid);
+    disk_.freeze(true, [reply, place, pid, begun = std::weak_ptr(session_)](bool) {
+        if (const auto session = begun.lock()) session->watch.emplace(pid, Loop::now());
+        reply.send(place);
+    });
 }
 
 void StateTransfer::end_backup(const TypedRequest& request, Output& output) {
@@ -183,8 +236,7 @@ void StateTransfer::end_backup(const TypedRequest& request, Output& output) {
     session_.reset();
     disk_.freeze(false, [reply = LaterReply{request.id, output.defer()}](bool was_frozen) {
         if (was_frozen) return reply.finish(std::nullopt);
-        reply.finish(ApiError{"cannot_write_state",
-                              "the disk has no room for what the queues write during a backup"});
+        reply.finish(ApiError{"cannot_write_state", BackupWatch::kNoRoom});
     });
 }
 
@@ -199,7 +251,8 @@ void StateTransfer::import_page(const ImportRequest& request, Output& output) {
                                                   request.queue,
                                                   {node_.identity().network},
                                                   session_,
-                                                  std::move(session_->source)});
+                                                  std::move(session_->source),
+                                                  request.look});
     for (const std::string& text : request.networks.value_or(api::Texts())) {
         const auto id = crypto::from_base32(text);
         if (!id || id->size() != crypto::NetworkId::kSize)
@@ -239,6 +292,11 @@ void StateTransfer::store(const std::shared_ptr<Step>& step) {
         if (const auto session = step->session.lock()) session->source = source;
         step->reply.send(step->counts);
     };
+    if (step->is_look) {
+        step->source.reset();
+        step->counts.former_networks = step->former_networks();
+        return finish(std::nullopt);
+    }
     if (const auto error = refuse(*step); error || step->page.batches.empty()) return finish(error);
     if (const auto error = step->allow_networks(node_, queues_)) return finish(error);
     step->bar_publishers(node_);

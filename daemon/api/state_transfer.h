@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/api/backup_watch.h"
 #include "daemon/api/output/output.h"
 #include "daemon/api/queue_threads.h"
 #include "daemon/loop/background.h"
@@ -7,9 +8,13 @@
 
 namespace hearsay::host {
 
+struct BackupRequest : TypedRequest {
+    Number copied = number("copied");  // of the backup that this connection has begun
+};
 struct ImportRequest : TypedRequest {
     std::string queue = needed_text("queue");
     List networks = list("networks");
+    bool look = flag("look");  // it stores nothing, and the next page is the first again
 };
 
 // The daemon's part in `hearsay backup` and `hearsay queue import`. The daemon is confined to its
@@ -23,11 +28,13 @@ public:
           }) {}
 
     // Between these two the databases can be copied: see JobFiles::freeze().
-    void begin_backup(const TypedRequest& request, Output& output);
+    void begin_backup(const BackupRequest& request, Output& output);
     void end_backup(const TypedRequest& request, Output& output);
     void begin_import(const TypedRequest& request, Output& output);
     // Takes the next page of the database that the command has put there.
     void import_page(const ImportRequest& request, Output& output);
+    // Returns a finding while the reader of a backup hangs.
+    std::optional<Finding> finding() const;
 
 private:
     struct Session {
@@ -35,6 +42,13 @@ private:
         bool is_backup = false;
         // Of the database that is being imported. While a page is under way, that has it.
         std::shared_ptr<JobScanner> source{};
+        std::optional<BackupWatch> watch{};  // once the databases are frozen
+        bool is_measuring = false;
+    };
+    // The last backup that the daemon has ended itself.
+    struct Ended {
+        std::weak_ptr<void> connection;
+        std::string why;
     };
     struct Step;
 
@@ -42,6 +56,7 @@ private:
     bool begin_session(const TypedRequest& request, Output& output, bool is_backup);
     bool has_session(const TypedRequest& request, Output& output, bool is_backup) const;
     void watch_session();
+    void watch_backup();
     std::string import_file() const;
     std::optional<ApiError> refuse(const Step& step);
     void store(const std::shared_ptr<Step>& step);
@@ -52,6 +67,7 @@ private:
     Background reader_;
     Timer timer_;
     std::shared_ptr<Session> session_;
+    Ended ended_;
 };
 
 }  // namespace hearsay::host

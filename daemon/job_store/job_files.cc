@@ -32,9 +32,7 @@ void JobFiles::limit_caches(std::uint64_t bytes, std::size_t threads) {
 }
 
 std::string JobFiles::path_of(const QueueFile& file) const {
-    Bytes network;  // as `hearsay network show` prints it
-    ByteWriter(network).u64(crypto::network_tag(file.network));
-    return folder_ + '/' + crypto::to_hex(network) + '/' + file.name + ".db";
+    return folder_ + '/' + crypto::network_tag_text(file.network) + '/' + file.name + ".db";
 }
 
 SqliteJobStore* JobFiles::find(const QueueFile& file) const {

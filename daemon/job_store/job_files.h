@@ -30,6 +30,7 @@ public:
     void freeze() { set_frozen(true); }
     // False: it has ended early.
     bool thaw() { return set_frozen(false); }
+    bool is_frozen() const { return is_frozen_; }
 
 private:
     struct Entry {

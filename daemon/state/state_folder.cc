@@ -1,7 +1,6 @@
 #include "daemon/state/state_folder.h"
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "daemon/loop/startup_error.h"
 #include "daemon/state/newer_state.h"
 #include "os/atomic_file.h"
+#include "os/state_lock.h"
 
 namespace hearsay::host {
 namespace {
@@ -150,7 +150,8 @@ void StateFolder::lock() {
     lock_ = os::FileDescriptor(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!lock_.is_open() || access(folder_.c_str(), R_OK | W_OK | X_OK) != 0)
         refuse("cannot use the state directory " + folder_, errno);
-    if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    const auto tell = [this] { log_.info("", os::kAwaitingStop); };
+    if (!os::lock_after_stop(lock_.get(), folder_, tell) && errno == EWOULDBLOCK)
         throw StartupError(kExitUnavailable, "another hearsayd uses the state directory " +
                                                  folder_ + "; stop it, or set node.state_dir");
 }

@@ -18,7 +18,8 @@ using Files = std::vector<std::pair<std::string, Bytes>>;
 std::optional<Files> read_all(int file) try {
     lseek(file, 0, SEEK_SET);
     Files files;
-    for (ArchiveReader archive(file); const auto name = archive.next();) {
+    Source source{os::FileDescriptor(dup(file))};
+    for (ArchiveReader archive(source); const auto name = archive.next();) {
         INSIST(!name->starts_with('/') && ('/' + *name + '/').find("/../") == name->npos);
         files.emplace_back(*name, Bytes());
         archive.read(
@@ -32,7 +33,7 @@ std::optional<Files> read_all(int file) try {
 void run(fuzz::Program program) {
     constexpr std::array kParts{"jobs/", "a", "/", ".", ".."};
     const os::FileDescriptor file(memfd_create("backup", MFD_CLOEXEC));
-    ArchiveWriter archive(file.get());
+    ArchiveWriter archive([&](ByteView block) { write_block(file.get(), block); });
     Files files(program.below(3));
     for (auto& [name, content] : files) {
         for (auto parts = 1 + program.below(5); parts > 0; --parts)

@@ -44,6 +44,7 @@ std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
         add(std::move(finding));
     if (has_draining_tag(context.target.tags())) add(draining_finding());
     if (context.use.memory) findings.push_back(*context.use.memory);
+    if (context.use.backup) findings.push_back(*context.use.backup);
     return findings;
 }
 

@@ -20,8 +20,10 @@ struct ApiUse {
     api::LocalUse counts;
     std::optional<Finding> crowd{};        // who takes all connections, if somebody does
     std::optional<Finding> memory{};       // likewise, of the memory for programs
+    std::optional<Finding> backup{};       // of one whose reader hangs
     std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
     std::string disk_problem{};
+    bool is_stopping = false;
     // All queue groups, or those of this host. That takes time in the number of their jobs.
     std::function<std::vector<api::Group>(bool only_own)> groups{};
     std::function<api::Queues()> queues{};
