@@ -33,7 +33,7 @@ _hearsay_table()
         'queue cancel') options+=([--json]=flag [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue purge') options+=([--json]=flag [--state]='=waiting running delayed failed' [--yes]=flag); arguments=(queues) ;;
         'queue retire') options+=([--json]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--undo]=flag) ;;
-        'queue import') options+=([--json]=flag [--queue]=queues); arguments=(files) ;;
+        'queue import') options+=([--json]=flag [--queue]=queues [--yes]=flag); arguments=(files) ;;
         'queues') options+=([--json]=flag) ;;
         'groups') options+=([--json]=flag [--leave]='') ;;
         'kept') options+=([--json]=flag); arguments=(topics); last_repeats=yes ;;

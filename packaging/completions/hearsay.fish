@@ -272,6 +272,7 @@ complete -c hearsay -n '__hearsay_at "queue retire"' -l timeout -x -a '10s 30s 1
 complete -c hearsay -n '__hearsay_at "queue retire"' -l undo -d 'End the retirement, so that this host may store jobs again'
 complete -c hearsay -n '__hearsay_at "queue import"' -l json -d 'Print the result as JSON'
 complete -c hearsay -n '__hearsay_at "queue import"' -l queue -x -a '(__hearsay_ask queues)' -d 'Import only this queue of a backup, or import a renamed database into this queue'
+complete -c hearsay -n '__hearsay_at "queue import"' -l yes -d 'Import the jobs of another network without asking at a terminal'
 complete -c hearsay -n '__hearsay_at "queue import" -eq 0' -F
 complete -c hearsay -n '__hearsay_at "queues"' -l json -d 'Print the result as JSON'
 complete -c hearsay -n '__hearsay_at "groups"' -l json -d 'Print the result as JSON'
