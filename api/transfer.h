@@ -7,7 +7,7 @@ namespace hearsay::api {
 
 // In the state directory: the copy of the database that is being imported.
 inline constexpr const char* kImportFile = "import.db";
-// Queues refuse new jobs if their disk has less than the first free, and small queues at the second.
+// Queues refuse new jobs if their disk has less free room than this. Small ones go on to the floor.
 inline constexpr std::uint64_t kQueueFreeBytesMin = std::uint64_t{32} << 20;
 inline constexpr std::uint64_t kQueueFreeBytesFloor = std::uint64_t{8} << 20;
 

@@ -11,8 +11,8 @@ namespace hearsay::config {
 std::string printable(std::string_view text);
 // The same characters become '?', so the text never grows.
 std::string harmless(std::string_view text);
-// Returns whether the text is UTF-8 without control characters. This judges names that are stored or
-// sent, so unlike the two above it must never become stricter.
+// Returns whether the text is UTF-8 without control characters. This judges names that are stored
+// or sent, so unlike the two functions above it must never become stricter.
 bool is_plain_text(std::string_view text);
 // Printable, and quoted if a shell needs that.
 std::string shell_word(const std::string& word);
