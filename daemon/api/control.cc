@@ -312,6 +312,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                   }),
       turn_end(loop, [this] { end_turn(); }) {
     hub.transfer = &transfer;
+    hub.messaging().job_budget().fit_into(usable_memory());
     queue_threads.memory = hub.memory().common_account().transient();
     hub.workers().on_warning = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon

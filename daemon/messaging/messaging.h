@@ -56,6 +56,7 @@ public:
     // To be called every kHousekeepingInterval.
     void keep_house();
 
+    JobBudget& job_budget() { return dispatch_.budget; }
     MemberNames& names() { return names_; }
     Feed& feed() { return feed_; }
     QueueGroups& groups() { return groups_; }

@@ -85,8 +85,8 @@ bool JobTable::is_full(bool more) const {
     const auto has = [&](std::size_t count, std::size_t limit) {
         return count >= (more ? limit * 3 / 2 : limit);
     };
-    return has(readable_count_, kReadableMax) || (has(budget_.readable, JobBudget::kReadableMax) &&
-                                                  has(readable_count_, JobBudget::kShare));
+    return has(readable_count_, kReadableMax) ||
+           (has(budget_.readable, budget_.readable_max) && has(readable_count_, budget_.share));
 }
 
 // Jobs that can be done here go before those that cannot, which are reported before their end.

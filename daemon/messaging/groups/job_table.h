@@ -75,10 +75,19 @@ struct JobFilter {
 
 // The readable jobs of all groups and queues of a host.
 struct JobBudget {
-    // About 50 MB. Beyond it only a table that has less than its share takes more.
-    static constexpr std::size_t kReadableMax = 200'000;
-    static constexpr std::size_t kShare = 2048;
+    // What a job takes in a JobTable, beside its batch.
+    static constexpr std::size_t kJobBytes = 320;
 
+    // The tables together get a sixteenth of the daemon's memory.
+    void fit_into(std::uint64_t memory) {
+        readable_max = static_cast<std::size_t>(
+            std::min<std::uint64_t>(readable_max, memory / 16 / kJobBytes));
+        share = std::min(share, readable_max / 64);
+    }
+
+    // Beyond it only a table that has less than its share takes more. Other jobs wait in the store.
+    std::size_t readable_max = 200'000;
+    std::size_t share = 2048;
     std::size_t readable = 0;
 };
 

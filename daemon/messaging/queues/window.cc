@@ -11,9 +11,6 @@ namespace {
 // Nothing tells a window when another user has freed memory, so it looks again after this.
 constexpr Duration kMemoryPause = std::chrono::seconds(1);
 
-// What a job takes in a JobTable, beside its batch.
-constexpr std::size_t kTableEntryBytes = 320;
-
 bool is_large(const JobPage& page) {
     std::size_t size = 0;
     for (const JobBatch& batch : page.batches) size += batch.bytes.size();
@@ -207,8 +204,8 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
     const std::size_t size = opened->bytes.size() + opened->text.size() +
                              opened->messages.size() * sizeof(gossip::Delivery);
     *bytes_ += size;
-    const auto charge =
-        std::make_shared<MemoryCharge>(memory, size + opened->messages.size() * kTableEntryBytes);
+    const auto charge = std::make_shared<MemoryCharge>(
+        memory, size + opened->messages.size() * JobBudget::kJobBytes);
     std::shared_ptr<const gossip::OpenedBatch> shared(
         opened.release(), [total = bytes_, size, charge](const gossip::OpenedBatch* last) {
             *total -= size;

@@ -122,5 +122,21 @@ class Queues(ConfinedCase):
         self.assert_alive()
 
 
+class Groups(ConfinedCase):
+    def test_the_backlogs_of_many_groups_wait_in_the_store(self):
+        host = self.confine(64 * MIB)
+        workers = [self.connect(READER) for _ in range(20)]
+        for number, worker in enumerate(workers):
+            worker.call("subscribe", topics=["jobs/*"], group=f"g{number}", limit=1000, timeout=600)
+        publish(host, range(12_000))
+        done = []
+        while len(done) < 12_000:
+            head, payload = workers[-1].next_event("message")
+            workers[-1].sock.sendall(lines({"op": "confirm", "message": head["id"]}))
+            done.append(int(payload))
+        self.assertEqual(done, list(range(12_000)))
+        self.assert_alive()
+
+
 if __name__ == "__main__":
     machine.main(machine.OTHER_USERS)
