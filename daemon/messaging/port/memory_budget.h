@@ -161,7 +161,8 @@ inline std::uint64_t MemoryBudget::allowance(const Entry& entry, MemoryNeed need
     const auto free_of = [this](std::uint64_t part) { return part - std::min(part, used_); };
     const std::uint64_t free = free_of(limit - limit / 4);
     if (need == MemoryNeed::spare) return free / 4;
-    const std::uint64_t little = std::min(limit / 16, free_of(limit));
+    // A lack of headroom leaves the reserve alone, or not even `status` would be answered.
+    const std::uint64_t little = std::min(limit_ / 16, free_of(limit_));
     const std::uint64_t share = std::max(little, free * (need == MemoryNeed::backlog ? 2 : 8));
     const std::uint64_t more = need == MemoryNeed::small ? free_of(limit - limit / 8) : 0;
     return more == 0 ? share : std::max(share, entry.bytes + more);

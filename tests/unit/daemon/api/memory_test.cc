@@ -42,6 +42,15 @@ TEST_CASE("greedy users never pass the limit, and leave room for one that holds 
     CHECK(budget.used() == 0);
 }
 
+TEST_CASE("a daemon near its memory limit stops its large users, and serves the others") {
+    MemoryBudget budget(std::uint64_t{48} << 20);
+    const MemoryCharge held(budget.account_of(1), std::size_t{16} << 20);
+    CHECK(budget.account_of(1).admits(1'000'000));
+    budget.set_headroom(-1'000'000);
+    CHECK(!budget.account_of(1).admits(100'000));
+    CHECK(budget.account_of(2).admits(1'000'000));
+}
+
 TEST_CASE("a hundred backlogs hold one copy of a message, and each user pays for it once") {
     const std::size_t size = GENERATE(100U, 1000U, 100'000U, 1U << 20);
     MemoryBudget budget(1024 * kOneMiB);
