@@ -35,7 +35,7 @@ void find_seed_dependence(const NodeFacts& facts, const config::Config& config,
                           std::vector<Finding>& findings) {
     const gossip::Snapshot& snapshot = facts.snapshot;
     if (snapshot.links.empty() || snapshot.links.size() >= config.limits.links ||
-        snapshot.members.front().is_leaf)
+        snapshot.members.empty() || snapshot.members.front().is_leaf)
         return;
     std::vector<std::string> seeds;
     for (const gossip::LinkSnapshot& link : snapshot.links) {
