@@ -99,6 +99,21 @@ class Blocking(Case):
         worker.wait()
         eventually(lambda: not self.client.queue_jobs("q"), "the job to be done")
 
+    def test_a_job_that_waits_for_its_thread_does_not_start_after_close(self):
+        def confirm_first(job):
+            job.confirm()
+            started.append(job.text())
+            may_end.wait(WAIT)
+
+        started, may_end = [], threading.Event()
+        worker = self.client.work("t", confirm_first, queue="q")
+        self.client.publish_many("t", ["first", "second"])
+        eventually(lambda: started and worker._feed._unsettled and not worker._feed._waiting, "the second job to wait")
+        worker.close()
+        may_end.set()
+        worker.wait()
+        self.assertEqual(started, ["first"])
+
     def test_wait_raises_what_has_ended_a_worker(self):
         def leave(_):
             raise SystemExit(3)

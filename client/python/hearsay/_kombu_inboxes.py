@@ -130,9 +130,7 @@ class _Share(_Inbox):
                    for tag, job in list(self.held.items())):
                 # Celery has to hear of that, or it runs prefetched tasks that other workers run too.
                 raise Closed("the daemon has taken back this consumer's messages")
-        while isinstance(job := super().take(), Job) and job._claim.is_lost:
-            pass
-        return job
+        return super().take()
 
     def poll(self, has_waiting_jobs: Callable[[], bool]) -> None:
         """Returns when a job is here, or none is to be expected."""

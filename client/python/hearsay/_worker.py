@@ -65,9 +65,9 @@ class _Claim:
             self.worker._postpone(self)
 
     def start(self) -> bool:
-        """False: it has been handed back, and must not run."""
+        """False: it has been handed back or lost, and must not run."""
         with self.worker._lock if self.worker is not None else threading.RLock():
-            self.is_started |= not self.is_settled
+            self.is_started |= not (self.is_settled or self.is_lost)
             return self.is_started
 
     def send(self, request: dict[str, Any]) -> None:
