@@ -146,7 +146,11 @@ void ChurnAudit::check_gaps() {
                    message.accepted_at >= began &&
                    (is_awaited || is_explained(message, noticed.node));
         };
-        if (std::ranges::none_of(workload_.messages(), is_cause))
+        if (std::ranges::any_of(workload_.messages(), is_cause)) continue;
+        ++costs_[Cost::needless_gap];
+        const Span lately{noticed.at - kDoubtTime, noticed.at};
+        if (!was_disturbed(noticed.node, lately) &&
+            !was_disturbed(index_of(noticed.event.member), lately))
             violate("false gap", network_.node(noticed.node).name() + " reports batches " +
                                      std::to_string(gap.within.first) + " to " +
                                      std::to_string(gap.within.last) + " of " +
@@ -201,7 +205,11 @@ void ChurnAudit::check_delays() {
                 (had_one_hub(node, span.from) || had_one_hub(flow.publisher, span.from)))
                 continue;
             if (exemption == Exemption::none && !are_many) delay_max_ = std::max(delay_max_, delay);
-            if (exemptions_.judge(Check::delay, exemption, delay > limit))
+            if (!exemptions_.judge(Check::delay, exemption, delay > limit)) continue;
+            if (at && (flow.publisher == full_link_.publisher || node == full_link_.node) &&
+                full_link_.span.from <= *at && message.offered_at < full_link_.span.until)
+                ++costs_[Cost::full_link_delay];
+            else
                 violate("delay", flow.topic + " of " + network_.node(flow.publisher).name() +
                                      ", offered at " + time_text(message.offered_at) +
                                      (at ? ", takes " + std::to_string(delay / 1ms) + " ms to "

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "tests/sim/load/costs.h"
 #include "tests/sim/load/workload.h"
 
 namespace hearsay::sim {
@@ -11,11 +12,12 @@ namespace hearsay::sim {
 //     host lists it as what it is. No undisturbed host ever fails another.
 //  2. Delivered or told: Workload::violation().
 //  3. No false alarm. A gap covers a message that the host never got, that was published after the
-//     host began, and whose loss has a cause: see is_explained().
+//     host began, and whose loss has a cause: see is_explained(). Within kDoubtTime of a fault of
+//     the host or the publisher, any other gap is a cost.
 //  4. Bystanders do not wait. A message between undisturbed hosts takes at most kDelayMax beside
 //     the fault of one host, and kDelayOfManyMax beside several, plus kHopsMax times the delay of
 //     the network, and kLossDelay if it loses datagrams. The longer bound also holds for a leaf
-//     that has only one hub.
+//     that has only one hub. A longer delay is a cost if a full link explains it.
 //
 // The network must not run after the audit is destroyed.
 class ChurnAudit {
@@ -29,6 +31,7 @@ public:
     static constexpr Duration kLossDelay = 500ms;  // two Wants that are lost in a row
     // A host that runs and can reach the others again has a link with one of them by then.
     static constexpr Duration kRecoveryMax = 30s;
+    static constexpr Duration kDoubtTime = 2min;
 
     // The first violation of each invariant, by its name.
     using Violations = std::map<std::string, std::string>;
@@ -46,6 +49,10 @@ public:
     void note_fresh_start(std::size_t node);
     // Publishers may have waited for a slow host since then, and until now.
     void note_slowed(Instant since) { slowed_ = {since, network_.time()}; }
+    // From now on and for so long, that publisher floods more than that host's link carries.
+    void note_full_link(std::size_t publisher, std::size_t node, Duration duration) {
+        full_link_ = {publisher, node, {network_.time(), network_.time() + duration}};
+    }
     // Whatever it has just published, or holds alone, is lost.
     void note_crash(std::size_t node);
 
@@ -53,12 +60,18 @@ public:
     bool is_steady(std::size_t node, Duration for_at_least = {}) const;
     Violations finish();
     const ExemptionCounts& exemptions() const { return exemptions_; }
+    const Costs& costs() const { return costs_; }
     Duration delay_max() const { return delay_max_; }
 
 private:
     struct Span {
         Instant from;
         Instant until = Instant::max();
+    };
+    struct FullLink {
+        std::size_t publisher = 0;
+        std::size_t node = 0;
+        Span span{{}, {}};
     };
     struct Host {
         std::vector<Span> faults;
@@ -87,10 +100,12 @@ private:
     Workload& workload_;
     std::vector<Host> hosts_;
     Span slowed_{{}, {}};
+    FullLink full_link_;
     Instant lists_checked_at_;
     Duration delay_max_{};
     Violations violations_;
     ExemptionCounts exemptions_;
+    Costs costs_;
 };
 
 }  // namespace hearsay::sim

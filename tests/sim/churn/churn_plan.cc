@@ -288,6 +288,7 @@ bool ChurnPlan::slow_down_bystander() {
                      .burst = 2,
                      .interval = 50ms,
                      .duration = kSlowTime});
+    audit_->note_full_link(publisher, node, kSlowTime);
     const Instant began = network_.time();
     const bool is_freed = network_.run_until([&] { return is_leaf(node); }, kSlowTime);
     if (!is_freed) text_ << " it stays full;";

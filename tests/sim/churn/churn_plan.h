@@ -21,6 +21,7 @@ public:
     const std::set<std::string>& episodes() const { return episodes_; }
     static std::set<std::string> all_episodes();
     ExemptionCounts exemptions() const { return audit_ ? audit_->exemptions() : ExemptionCounts{}; }
+    Costs costs() const { return audit_ ? audit_->costs() : Costs{}; }
 
 private:
     // False: the network has no hosts that fit.

@@ -11,6 +11,7 @@ TEST_CASE("under churn lists are true, and messages arrive soon or are reported"
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
     std::set<std::string> episodes;
     ExemptionCounts exemptions;
+    Costs costs;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO(replay_hint(seed) << " '[churn]'");
         ChurnPlan plan(seed);
@@ -24,6 +25,8 @@ TEST_CASE("under churn lists are true, and messages arrive soon or are reported"
         CHECK(violations.empty());
         episodes.insert(plan.episodes().begin(), plan.episodes().end());
         exemptions += plan.exemptions();
+        check_costs(costs += plan.costs(), seed - base_seed() + 1,
+                    {{6, {{2, 0, 0, 0, 5}}}, {100, {{10, 0, 0, 0, 50}}}});
     }
     check_shares(exemptions, count >= 6);
     if (count >= 16) CHECK(episodes == ChurnPlan::all_episodes());

@@ -56,54 +56,12 @@ constexpr ExemptionRow kExemptions[]{
      "A job whose message has left every store is reported only when it expires, up to an hour "
      "later."},
 
-    {Check::gap, Exemption::gap_after_crash, "gap after crash", 49, 28, "API.md",
-     "After a daemon crash there is a `gap` with reason `restarted`, since the neighbours may no "
-     "longer have everything."},
-    {Check::gap, Exemption::gap_while_cut_off, "gap while cut off", 36, 20, "DELIVERY.md",
-     "It was cut off for over five seconds while a message was on its way."},
-    {Check::gap, Exemption::gap_topic_forgotten, "gap topic forgotten", 97, 45, "DELIVERY.md",
-     "No neighbour knows their topics, because all have missed them too or have restarted since."},
-    {Check::gap, Exemption::gap_of_mixed_stream, "gap of mixed stream", 50, 12, "DELIVERY.md",
-     "The reader's topic is busy on the same publisher, so that its messages alternate with the "
-     "lost ones many times."},
-
-    {Check::earlier, Exemption::on_its_way, "on its way", 24, 9, "harm",
-     "A reader can get a message that was published up to 1.5 s before it began."},
-    {Check::earlier, Exemption::replay_of_all, "replay of all", 21, 19, "API.md",
-     "All that is still there follows"},
-    {Check::earlier, Exemption::durable_by_clock, "durable by clock", 3, 1, "harm",
-     "After a restart with a clock that is behind, an age also covers durable messages that are "
-     "older by that much."},
-    {Check::earlier, Exemption::arrived_late, "arrived late", 52, 31, "DELIVERY.md",
-     "A copy that comes later is still delivered, once."},
-    {Check::earlier, Exemption::held_for_order, "held for order", 35, 4, "API.md",
-     "With `\"ordered\": true`, later messages wait for it"},
-
     {Check::receipt, Exemption::unconfirmed, "unconfirmed", 3, 3, "API.md",
      "after a reconnect you may get messages again whose confirmation was not answered"},
     {Check::receipt, Exemption::repeat_after_crash, "repeat after crash", 31, 31, "DELIVERY.md",
      "messages may come a second time, with the `repeat` flag"},
     {Check::receipt, Exemption::unknown_id, "unknown id", 3, 3, "API.md",
      "some of it may have been seen"},
-
-    {Check::order, Exemption::durable_message, "durable message", 32, 13, "API.md",
-     "`ordered` does not order them relative to other"},
-    {Check::order, Exemption::wait_ended, "wait ended", 8, 5, "API.md",
-     "The wait lasts while neighbours offer or send what is missing, and 5 seconds longer."},
-    {Check::order, Exemption::about_to_expire, "about to expire", 6, 5, "API.md",
-     "One that would expire during the wait is delivered just before that"},
-    {Check::order, Exemption::order_over_restart, "order over restart", 3, 2, "harm",
-     "A host that crashes stops waiting for what it lacked."},
-    {Check::order, Exemption::order_over_crash, "order over crash", 15, 8, "API.md",
-     "All that is still there follows"},
-    {Check::order, Exemption::order_of_crashed, "order of crashed", 15, 3, "harm",
-     "Messages from before a publisher's crash can follow those of its next run."},
-
-    {Check::order_flag, Exemption::flag_after_resume, "flag after resume", 8, 2, "API.md",
-     "After a resume, that later one may have had another topic."},
-    {Check::order_flag, Exemption::flag_over_crash, "flag over crash", 10, 8, "harm",
-     "A crash forgets what a reader without a name has had, so after the gap an older message may "
-     "carry only the `repeat` flag."},
 
     {Check::job_start, Exemption::split, "split", 53, 3, "QUEUE-GROUPS.md",
      "In a partition both sides may do a job"},

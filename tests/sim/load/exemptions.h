@@ -11,11 +11,7 @@ namespace hearsay::sim {
 enum class Check : std::uint8_t {
     delivery,       // a message and a subscriber that wants it
     job,            // a job of a queue group
-    gap,            // a gap that a reader gets
-    earlier,        // a message from before a reader began
     receipt,        // a message that a subscriber gets
-    order,          // one that an ordered reader gets, if it also gets a later one
-    order_flag,     // one that an ordered reader gets, unless it is durable
     job_start,      // a job that a worker gets
     run,            // a request and a host that runs it
     deadline,       // a request
@@ -45,26 +41,9 @@ enum class Exemption : std::uint8_t {
     job_publisher_crashed,
     job_gap,
     job_outlasts_story,
-    gap_after_crash,
-    gap_while_cut_off,
-    gap_topic_forgotten,
-    gap_of_mixed_stream,
-    on_its_way,
-    replay_of_all,
-    durable_by_clock,
-    arrived_late,
-    held_for_order,
     unconfirmed,
     repeat_after_crash,
     unknown_id,
-    durable_message,
-    wait_ended,
-    about_to_expire,
-    order_over_restart,
-    order_over_crash,
-    order_of_crashed,
-    flag_after_resume,
-    flag_over_crash,
     split,
     confirmation_lost,
     retried,

@@ -79,6 +79,15 @@ bool History::has_fault(Instant from, Instant until) const {
                hosts, [&](const HostHistory& host) { return touches(host.down, from, until); });
 }
 
+// The time in which the hosts first meet is no fault.
+bool History::is_calm(Instant time) const {
+    const Instant from = std::max(time - kCalmAfter, first_fault);
+    const auto has_wrong_clock = [&](const HostHistory& host) {
+        return touches(host.wrong_clock, from, time);
+    };
+    return time < from || (!has_fault(from, time) && std::ranges::none_of(hosts, has_wrong_clock));
+}
+
 std::string History::describe(Instant time) const {
     if (time == Instant::max()) return "never";
     return "at " + std::to_string((time - began) / std::chrono::milliseconds(1)) + " ms";

@@ -37,13 +37,14 @@ struct HostHistory {
     crypto::NodeId id;
     std::vector<Period> down;     // from the beginning of a stop until the next start
     std::vector<Period> crashed;  // from a crash until the next link
-    std::vector<Period> unlinked;  // the same, and from the first start until the first link
+    std::vector<Period> unlinked;  // from the first start until the first link
     std::vector<Period> leaf;     // by its settings, or as it has announced
     std::vector<Period> offline;  // it has started before its network; each is also a cut
     std::vector<Period> wrong_clock;
     std::vector<Period> paused;
     bool is_outcast = false;      // it is banned at some time
     bool is_old = false;          // from its next start on it knows nothing of routes
+    std::uint64_t jobs_waiting = 0;  // by its own count at the end
 };
 
 struct MessageHistory {
@@ -155,6 +156,9 @@ struct WatcherHistory {
     std::vector<Listing> listings{};
 };
 
+// So long after a fault or an overload no host is in doubt (DELIVERY.md, "The guarantee").
+inline constexpr Duration kCalmAfter = std::chrono::minutes(2);
+
 struct History {
     Instant began;
     std::vector<HostHistory> hosts;
@@ -164,7 +168,6 @@ struct History {
     std::vector<std::string> restricted;  // topics that an ACL has covered at some time
     std::optional<Instant> first_restriction;  // by a ban or an ACL
     std::optional<Instant> group_began;
-    std::uint64_t jobs_waiting = 0;  // at the end, by the host that counts most
     std::uint64_t routed_deliveries = 0;
     bool has_failing_jobs = false;
     Instant first_fault = Instant::max();  // anything but workers that come and go
@@ -191,11 +194,13 @@ struct History {
     // Whether its host was not sent the message: as a leaf, or by a route while the reader was
     // away.
     bool may_be_spared(const MessageHistory& message, const ReaderHistory& reader) const;
-    // Whether a new or crashed host had heard from a neighbour by then.
+    // Whether the host had first heard from a neighbour by then.
     bool is_covered(std::size_t host, Instant time) const;
     bool has_crash(Instant from, Instant until) const;
     // Whether a wire was cut or disturbed, or a host was down.
     bool has_fault(Instant from, Instant until) const;
+    // Whether there was no such fault and no wrong clock within kCalmAfter before that time.
+    bool is_calm(Instant time) const;
 
     std::string describe(Instant time) const;
     std::string describe(const ReaderHistory& reader) const;

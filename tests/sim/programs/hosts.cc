@@ -145,7 +145,6 @@ void Hosts::handle_end(std::size_t node, bool is_crash) {
     if (is_crash) {
         trace("host " + std::to_string(node) + " crashes");
         set_open(host.down, true, network_.time());
-        set_open(host.unlinked, true, network_.time());
         set_open(host.crashed, true, network_.time());
     }
     daemons_[node]->handle_end(is_crash);

@@ -21,6 +21,7 @@ public:
     // The first breach of each rule. Most rules are not applied before check_end().
     const auto& breaches() const { return findings_.breaches; }
     const ExemptionCounts& exemptions() const { return findings_.exemptions; }
+    const Costs& costs() const { return findings_.costs; }
 
 private:
     const History& history_;

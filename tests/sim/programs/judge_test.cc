@@ -84,6 +84,46 @@ TEST_CASE("a partition excuses nothing that begins seconds after it", "[sim][pro
     CHECK(is_broken(history, "repeat") == (pause > 2s));
 }
 
+TEST_CASE("a planted cost is counted after a fault, and breaks a rule in a calm network",
+          "[sim][programs][judge]") {
+    const auto [cost, rule] = GENERATE(table<Cost, std::string>({{Cost::needless_gap, "false gap"},
+                                                                 {Cost::early_message, "early"},
+                                                                 {Cost::flagged_disorder, "flag"},
+                                                                 {Cost::needless_flag, "flag"}}));
+    const Duration calm_for = GENERATE(as<Duration>(), 1min, 3min);
+    CAPTURE(cost, calm_for);
+    History history = faultless_history();
+    history.first_fault = history.began - calm_for;
+    history.cuts = {{history.first_fault, history.first_fault}};
+    Findings before;
+    check_history(history, before);
+    REQUIRE(before.breaches.empty());
+
+    ReaderHistory& reader = history.readers.at(1);
+    ReaderHistory::Receipt& second = reader.receipts.at(1);
+    if (cost == Cost::needless_gap) reader.gaps = {{reader.receipts.back().at + 1s, ReplayGap::dropped}};
+    if (cost == Cost::early_message) history.messages.front().published = *reader.began - 3s;
+    if (cost == Cost::flagged_disorder) std::swap(reader.receipts.front().message, second.message);
+    second.is_out_of_order = rule == "flag";
+    Findings after;
+    check_history(history, after);
+    CHECK(after.costs[cost] > before.costs[cost]);
+    CHECK(after.costs.excesses(before.costs).size() == 1);
+    CHECK(after.breaches.contains(rule) == (calm_for > kCalmAfter));
+}
+
+TEST_CASE("after a restart the flag is owed only behind what was confirmed",
+          "[sim][programs][judge]") {
+    History history = faultless_history();
+    const bool is_durable = GENERATE(false, true);
+    ReaderHistory& reader = history.readers.at(is_durable ? 2 : 1);
+    std::swap(reader.receipts.at(0).message, reader.receipts.at(1).message);
+    if (is_durable) reader.seen.at(reader.receipts.at(0).message).confirmed = reader.receipts.at(0).at;
+    CHECK(is_broken(history, "order"));
+    reader.gaps = {{reader.receipts.at(1).at, ReplayGap::restarted}};
+    CHECK(is_broken(history, "order") == is_durable);
+}
+
 TEST_CASE("an exemption fails above either of its shares", "[sim][programs][judge]") {
     const auto excesses = [](int covered, int used) {
         ExemptionCounts counts;

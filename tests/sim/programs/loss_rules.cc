@@ -151,8 +151,19 @@ Exemption excuse_lost_job(const History& history, const MessageHistory& message)
     return message.lives_long() ? Exemption::job_outlasts_story : Exemption::none;
 }
 
+// Whether the hosts count so many jobs as waiting. Only its recipient counts an addressed one.
+bool are_counted(const History& history, std::map<std::optional<std::size_t>, std::uint64_t> jobs) {
+    bool has_room_for_unaddressed = false;
+    for (std::size_t host = 0; host < history.hosts.size(); ++host) {
+        const std::uint64_t waiting = history.hosts[host].jobs_waiting;
+        if (jobs[host] > waiting) return false;
+        has_room_for_unaddressed |= jobs[host] + jobs[std::nullopt] <= waiting;
+    }
+    return has_room_for_unaddressed;
+}
+
 void check_jobs(const History& history, Findings& findings) {
-    std::uint64_t outlasting = 0;
+    std::map<std::optional<std::size_t>, std::uint64_t> outlasting;  // by recipient
     for (std::size_t number = 0; number < history.messages.size(); ++number) {
         const MessageHistory& message = history.messages[number];
         if (!message.topic.starts_with("jobs/") || !message.is_accepted ||
@@ -166,9 +177,10 @@ void check_jobs(const History& history, Findings& findings) {
         const bool is_lost = !job.confirmed && !job.has_failed && (is_held || !job.is_reported);
         Exemption exemption = excuse_lost_job(history, message);
         // The group must at least count them.
-        if (is_lost && exemption == Exemption::job_outlasts_story &&
-            ++outlasting > history.jobs_waiting)
-            exemption = Exemption::none;
+        if (is_lost && exemption == Exemption::job_outlasts_story) {
+            ++outlasting[message.to];
+            if (!are_counted(history, outlasting)) exemption = Exemption::none;
+        }
         if (findings.exemptions.judge(Check::job, exemption, is_lost))
             findings.object(is_held ? "missing" : "lost", "no worker does " + name());
     }
@@ -218,30 +230,17 @@ bool is_true(const History& history, const ReaderHistory& reader, const ReaderHi
     return false;
 }
 
-// A host learns the topics of what it has missed from neighbours that have had it.
-Exemption excuse_never_came(const History& history, const ReaderHistory& reader, Instant at) {
-    if (touches(history.cuts, at, at)) return Exemption::gap_while_cut_off;
-    for (std::size_t host = 0; host < history.hosts.size(); ++host)
-        if (host != reader.host && touches(history.hosts[host].down, history.began, at))
-            return Exemption::gap_topic_forgotten;
-    std::set<std::size_t> missed_publishers;
-    for (const MessageHistory& message : history.messages) {
-        if (message.published > at) break;
-        if (message.arrival_at(reader.host) > at && (!message.is_routed || reader.wants(message)))
-            missed_publishers.insert(message.publisher);
-        if (missed_publishers.contains(message.publisher) &&
-            (reader.reads(message.topic) || message.topic.starts_with("logs/")))
-            return Exemption::gap_of_mixed_stream;
-    }
-    return Exemption::none;
-}
-
-Exemption excuse_gap(const History& history, const ReaderHistory& reader,
-                     const ReaderHistory::Gap& gap) {
-    if (gap.reason == ReplayGap::never_came) return excuse_never_came(history, reader, gap.at);
-    const HostHistory& host = history.hosts[reader.host];
-    if (touches(host.crashed, history.began, gap.at)) return Exemption::gap_after_crash;
-    return Exemption::none;
+void check_gap(const History& history, const ReaderHistory& reader, const ReaderHistory::Gap& gap,
+               Findings& findings) {
+    const bool is_needless = !is_true(history, reader, gap);
+    if (is_needless) ++findings.costs[Cost::needless_gap];
+    const Instant from = gap.at - kCalmAfter;
+    const bool has_kept_up = !touches(reader.busy, from, gap.at) && !reader.connected.empty() &&
+                             (reader.connected.size() == 1 || reader.connected.back().from < from);
+    if (history.is_calm(gap.at) && (is_needless || has_kept_up))
+        findings.object("false gap", history.describe(reader) + " gets the gap " +
+                                         std::string(name_of(gap.reason)) + " " +
+                                         history.describe(gap.at));
 }
 
 }  // namespace
@@ -250,12 +249,7 @@ void check_losses(const History& history, Findings& findings) {
     for (const ReaderHistory& reader : history.readers) {
         if (reader.began && reader.kind != ReaderHistory::Kind::worker)
             check_deliveries(history, reader, findings);
-        for (const ReaderHistory::Gap& gap : reader.gaps)
-            if (findings.exemptions.judge(Check::gap, excuse_gap(history, reader, gap),
-                                          !is_true(history, reader, gap)))
-                findings.object("false gap", history.describe(reader) + " gets the gap " +
-                                                 std::string(name_of(gap.reason)) + " " +
-                                                 history.describe(gap.at));
+        for (const ReaderHistory::Gap& gap : reader.gaps) check_gap(history, reader, gap, findings);
     }
     if (history.group_began) check_jobs(history, findings);
 }

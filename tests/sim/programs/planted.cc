@@ -63,12 +63,25 @@ bool plant_swap(History& history, crypto::Random& random) {
     return true;
 }
 
-// The flag is on a reader's first message, which nothing has overtaken.
+// The flag is on an unordered reader's first message.
 bool plant_flag(History& history, crypto::Random& random) {
-    const auto place =
-        pick_receipt(history, random, [](ReceiptPlace one) { return one.index == 0; });
+    const auto place = pick_receipt(
+        history, random, [](ReceiptPlace one) { return one.index == 0 && !one.reader->in_order; });
     if (place) place->receipt().is_out_of_order = true;
     return place.has_value();
+}
+
+// A job had reached every host before its group began.
+bool plant_old_job(History& history, crypto::Random& random) {
+    const auto place = pick_receipt(history, random, [&](ReceiptPlace one) {
+        return one.is_job() && !history.messages[one.receipt().message].to;
+    });
+    if (!place) return false;
+    MessageHistory& job = history.messages[place->receipt().message];
+    job.published = history.began - std::chrono::hours(1);
+    for (std::size_t host = 0; host < history.hosts.size(); ++host)
+        job.delivered[host] = {job.published, job.published};
+    return true;
 }
 
 // For one moment a listing is empty, and its host says that it is current or that it is not.
@@ -99,8 +112,8 @@ std::vector<PlantedFault> PlantedFault::all() {
             {"repeated message", {"repeat"}, plant_repeat<false>},
             {"repeated job", {"repeat"}, plant_repeat<true>},
             {"swap", {"order"}, plant_swap},
-            {"missing flag", {"flag"}, plant_swap},
             {"needless flag", {"flag"}, plant_flag},
+            {"job from before the group", {"early"}, plant_old_job},
             {"false deletion", {"value"}, plant_empty_listing<true>},
             {"needless doubt", {"sync"}, plant_empty_listing<false>},
             {"repeated request", {"twice"}, plant_second_run}};

@@ -39,11 +39,12 @@ private:
     std::map<std::string, Count> counts_;
 };
 
-void tell_stories(Story::Routes routes, const char* tag) {
+void tell_stories(Story::Routes routes, const char* tag, const std::vector<CostLimit>& limits) {
     constexpr std::uint64_t kSeedsForMarks = 24;
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
     std::set<std::string> missing = Story::all_marks(routes);
     ExemptionCounts exemptions;
+    Costs costs;
     PlantedCounts planted;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         Story story(seed, routes);
@@ -52,6 +53,7 @@ void tell_stories(Story::Routes routes, const char* tag) {
             FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " " << tag);
         for (const std::string& mark : story.marks()) missing.erase(mark);
         exemptions += story.exemptions();
+        check_costs(costs += story.costs(), seed - base_seed() + 1, limits);
         // This tests the judge, and takes almost as long as the story.
         if (seed < base_seed() + kSeedsForMarks) planted.plant_in(story.history(), seed);
     }
@@ -65,15 +67,18 @@ void tell_stories(Story::Routes routes, const char* tag) {
 }  // namespace
 
 TEST_CASE("programs get what they were promised, whatever befalls their hosts", "[sim][programs]") {
-    tell_stories(Story::Routes::none, "[programs]");
+    tell_stories(Story::Routes::none, "[programs]",
+                 {{24, {{9999, 99999, 9999, 9999}}}, {200, {{99999, 99999, 99999, 99999}}}});
 }
 
 TEST_CASE("programs get the same when all their topics are routed", "[sim][routed]") {
-    tell_stories(Story::Routes::all, "[routed]");
+    tell_stories(Story::Routes::all, "[routed]",
+                 {{24, {{9999, 99999, 9999, 9999}}}, {200, {{99999, 99999, 99999, 99999}}}});
 }
 
 TEST_CASE("programs get the same when random topics are routed", "[sim][routed]") {
-    tell_stories(Story::Routes::random, "[routed]");
+    tell_stories(Story::Routes::random, "[routed]",
+                 {{24, {{9999, 99999, 9999, 9999}}}, {200, {{99999, 99999, 99999, 99999}}}});
 }
 
 }  // namespace hearsay::sim

@@ -12,9 +12,8 @@ using Receipt = ReaderHistory::Receipt;
 // The first receipt of each message. The pointers compare as the receipts came.
 using FirstReceipts = std::map<std::size_t, const Receipt*>;
 
-// A leaf learns within this time that a message was filtered out (LeafFilters), and takes it for
-// new until then.
-constexpr Duration kJustBefore = 1500ms;
+// In a calm network a reader gets nothing that is older than itself by more than this.
+constexpr Duration kJustBefore = 2s;
 
 std::string describe_receipt(const History& history, const ReaderHistory& reader,
                              const Receipt& receipt) {
@@ -30,40 +29,41 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 
 // ---- too early
 
-Exemption excuse_early(const History& history, const ReaderHistory& reader,
-                       const MessageHistory& message, Instant from) {
-    if (message.published + kJustBefore >= from) return Exemption::on_its_way;
-    if (has_gap(reader, ReplayGap::unknown_id, from, message.expiry()))
-        return Exemption::replay_of_all;
-    const auto delivered = message.delivered.find(reader.host);
-    if (delivered == message.delivered.end()) return Exemption::none;
-    const Instant arrived = delivered->second.until;
-    const HostHistory& host = history.hosts[reader.host];
-    const Instant asked = from + reader.since;
-    if (message.is_kept() && reader.since > 0s && touches(host.down, arrived, asked) &&
-        touches(host.wrong_clock, arrived, asked))
-        return Exemption::durable_by_clock;
-    const bool has_fault =
-        history.has_fault(message.published - kOrderWait - kRecoveryTime, arrived);
-    // What a host fetches after a fault is new to it.
-    if (has_fault && arrived + kNewsTime >= from) return Exemption::arrived_late;
-    const bool may_be_held = reader.in_order && has_fault;
-    return may_be_held && arrived + kOrderWait + kNewsTime >= from ? Exemption::held_for_order
-                                                                   : Exemption::none;
+// Whether the group's first host had the job when the group began. A worker that starts during a
+// fault may begin the group a second time, and then its host counts as a first one too.
+bool precedes_group(const History& history, const MessageHistory& job, Instant started) {
+    bool has_first_host = false;
+    for (const ReaderHistory& worker : history.readers) {
+        if (worker.kind != ReaderHistory::Kind::worker || worker.connected.empty()) continue;
+        const Instant asked = worker.connected.front().from;
+        const bool may_be_first =
+            asked <= *history.group_began + kNewsTime ||
+            (asked <= started && history.has_fault(asked - kRecoveryTime, asked));
+        if (!may_be_first || !worker.wants(job)) continue;
+        const Instant arrived = job.arrival_at(worker.host);
+        if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
+        const bool has_forgotten =
+            !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
+        if (asked > *history.group_began) continue;
+        if (has_forgotten) return false;
+        has_first_host = true;
+    }
+    return has_first_host;
 }
 
 void check_early(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
                  Findings& findings) {
-    const auto began =
-        reader.kind == ReaderHistory::Kind::worker ? history.group_began : reader.began;
+    const bool is_worker = reader.kind == ReaderHistory::Kind::worker;
+    const auto began = is_worker ? history.group_began : reader.began;
     if (!began) return;
     const Instant from = *began - reader.since;
-    for (std::size_t number = 0; number < history.messages.size(); ++number) {
+    for (const auto& [number, receipt] : firsts) {
         const MessageHistory& message = history.messages[number];
-        if (message.published < from && reader.wants(message) &&
-            findings.exemptions.judge(Check::earlier, excuse_early(history, reader, message, from),
-                                      firsts.contains(number)))
-            findings.object("early", describe_receipt(history, reader, *firsts.at(number)));
+        if (message.published >= from) continue;
+        ++findings.costs[Cost::early_message];
+        if ((history.is_calm(receipt->at) && message.published + kJustBefore < from) ||
+            (is_worker && precedes_group(history, message, receipt->at)))
+            findings.object("early", describe_receipt(history, reader, *receipt));
     }
 }
 
@@ -134,87 +134,6 @@ void check_job_starts(const History& history, Findings& findings) {
 
 // ---- out of order
 
-// For each message, when the host began to wait for it: the first arrival of a later one of its
-// publisher.
-std::vector<Instant> starts_of_waits(const History& history, std::size_t host) {
-    std::vector<Instant> starts(history.messages.size());
-    std::vector<Instant> first_arrivals(history.hosts.size(), Instant::max());
-    for (std::size_t number = starts.size(); number-- > 0;) {
-        const MessageHistory& message = history.messages[number];
-        Instant& first = first_arrivals[message.publisher];
-        starts[number] = first;
-        if (!message.is_kept()) first = std::min(first, message.arrival_at(host));
-    }
-    return starts;
-}
-
-// Whether a crash has made the host forget the reader's id, and it has said so between these two.
-// An id that a crash has brought back out of place stays unknown at a later resume.
-bool is_replayed_after_crash(const History& history, const ReaderHistory& reader,
-                             const Receipt& before, const Receipt& receipt) {
-    const std::vector<Period>& crashes = history.hosts[reader.host].crashed;
-    const auto is_between = [&](const Period& crash) {
-        return before.at <= crash.from && crash.from < receipt.at;
-    };
-    if (reader.kind == ReaderHistory::Kind::resuming && before.may_repeat && receipt.may_repeat &&
-        touches(crashes, history.began, before.at) &&
-        has_gap(reader, ReplayGap::unknown_id, before.at, receipt.at))
-        return true;
-    return reader.kind == ReaderHistory::Kind::resuming && receipt.may_repeat &&
-           std::ranges::any_of(crashes, is_between) &&
-           (has_gap(reader, ReplayGap::unknown_id, before.at, receipt.at) ||
-            has_gap(reader, ReplayGap::restarted, before.at, receipt.at));
-}
-
-// Whether a message may come behind `ahead`, which was published after it.
-Exemption excuse_order(const History& history, const ReaderHistory& reader, const Receipt& behind,
-                       const Receipt& ahead, Instant awaited_from) {
-    const MessageHistory& message = history.messages[behind.message];
-    const MessageHistory& later = history.messages[ahead.message];
-    const HostHistory& host = history.hosts[reader.host];
-    const Instant arrived = message.arrival_at(reader.host);
-    if (message.is_kept() || later.is_kept()) return Exemption::durable_message;
-    const bool was_given_up =
-        arrived - message.published >= kOrderWait &&
-        has_gap(reader, ReplayGap::never_came, message.published + kOrderWait, behind.at);
-    if (was_given_up || arrived - awaited_from >= kOrderWait) return Exemption::wait_ended;
-    if (ahead.at + kNewsTime >= later.expiry()) return Exemption::about_to_expire;
-    if (touches(host.crashed, awaited_from, arrived)) return Exemption::order_over_restart;
-    if (is_replayed_after_crash(history, reader, ahead, behind)) return Exemption::order_over_crash;
-    // The first arrival says nothing if a crash of the reader's host has undone it.
-    const Instant until = touches(host.crashed, arrived, behind.at) ? later.published : arrived;
-    if (touches(history.hosts[message.publisher].crashed, message.published, until))
-        return Exemption::order_of_crashed;
-    return Exemption::none;
-}
-
-// A message that came in order is counted as if the next one had overtaken it.
-void check_order(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
-                 Findings& findings) {
-    std::map<std::pair<std::size_t, std::uint8_t>, std::vector<const Receipt*>> by_connection;
-    for (const auto& [number, receipt] : firsts) {
-        const MessageHistory& message = history.messages[number];
-        by_connection[{message.publisher, message.connection}].push_back(receipt);
-    }
-    const std::vector<Instant> waits = starts_of_waits(history, reader.host);
-    for (const auto& [connection, receipts] : by_connection)
-        for (std::size_t i = 0; i + 1 < receipts.size(); ++i) {
-            const Receipt* const receipt = receipts[i];
-            const Receipt* ahead = receipts[i + 1];
-            const auto excuse = [&] {
-                return excuse_order(history, reader, *receipt, *ahead, waits[receipt->message]);
-            };
-            for (const Receipt* const later : std::span(receipts).subspan(i + 1)) {
-                if (later > receipt) continue;
-                ahead = later;
-                if (excuse() == Exemption::none) break;
-            }
-            if (findings.exemptions.judge(Check::order, excuse(), ahead < receipt))
-                findings.object("order", describe_receipt(history, reader, *receipt) + " behind " +
-                                             history.describe(ahead->message, reader.host));
-        }
-}
-
 // Whether the publisher may have signed `other` after `message`. Its connections take turns, so
 // between them the history knows the order only roughly.
 bool may_be_later(const History& history, std::size_t other, std::size_t message) {
@@ -224,39 +143,51 @@ bool may_be_later(const History& history, std::size_t other, std::size_t message
                                             : two.published + kNewsTime > one.published;
 }
 
-void check_order_flags(const History& history, const ReaderHistory& reader,
-                       const FirstReceipts& firsts, Findings& findings) {
-    // The highest message so far, by publisher and connection.
-    std::map<std::size_t, std::map<std::uint8_t, std::size_t>> highest;
+// The highest message that a reader has had, by publisher and connection.
+using Highest = std::map<std::size_t, std::map<std::uint8_t, std::size_t>>;
+
+std::size_t raise_highest(Highest& highest, const History& history, std::size_t number) {
+    const MessageHistory& message = history.messages[number];
+    std::size_t& top = highest[message.publisher][message.connection];
+    return top = std::max(top, number);
+}
+
+// After the gap `restarted` or `unknown_id` a host knows only what the reader has confirmed.
+Highest highest_confirmed(const History& history, const ReaderHistory& reader, Instant by) {
+    Highest highest;
+    for (const auto& [number, seen] : reader.seen)
+        if (seen.confirmed && *seen.confirmed <= by && !history.messages[number].is_kept())
+            raise_highest(highest, history, number);
+    return highest;
+}
+
+void check_order(const History& history, const ReaderHistory& reader, const FirstReceipts& firsts,
+                 Findings& findings) {
+    Highest had;
+    Highest known;  // to its host
+    auto gap = reader.gaps.begin();
     for (const Receipt& receipt : reader.receipts) {
+        for (; gap != reader.gaps.end() && gap->at <= receipt.at; ++gap)
+            if (gap->reason == ReplayGap::restarted || gap->reason == ReplayGap::unknown_id)
+                known = highest_confirmed(history, reader, gap->at);
         const MessageHistory& message = history.messages[receipt.message];
-        if (!reader.in_order || message.is_kept()) {
-            if (receipt.is_out_of_order)
-                findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
-            continue;
-        }
+        const bool is_ordered = reader.in_order && !message.is_kept();
+        if (receipt.is_out_of_order && (!is_ordered || history.is_calm(receipt.at)))
+            findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
+        if (!is_ordered) continue;
+        raise_highest(had, history, receipt.message);
+        const std::size_t top = raise_highest(known, history, receipt.message);
         if (firsts.at(receipt.message) != &receipt) continue;
-        auto& of_publisher = highest[message.publisher];
-        std::size_t& top = of_publisher[message.connection];
-        top = std::max(top, receipt.message);
-        const bool may_be_late = std::ranges::any_of(of_publisher, [&](const auto& entry) {
-            return may_be_later(history, entry.second, receipt.message);
-        });
-        const bool is_wrong = receipt.is_out_of_order ? !may_be_late : top > receipt.message;
-        const bool has_resumed = std::ranges::any_of(reader.connected, [&](const Period& one) {
-            return message.published <= one.from && one.from <= receipt.at;
-        });
-        Exemption exemption =
-            receipt.is_out_of_order && has_resumed ? Exemption::flag_after_resume : Exemption::none;
-        if (!receipt.is_out_of_order &&
-            is_replayed_after_crash(history, reader, *firsts.at(top), receipt))
-            exemption = Exemption::flag_over_crash;
-        if (findings.exemptions.judge(Check::order_flag, exemption, is_wrong))
-            findings.object("flag",
-                            describe_receipt(history, reader, receipt) +
-                                (receipt.is_out_of_order
-                                     ? " flagged, though in order"
-                                     : " unflagged behind " + history.describe(top, reader.host)));
+        if (receipt.is_out_of_order) {
+            const bool may_be_late =
+                std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
+                    return may_be_later(history, entry.second, receipt.message);
+                });
+            ++findings.costs[may_be_late ? Cost::flagged_disorder : Cost::needless_flag];
+        } else if (top > receipt.message) {
+            findings.object("order", describe_receipt(history, reader, receipt) +
+                                         " unflagged behind " + history.describe(top, reader.host));
+        }
     }
 }
 
@@ -285,8 +216,7 @@ void check_receipts(const History& history, Findings& findings) {
         }
         check_early(history, reader, firsts, findings);
         if (reader.kind != ReaderHistory::Kind::worker) check_repeats(history, reader, findings);
-        if (reader.in_order) check_order(history, reader, firsts, findings);
-        check_order_flags(history, reader, firsts, findings);
+        check_order(history, reader, firsts, findings);
     }
     check_job_starts(history, findings);
 }

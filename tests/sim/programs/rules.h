@@ -1,11 +1,15 @@
 #pragma once
 
+#include "tests/sim/load/costs.h"
 #include "tests/sim/load/exemptions.h"
 #include "tests/sim/programs/history.h"
 
 // The promises of DELIVERY.md, QUEUE-GROUPS.md and API.md, as rules for a finished history.
 // They see no engine, so hearsay's own bookkeeping cannot excuse it, and a test can show them a
 // history that it has falsified. A rule is waived only by a row of load/exemptions.cc.
+//
+// Needless gaps, early messages and flags are costs while a host may be in doubt. They break a rule
+// once the network is calm: see History::is_calm().
 namespace hearsay::sim {
 
 // After a fault, hosts reach each other again within this time (DELIVERY.md, "When other hosts
@@ -19,6 +23,7 @@ inline constexpr Duration kOrderWait = std::chrono::seconds(5);
 struct Findings {
     std::map<std::string, std::string, std::less<>> breaches;  // the first of each rule
     ExemptionCounts exemptions;
+    Costs costs;
 
     void object(std::string_view rule, const std::string& what) { breaches.emplace(rule, what); }
 };
@@ -27,14 +32,16 @@ struct Findings {
 //              Each job is confirmed or reported.
 //   missing    One that a reachable host still has arrives, gap or no gap.
 //   past       So does one from the time that its reader has asked for.
-//   false gap  A reader gets a gap only if it has lost something, and for that reason.
+//   false gap  In a calm network only a reader that has fallen behind gets a gap.
 void check_losses(const History& history, Findings& findings);
 
 //   unwanted   Nothing comes that is for other topics or hosts.
-//   early      Nothing comes from before its reader began.
+//   early      A group does no job that its first host had when it began. In a calm network nothing
+//              comes from over two seconds before its reader began.
 //   repeat     Nothing comes twice without a cause, and nothing confirmed comes again.
-//   order      An ordered reader gets a connection's messages as they were published.
-//   flag       One that it gets out of order is flagged so, and no other message is.
+//   order      An ordered reader gets a connection's messages as they were published, or else with
+//              the flag.
+//   flag       No other reader gets the flag, and in a calm network none does.
 //   seq        The `epoch`, `seq` and index of a connection's messages rise.
 void check_receipts(const History& history, Findings& findings);
 

@@ -108,7 +108,7 @@ void Story::tell() {
         has_responder_ = true;
     }
     for (std::size_t host = 0; host < outcast(); ++host) hosts_.add<ValueWatcher>(host);
-    // Nobody publishes on its topic, so each of its gaps needs an exemption.
+    // Nobody publishes on its topic, so each of its gaps is needless.
     hosts_.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, any_host(), {"alarm"}});
     form_network();
     for (const Episode& episode : episodes_) {
@@ -128,8 +128,7 @@ void Story::tell() {
     network_.run_for(1ms);
     for (std::size_t host = 0; host < network_.size(); ++host)
         for (const api::Group& group : hosts_.daemon(host)->messaging().groups().list(true))
-            history_.jobs_waiting =
-                std::max(history_.jobs_waiting, group.waiting.value_or(0) + group.recently_lost);
+            history_.hosts[host].jobs_waiting = group.waiting.value_or(0) + group.recently_lost;
     hosts_.judge().check_end();
     check_traffic_ends();
 }

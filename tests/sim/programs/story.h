@@ -23,6 +23,7 @@ public:
     // The first breach of each rule.
     const auto& breaches() { return hosts_.judge().breaches(); }
     const ExemptionCounts& exemptions() { return hosts_.judge().exemptions(); }
+    const Costs& costs() { return hosts_.judge().costs(); }
     const History& history() const { return history_; }
     // The episodes that have happened, and what the programs have seen of them.
     std::set<std::string> marks();
