@@ -27,7 +27,7 @@ void Connection::add_message(const gossip::Delivery& delivery) {
 }
 
 bool Connection::add(const Item& item) {
-    inbox.emplace_back(item).sent = daemon_.now().monotonic;
+    inbox.emplace_back(item).sent = daemon_.true_time();
     wake();
     return true;
 }

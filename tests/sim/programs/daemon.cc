@@ -48,10 +48,10 @@ void Daemon::keep_house() {
 }
 
 void Daemon::arm(Instant at) {
-    at = std::max(at, network_.time() + kLoopTurn);
+    at = std::max(at, now().monotonic + kLoopTurn);
     if (turn_at_ && *turn_at_ <= at) return;
     turn_at_ = at;
-    after(at - network_.time(), [this, at] {
+    after(at - now().monotonic, [this, at] {
         if (turn_at_ == at) take_turn();
     });
 }
@@ -59,7 +59,7 @@ void Daemon::arm(Instant at) {
 void Daemon::take_turn() {
     turn_at_.reset();
     const auto due = messaging_.next_deadline();
-    if (messaging_.has_work() || (due && *due <= network_.time())) messaging_.serve();
+    if (messaging_.has_work() || (due && *due <= now().monotonic)) messaging_.serve();
     on_turn();
     for (Saving& saving : savings_) save_if_due(saving);
 }
@@ -67,7 +67,7 @@ void Daemon::take_turn() {
 void Daemon::end_turn() {
     save_engine();
     messaging_.end_turn();
-    auto due = messaging_.has_work() ? network_.time() : messaging_.next_deadline();
+    auto due = messaging_.has_work() ? now().monotonic : messaging_.next_deadline();
     for (const Saving& saving : savings_)
         if (!saving.is_under_way) due = earliest(due, saving.state.save_due());
     if (due) arm(*due);
@@ -75,7 +75,7 @@ void Daemon::end_turn() {
 
 void Daemon::save_if_due(Saving& saving) {
     const auto due = saving.state.save_due();
-    if (saving.is_under_way || !due || *due > network_.time()) return;
+    if (saving.is_under_way || !due || *due > now().monotonic) return;
     saving.is_under_way = true;
     after(kSyncTime, [&saving, file = begin_saving(saving.state, saving.file)] {
         saving.file = file;

@@ -40,7 +40,8 @@ public:
     }
     // Does it in a turn of this process, or not at all if that has ended by then.
     void after(Duration delay, std::function<void()> action);
-    void wake() { arm(network_.time()); }
+    Instant true_time() const { return network_.time(); }
+    void wake() { arm(now().monotonic); }
 
     // See Tenant.
     void handle_outputs(const gossip::Outputs& outputs);

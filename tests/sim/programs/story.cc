@@ -88,6 +88,13 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
     plan.episodes = kinds;
     for (std::uint64_t more = 1 + random.below(3); more > 0; --more)
         plan.episodes.push_back(kinds[random.below(kinds.size())]);
+    // Two stories in seven have faulty clocks beside their episodes.
+    plan.steps_clocks = seed % 7 == 5;
+    if (seed % 7 == 6) {
+        const auto place = static_cast<std::ptrdiff_t>(random.below(plan.episodes.size()));
+        plan.episodes.insert(plan.episodes.begin() + place,
+                             {"a host's uptime stands still", &Story::freeze_host});
+    }
     return plan;
 }
 
@@ -95,6 +102,7 @@ Story::Story(std::uint64_t seed, Routes routes) : Story(plan_of(seed, routes)) {
 
 Story::Story(Plan plan)
     : episodes_(std::move(plan.episodes)),
+      steps_clocks_(plan.steps_clocks),
       hosts_(std::move(plan.options), Hosts::Start::with_daemons) {}
 
 void Story::tell() {
@@ -117,7 +125,8 @@ void Story::tell() {
         if (one_in(2)) add_any_reader(any_host());
         hosts_.trace(episode.name);
         happened_.insert(episode.name);
-        if (episode.happen != &Story::change_workers)
+        if (steps_clocks_) step_clock_soon();
+        if (episode.happen != &Story::change_workers || steps_clocks_)
             history_.first_fault = std::min(history_.first_fault, network_.time());
         (this->*episode.happen)();
     }
@@ -256,6 +265,15 @@ void Story::set_clock_error(std::size_t host, Duration error) {
                  std::to_string(error / 1ms) + " ms");
     network_.set_clock_offset(host, error / 1ms);
     set_open(history_.hosts[host].wrong_clock, error != 0s, network_.time());
+}
+
+void Story::step_clock_soon() {
+    const std::size_t host = any_host();
+    const Duration size = random_.between(1s, one_in(2) ? 5s : kClockErrorMax);
+    const Duration error = one_in(2) ? size : -size;
+    const Duration delay = random_.between(0s, 4s);
+    network_.at(delay, [this, host, error] { set_clock_error(host, error); });
+    network_.at(delay + random_.between(100ms, 8s), [this, host] { set_clock_error(host, 0s); });
 }
 
 // The first programs are at work before any two hosts have met. Sometimes one host meets the others
@@ -449,16 +467,31 @@ void Story::begin_group_late() {
     network_.restart(first);
 }
 
-void Story::pause_host() {
-    const std::size_t host = any_host();
+void Story::pause(std::size_t host, Duration busy, Duration quiet, bool is_counted) {
     const Instant from = network_.time();
     history_.cuts.push_back({from});
     history_.splits.push_back({from});
     network_.pause(host);
-    work_for(random_.between(100ms, 3 * kShortLifetime));
-    network_.resume(host);
+    work_for(busy);
+    if (quiet > 0s) network_.run_for(quiet);
+    network_.resume(host, is_counted ? Duration{} : network_.time() - from);
     history_.hosts[host].paused.push_back({from, network_.time()});
     history_.cuts.back().until = history_.splits.back().until = network_.time();
+}
+
+void Story::pause_host() {
+    const std::size_t host = any_host();
+    pause(host, random_.between(100ms, 3 * kShortLifetime), 0s, true);
+}
+
+// A virtual machine sleeps for longer than it has been up, so by their ages the messages that it
+// has missed seem older than its join. DELIVERY.md excepts publishers that it has only just met.
+void Story::freeze_host() {
+    work_for(8s);
+    const std::size_t host = any_host();
+    const Duration busy = random_.between(1s, kShortLifetime);
+    pause(host, busy, network_.elapsed() + random_.between(0s, 10s), false);
+    work_for(4s);
 }
 
 // ---- wires --------------------------------------------------------------------------------------

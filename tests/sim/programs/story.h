@@ -37,6 +37,7 @@ private:
     struct Plan {
         Options options;
         std::vector<Episode> episodes;
+        bool steps_clocks = false;
     };
     static std::vector<Episode> all_episodes(Routes routes);
     static Plan plan_of(std::uint64_t seed, Routes routes);
@@ -57,6 +58,7 @@ private:
     void change_workers();
     void cut_wires();
     void pause_host();
+    void freeze_host();
     void disturb_wires();
     void restrict_topic();
     void ban_host();
@@ -77,10 +79,14 @@ private:
     void work_for(Duration duration);
     void set_stopped(SimulatedProgram& program, bool is_stopped);
     void stop_host(std::size_t host) { network_.stop_and_wait(host); }
+    // The others work for `busy`, and then nothing is published for `quiet`.
+    void pause(std::size_t host, Duration busy, Duration quiet, bool is_counted);
     // These hosts hear nobody until plug_in(), which returns when all hosts list each other.
     void unplug(const std::set<std::size_t>& hosts);
     void plug_in();
     void set_clock_error(std::size_t host, Duration error);
+    // Some host's clock is set wrong within the next seconds, and put right some seconds later.
+    void step_clock_soon();
     void decide(const gossip::Order& order);
     // The keeper, host 0, or any other that is never banned.
     std::size_t any_host() { return random_.below(network_.size() - 1); }
@@ -88,6 +94,7 @@ private:
     bool one_in(std::uint64_t count) { return random_.below(count) == 0; }
 
     std::vector<Episode> episodes_;
+    bool steps_clocks_;
     Hosts hosts_;
     Network& network_ = hosts_.network();
     History& history_ = hosts_.history();

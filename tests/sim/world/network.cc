@@ -229,9 +229,10 @@ void Network::forget_state(std::size_t index) {
     nodes_[index]->has_forgotten = true;
 }
 
-void Network::resume(std::size_t index) {
+void Network::resume(std::size_t index, Duration uncounted) {
     Node& node = *nodes_[index];
     if (!node.is_paused) return;
+    node.uncounted += uncounted;
     node.is_paused = false;
     const auto backlog = std::exchange(node.backlog, {});
     for (const Arrival& arrival : backlog)

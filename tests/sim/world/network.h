@@ -108,7 +108,8 @@ public:
     // What the stopped node has on its disk, to be looked at, changed or thrown away.
     Kept& disk(std::size_t node) { return nodes_[node]->saved; }
     void pause(std::size_t node) { nodes_[node]->is_paused = true; }
-    void resume(std::size_t node);
+    // Its monotonic clock has stood still for `uncounted`, as in some virtual machines.
+    void resume(std::size_t node, Duration uncounted = {});
     void set_clock_offset(std::size_t node, std::int64_t ms) { nodes_[node]->clock_offset_ms = ms; }
     void set_clock_drift(std::size_t node, std::int64_t ppm) {
         nodes_[node]->clock_drift_ppm = ppm;

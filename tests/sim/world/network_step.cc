@@ -88,13 +88,13 @@ void Network::handle(const Timer& timer) {
     node.timer_at.reset();
     if (node.is_paused) return;
     const auto deadline = node.engine->next_deadline();
-    if (deadline && *deadline <= now_) {
+    if (deadline && *deadline <= now_ - node.uncounted) {
         note(2, node.index, {});
         const gossip::Outputs outputs = node.engine->handle_timeout(now_of(node));
         const bool did_nothing = outputs.is_empty();
         act(node, outputs);
         const auto next = node.engine->next_deadline();
-        node.spins = did_nothing && next && *next <= now_ ? node.spins + 1 : 0;
+        node.spins = did_nothing && next && *next <= now_ - node.uncounted ? node.spins + 1 : 0;
         if (node.spins > kSpinsMax) breach(node, "its deadline never passes");
     }
     settle(node);
@@ -235,7 +235,7 @@ void Network::answer(Node& node) {
             act(node, node.engine->handle_verified(verdict.ticket, verdict.is_valid, now_of(node)));
         }
         const auto deadline = node.engine->next_deadline();
-        if (!deadline || *deadline > now_) return;
+        if (!deadline || *deadline > now_ - node.uncounted) return;
         act(node, node.engine->handle_timeout(now_of(node)));
     }
 }
@@ -273,7 +273,7 @@ void Network::set_timer(Node& node) {
     if (node.is_paused) return;
     const auto deadline = node.engine->next_deadline();
     if (!deadline) return;
-    const Instant at = wake_time(node, std::max(*deadline, now_ + kTurn));
+    const Instant at = wake_time(node, std::max(*deadline + node.uncounted, now_ + kTurn));
     if (node.timer_at && *node.timer_at <= at) return;
     node.timer_at = at;
     queue_.add(at, Timer{node.index, node.process, ++node.timer_number});
@@ -284,7 +284,7 @@ Now Network::now_of(const Node& node) const {
     const std::int64_t wall = static_cast<std::int64_t>(kStartWallMs) + elapsed_ms;
     const std::int64_t drifted = elapsed_ms * node.clock_drift_ppm / 1'000'000;
     const std::int64_t shown = wall + node.clock_offset_ms + drifted;
-    return {now_, {static_cast<std::uint64_t>(std::max<std::int64_t>(shown, 0))}};
+    return {now_ - node.uncounted, {static_cast<std::uint64_t>(std::max<std::int64_t>(shown, 0))}};
 }
 
 void Network::note(std::uint64_t what, std::size_t node, ByteView bytes) {

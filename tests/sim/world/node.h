@@ -39,6 +39,7 @@ struct Node {
     std::vector<std::size_t> seeds;    // nodes whose present addresses it is given at start
     std::int64_t clock_offset_ms = 0;  // its wall clock minus the true one
     std::int64_t clock_drift_ppm = 0;  // gains so many microseconds a second
+    Duration uncounted{};              // the true time minus its monotonic clock
     std::unique_ptr<Liar> liar;        // null: it is honest
     std::unique_ptr<wire::CodecRegistry> codecs;
     HostSettings settings;
