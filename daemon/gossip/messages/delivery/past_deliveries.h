@@ -3,7 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/messages/batch/batch_place.h"
+#include "daemon/gossip/store/progress.h"
+#include "daemon/gossip/types/batch_place.h"
 #include "daemon/gossip/store/streams.h"
 
 namespace hearsay::gossip {

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/batch/batch_place.h"
+#include "daemon/gossip/types/batch_place.h"
 
 #include <algorithm>
 
@@ -7,6 +7,7 @@ namespace {
 
 // A publisher names no number that lies further below its highest.
 constexpr std::uint64_t kBehindMax = 256;
+constexpr std::uint64_t kNumberMax = UINT64_MAX - 1;  // as in Progress
 constexpr std::uint8_t kFollowedLetters = 0x80;
 
 }  // namespace
@@ -23,7 +24,7 @@ std::vector<Followed> decode_follows(ByteView part, std::uint64_t run) {
     std::vector<Followed> all;
     for (ByteReader reader(part); !reader.rest().empty() && all.size() <= wire::kRoutesMax + 1;) {
         const std::uint8_t stream = reader.u8();
-        const std::uint64_t seq = std::min(reader.u64(), Progress::kNumberMax);
+        const std::uint64_t seq = std::min(reader.u64(), kNumberMax);
         if (!reader.ok()) break;
         all.push_back({run | (stream & wire::kRoutesMax) << wire::kRouteShift |
                            ((stream & kFollowedLetters) != 0 ? wire::kLetterEpoch : 0),
@@ -60,7 +61,7 @@ std::uint64_t number_followed(std::uint16_t flags, std::uint64_t next) {
     const std::uint64_t mark = flags >> wire::kFollowsShift;
     if (mark == 0) return 0;
     const std::uint64_t lowest =
-        std::clamp(next, kOvertakenMax + 1, Progress::kNumberMax - kFollowsCycle) - kOvertakenMax;
+        std::clamp(next, kOvertakenMax + 1, kNumberMax - kFollowsCycle) - kOvertakenMax;
     return lowest + (mark - 1 + kFollowsCycle - lowest % kFollowsCycle) % kFollowsCycle;
 }
 

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <utility>
+#include <vector>
+
 #include "base/byte_io.h"
-#include "daemon/gossip/store/progress.h"
+#include "wire/frame.h"
 
 // How a batch says where it stands among the other streams of its publisher.
 namespace hearsay::gossip {
