@@ -80,9 +80,12 @@ bool is_signed_before(const Placed& one, const Placed& other) {
     if (one.first == other.first) return one.second->seq < other.second->seq;
     if (wire::run_of(one.first) != wire::run_of(other.first))
         return wire::run_of(one.first) < wire::run_of(other.first);
+    const bool is_in_flags = wire::route_of(one.first) == 0 && wire::route_of(other.first) == 0;
+    // A batch names every stream for which the dates would mislead: see Router::name_followed().
+    const bool is_exact = !is_in_flags || one.second->seq <= kOvertakenMax;
+    if (is_exact && says_it_follows(other, one)) return true;
     if (one.second->created_ms > other.second->created_ms) return false;
     if (!says_it_follows(one, other)) return true;
-    const bool is_in_flags = wire::route_of(one.first) == 0 && wire::route_of(other.first) == 0;
     if (!is_in_flags || number_followed(one.second->flags, other.second->seq) <= kFollowsCycle)
         return false;
     // Either the number in the flags has wrapped, or the clock was set back. In the second case it

@@ -51,7 +51,9 @@ BatchPlace read_batch_place(ByteReader& reader, std::uint64_t epoch);
 using Placed = std::pair<std::uint64_t, const BatchPlace*>;
 
 bool says_it_follows(const Placed& later, const Placed& earlier);
-// For two batches of a publisher, however far apart. Of `other` only number and time are needed.
+// For two batches of a publisher, however far apart. Of `other` only number and time are needed,
+// unless the publisher's clock was set back between them. Two batches of one millisecond that do
+// not name each other are each before the other.
 bool is_signed_before(const Placed& one, const Placed& other);
 
 }  // namespace hearsay::gossip

@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include "daemon/gossip/types/batch_place.h"
 #include "daemon/gossip/types/outputs.h"
 
 // Reading what this node has delivered from its chunk store: for applications that were away, that
@@ -145,13 +146,6 @@ enum class ReplayState : std::uint8_t {
     end,
 };
 
-// Where a batch stands among those of its publisher.
-struct Signing {
-    std::uint64_t epoch = 0;
-    std::uint64_t seq = 0;
-    std::uint64_t created_ms = 0;
-};
-
 // Messages, a gap, or neither: then there is nothing to read, or the looks have run out.
 struct ReplayStep {
     // The wanted ones of one batch; good until the next replay() or input of the engine.
@@ -165,7 +159,7 @@ struct ReplayStep {
     // one, if any, and whether the reader gets this one ahead of its position.
     Position overtaken_at{};
     bool is_ahead = false;
-    std::function<bool(const Signing& other)> is_signed_before{};  // set if it was overtaken
+    BatchPlace place{};  // for an ordered reader, unless the message is durable
 
     Position position_of(const Delivery& message) const {
         Position position = batch;

@@ -6,8 +6,8 @@
 
 namespace hearsay::host {
 
-// Decides Delivery::is_out_of_order for one ordered reader. The engine knows which batches were
-// overtaken on this host, but what overtook them may have been for another reader.
+// Decides Delivery::is_out_of_order for one ordered reader. It compares every batch with the latest
+// that the reader has had of its publisher, so a mistake in sorting costs a flag and hides nothing.
 //
 // It errs towards the flag where it does not know what the reader has had: before the place at
 // which that has resumed, and beyond kPublishersMax publishers.
@@ -21,8 +21,13 @@ public:
     bool note_sent(const gossip::Delivery& message, const gossip::ReplayStep& step);
 
 private:
+    struct Latest {
+        std::uint64_t epoch = 0;
+        gossip::BatchPlace place;
+    };
+
     gossip::Position resumed_at_;
-    std::map<crypto::NodeId, gossip::Signing> latest_;
+    std::map<crypto::NodeId, Latest> latest_;
 };
 
 }  // namespace hearsay::host

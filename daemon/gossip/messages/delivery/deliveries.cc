@@ -73,13 +73,6 @@ bool extend_gap(Gap& gap, const Gap& more) {
     return true;
 }
 
-auto signing_order_of(std::uint64_t epoch, const BatchPlace& place) {
-    return [epoch, place](const Signing& other) {
-        const BatchPlace other_place{.seq = other.seq, .created_ms = other.created_ms};
-        return is_signed_before({epoch, &place}, {other.epoch, &other_place});
-    };
-}
-
 Instant last_added_to(const DeliveryLog& log) {
     return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
@@ -483,17 +476,14 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
         (cursor.doubts_to_ != 0 && !entry.is_kept && batch_of(entry)->spared_at < cursor.began_);
     if (!cursor.in_order_) return step;
     if (entry.first_read_at == 0) entry.first_read_at = ordered_.end();
-    if (cursor.has_revisited_ && !entry.is_kept) {
-        const wire::BatchHeader& header = batch_of(entry)->header;
-        step.overtaken_at = position_at(entry.number + 1);
-        step.is_signed_before =
-            signing_order_of(header.epoch, {header.seq, header.flags, header.created_ms});
-    }
+    if (entry.is_kept) return step;
+    const wire::BatchHeader& header = batch_of(entry)->header;
+    step.place = {header.seq, header.flags, header.created_ms};
+    if (cursor.has_revisited_) step.overtaken_at = position_at(entry.number + 1);
     if (const LateBatches::Late* const late = order_.late().find(entry.number)) {
         const std::uint64_t at = std::min(cursor.position_.number_, entry.number);
         late->read_at = {std::min(late->read_at.first, at), std::max(late->read_at.last, at)};
         step.overtaken_at = position_at(late->overtaken_at);
-        step.is_signed_before = signing_order_of(late->stream.epoch, late->place);
         step.is_ahead = at < entry.number;
         step.may_repeat |= late->place.is_fetched && entry.number <= cursor.ahead_.doubted_to;
     }
