@@ -71,6 +71,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     if (!state || !state->has_streams) {
         const auto crashed_epoch = std::exchange(saved_epoch_, std::nullopt);
         if (is_first_start) return;
+        streams_.progress().note_crash(now.monotonic);
         expect_repeats(now);
         if (crashed_epoch && deliverer_.restore_questions(questions, *crashed_epoch, now.monotonic))
             deliverer_.questions().note_crash();

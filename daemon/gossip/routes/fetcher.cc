@@ -181,7 +181,9 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
     if (is_own(key)) return;
     const auto route = table_.routes().find(key);
     Search& search = searches_[key];
-    if (route == table_.routes().end() || route->second.says.first != search.first) {
+    const bool is_new = route == table_.routes().end() || route->second.says.first != search.first;
+    if (is_new) {
+        progress_.clear_route_start(key);
         stop_looking_back(key, search);
         active_.erase(key);
         progress_.set_unwanted_from(key, UINT64_MAX, now);
@@ -192,6 +194,11 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
     }
     search.topics = route->second.says.topics;
     const Demand before = std::exchange(search.demand, demand_for(key, route->second, now));
+    // A known publisher has just opened it for topics that were read here, so all of it is owed.
+    if (is_new && search.demand.owed_since < route->second.known_since &&
+        !progress_.is_new(key.publisher, now))
+        progress_.set_route_start(key, search.first - 1);
+    if (search.demand.owed_since == Instant::max()) progress_.clear_route_start(key);
     const bool is_resumed = search.demand.resumed_since < before.resumed_since;
     search.lifetime = std::chrono::milliseconds(route->second.says.lifetime_ms);
     if (!before.covers(search.demand) || is_resumed) widen(key, search, is_resumed, now);
@@ -252,9 +259,11 @@ void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant n
         search.old_to = old.number;
         progress_.note_milestone(key, old);
     }
+    const std::uint64_t start = progress_.route_start(key);
+    search.old_to = std::min(search.old_to, start);
     progress_.account(key, {search.first, search.old_to});
-    const std::uint64_t excused =
-        std::max(search.excused_to, entry->last_before(search.demand.owed_since).number);
+    const std::uint64_t excused = std::min(
+        start, std::max(search.excused_to, entry->last_before(search.demand.owed_since).number));
     // The holes of an earlier route on this stream may have been for anybody.
     if (excused > entry->excused_to && entry->reported_to() + 1 >= search.first)
         progress_.set_excused_to(key, excused);
@@ -490,6 +499,8 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
         search.offerers.push_back(from);
         return make_due(key, search);
     }
+    if (search.demand.owed_since != Instant::max())
+        progress_.set_route_start(key, reply.head.number);
     const auto believe = [&](std::uint64_t& last, const RouteReply::Dated& dated, Instant before) {
         if (time_of(dated) < before)
             last = std::max(last, std::min(dated.number, reply.head.number));

@@ -81,7 +81,7 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
                              Instant now) {
     if (seq == 0 || seq > kNumberMax) return;
     Entry& entry = get(key);
-    if (key.publisher != core_.self_id) note_earlier(entry, seq - 1, now, now);
+    if (key.publisher != core_.self_id) note_earlier(key.publisher, entry, seq - 1, now, now);
     // Published after a higher number was claimed: that claim must not hide real losses.
     // An expired batch that a waking host passes on looks new, but lies below a verified number.
     const bool refutes_head = entry.verified_to < seq && seq < entry.head &&
@@ -92,6 +92,7 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
         entry.accounted.remove({seq, kNumberMax});
         entry.requests.remove({seq, kNumberMax});
         entry.excused_to = std::min(entry.excused_to, seq - 1);
+        entry.start_ = std::min(entry.start_, seq - 1);
         entry.offline_to = std::min(entry.offline_to, seq - 1);
         entry.probably_old_to = std::min(entry.probably_old_to, seq - 1);
         entry.topics = {};
@@ -112,7 +113,7 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     }
     Entry& entry = get(key);
     if (grown_at < entry.refuted_at) return;  // or hosts would tell it to each other for ever
-    note_earlier(entry, head, grown_at, now);
+    note_earlier(key.publisher, entry, head, grown_at, now);
     const auto is_since_joining = [&](const Milestone& known) {
         return known.number < head && known.at >= *joined_at_;
     };
@@ -123,30 +124,46 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     update_holes(key, entry, now);
 }
 
+// The join alone must not end this: new hosts may meet each other before they find the rest.
+bool Progress::is_new(const crypto::NodeId& publisher, Instant now) const {
+    return !has_heard_heads_ || was_joining(now) ||
+           now < known_since(publisher).value_or(now) + kJoinTime;
+}
+
+std::uint64_t Progress::route_start(const StreamKey& key) const {
+    const auto start = route_starts_.find(key);
+    if (start == route_starts_.end()) return UINT64_MAX;
+    const Entry* const entry = find(key);
+    return std::max(start->second, entry == nullptr ? 0 : entry->start_);
+}
+
 // The numbers up to `last` existed at `published`. Was this host there to receive them?
-void Progress::note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now) {
+void Progress::note_earlier(const crypto::NodeId& publisher, Entry& entry, std::uint64_t last,
+                            Instant published, Instant now) {
     note_joined(now);
+    if (is_new(publisher, now)) entry.start_ = std::max(entry.start_, last);
     const bool is_first = !entry.first_head;
     if (is_first) entry.first_head = last;
     if (is_first && !has_all_heads_) entry.head_at_join = last;
     // After a restart the first word may be of a neighbour that was stopped too.
     const bool is_early = (is_first || has_history_) && was_joining(now);
-    if (published < *joined_at_ || is_early) mark_old(entry, last, published < *joined_at_);
+    const bool is_older = published < began_at(now);
+    if (is_older || is_early) mark_old(entry, last, is_older);
 }
 
 // After a clean stop every number stays owed, and the mark only spares the operator a warning.
 void Progress::mark_old(Entry& entry, std::uint64_t last, bool is_certain) const {
     std::uint64_t& old_to = is_certain ? entry.excused_to : entry.probably_old_to;
     std::uint64_t& mark = has_history_ ? entry.offline_to : old_to;
-    mark = std::max(mark, last);
+    mark = std::max(mark, std::min(last, entry.start_));
 }
 
 void Progress::note_before_join(const StreamKey& key, std::uint64_t last) {
     const auto found = entries_.find(key);
     if (found == entries_.end() || !joined_at_ || last == 0) return;
-    last = std::min(last, found->second.head);
+    last = std::min({last, found->second.head, found->second.start_});
     mark_old(found->second, last, true);
-    note_milestone(key, {last, *joined_at_});  // for hosts that join through this one
+    if (last > 0) note_milestone(key, {last, *joined_at_});  // for hosts that join through this one
 }
 
 // Such a hole adjoins the old numbers. The first head does not bound it, since that may have come

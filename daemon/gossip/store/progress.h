@@ -21,7 +21,11 @@ struct StreamKey {
 // are holes, which Gaps looks into.
 //
 // A host joins when a neighbour first tells it of streams. It is owed every number, unless a
-// neighbour has dated that before the join (docs/decisions/delivery.md#checkpoints).
+// neighbour has dated that before the join (docs/decisions/delivery.md#checkpoints). After a crash
+// the start of this process takes the place of the join.
+//
+// Invariant: an age excuses no number above the start of its stream, and that start rises only
+// while the publisher is new to this process (docs/decisions/delivery.md#the-start-of-a-stream).
 //
 // Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
 // is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.
@@ -95,21 +99,42 @@ public:
             const auto hole = first_owed_hole();
             return hole ? hole->first - 1 : head;
         }
+
+    private:
+        friend class Progress;
+        std::uint64_t start_ = 0;  // only numbers up to here can be older than the join
     };
     using Entries = std::map<StreamKey, Entry>;
 
     // Whether that stream may still grow.
     std::function<bool(const StreamKey&)> is_running = [](const StreamKey&) { return false; };
+    // When this process first heard of that host. nullopt: it is no member.
+    std::function<std::optional<Instant>(const crypto::NodeId&)> known_since =
+        [](const crypto::NodeId&) { return std::nullopt; };
 
     Progress(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
 
     // A neighbour has begun to tell this host of messages.
     void note_joined(Instant now) { joined_at_ = joined_at_.value_or(now); }
     std::optional<Instant> joined_at() const { return joined_at_; }
+    // Readers have had the gap `restarted` for all that was published before this process started.
+    void note_crash(Instant started) { restarted_at_ = started; }
+    // The join, or after a crash the start of this process.
+    Instant began_at(Instant now) const { return restarted_at_.value_or(joined_at_.value_or(now)); }
     // What was published earlier is not owed.
     Instant covered_since(Instant now) const {
-        return has_history_ ? Instant::min() : joined_at_.value_or(now);
+        return has_history_ ? Instant::min() : began_at(now);
     }
+    // Whether ages may still raise the start of that publisher's streams.
+    bool is_new(const crypto::NodeId& publisher, Instant now) const;
+    // A route's start also depends on when its readers began here. Higher numbers are for all of
+    // them, whatever their age. Only the first call counts, until clear_route_start().
+    void set_route_start(const StreamKey& key, std::uint64_t last) {
+        route_starts_.try_emplace(key, last);
+    }
+    void clear_route_start(const StreamKey& key) { route_starts_.erase(key); }
+    // UINT64_MAX: it has none yet.
+    std::uint64_t route_start(const StreamKey& key) const;
     // This host begins to tell a new neighbour of streams, which may thereby join.
     void note_greeting(Instant now) { greeted_at_ = now; }
     // A neighbour says that the numbers up to `last` were published before this host joined.
@@ -118,8 +143,12 @@ public:
     std::uint64_t undated_to(const StreamKey& key) const;
     // Returns whether fewer numbers are owed than before.
     bool excuse_probably_old();
-    // A neighbour has told all heads that it knows, so a stream that it left out is younger.
-    void note_all_heads() { has_all_heads_ = true; }
+    // A neighbour has told all heads that it knows. If it `is_informed`, a stream that it left out
+    // is younger.
+    void note_all_heads(bool is_informed) {
+        has_heard_heads_ = true;
+        has_all_heads_ |= is_informed;
+    }
     bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
     void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
@@ -160,7 +189,8 @@ public:
 private:
     Entries::iterator next_to_leave();
     Entry& get(const StreamKey& key);
-    void note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now);
+    void note_earlier(const crypto::NodeId& publisher, Entry& entry, std::uint64_t last,
+                      Instant published, Instant now);
     void mark_old(Entry& entry, std::uint64_t last, bool is_certain) const;
     void set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at);
     void update_holes(const StreamKey& key, Entry& entry, Instant now);
@@ -172,7 +202,10 @@ private:
     std::map<std::uint64_t, StreamKey> by_change_;
     std::uint64_t change_count_ = 0;
     std::optional<Instant> joined_at_;
+    std::optional<Instant> restarted_at_;              // after a crash
+    std::map<StreamKey, std::uint64_t> route_starts_;  // at most one for each route in RouteTable
     Instant greeted_at_ = Instant::min();
+    bool has_heard_heads_ = false;
     bool has_all_heads_ = false;
     bool has_history_ = false;
     Instant forgotten_to_ = Instant::min();  // streams last grown before may have been evicted

@@ -128,7 +128,7 @@ void Gaps::ask(Link& link, const StreamKey& key, Round& round, Instant now) {
     };
     const Inquiry inquiry{key, round.id, round.page};
     if (!round.is_excused && link.reads(wire::Extra::checkpoint_request)) {
-        const Duration joined_ago = now - progress_.joined_at().value_or(now);
+        const Duration joined_ago = now - progress_.began_at(now);
         if (const auto asked_us = link.least_peer_clock_us(now))
             send(wire::Extra::checkpoint_request,
                  encode_checkpoint_request({inquiry, joined_ago, *asked_us}),

@@ -99,8 +99,8 @@ void Inventory::handle_heads(const Link& from, std::span<const Head> heads, Inst
             progress.note_milestone(head.stream, {head.number, published});
     }
     // A neighbour that has only just started may know as little as this host.
-    if (heads.size() < Head::kPerFrameMax && from.has_peer_run_for(Progress::kJoinTime))
-        progress.note_all_heads();
+    if (heads.size() < Head::kPerFrameMax)
+        progress.note_all_heads(from.has_peer_run_for(Progress::kJoinTime));
 }
 
 // A milestone is a head of the past, so hosts of 0.2.0 make use of it too.
