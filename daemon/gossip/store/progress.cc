@@ -130,6 +130,12 @@ bool Progress::is_new(const crypto::NodeId& publisher, Instant now) const {
            now < known_since(publisher).value_or(now) + kJoinTime;
 }
 
+bool Progress::predates_start(const StreamKey& key, std::uint64_t seq) const {
+    const Entry* const entry = find(key);
+    return entry != nullptr &&
+           seq <= std::min(entry->start_, std::max(entry->excused_to, entry->offline_to));
+}
+
 std::uint64_t Progress::route_start(const StreamKey& key) const {
     const auto start = route_starts_.find(key);
     if (start == route_starts_.end()) return UINT64_MAX;

@@ -155,6 +155,7 @@ struct ReplayStep {
     bool follows_open = false;   // see ReplayBatch
     bool may_repeat = false;     // for this reader; the messages say so too
     bool predates_join = false;  // its number may have existed when this host found its network
+    bool predates_start = false;  // its number is known to be older than this process or its join
     // For an ordered reader: the first batch that this host has passed on though it follows this
     // one, if any, and whether the reader gets this one ahead of its position.
     Position overtaken_at{};

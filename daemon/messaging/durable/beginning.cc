@@ -73,33 +73,15 @@ bool redate_beginning(NamedReader& reader, const NodePort& node,
 
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                                       const gossip::Delivery& message) {
-    if (!saved.streams.contains(stream_of_process()) || began_in_this_process(saved, node))
-        return std::nullopt;
+    if (!saved.streams.contains(stream_of_process())) return std::nullopt;
     const bool is_kept = message.kept_number != 0;  // numbered as in gossip::ReplayBatch
     const auto head =
         saved.streams.find({is_kept ? crypto::NodeId{} : message.publisher,
                             (is_kept ? message.kept_epoch : message.epoch) | kBeginningEpoch});
-    return head == saved.streams.end() || head->second.finished.all().empty() ||
-           (is_kept ? message.kept_number : message.seq) > head->second.finished.all().back().last;
-}
-
-// While a name has waited for the network, much can have been published for it. A clock that has
-// not been measured is then not taken to be right.
-bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
-                 const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now) {
-    constexpr Duration kLinkTime = std::chrono::seconds(1);  // with a network that is not late
-    if (message.created >= saved.began) return false;
-    const std::chrono::milliseconds earlier_by(saved.began.ms - message.created.ms);
-    const std::chrono::milliseconds age(now.ms - std::min(now, saved.began).ms);
-    const auto ends_doubt = [&](const gossip::LinkSnapshot& link) {
-        return link.age + kLinkTime >= age ||
-               (link.id == message.publisher && link.clock_offset_ms);
-    };
-    const bool is_in_doubt = began_in_this_process(saved, node) &&
-                             message.publisher != hosts.self &&
-                             std::ranges::none_of(hosts.links, ends_doubt);
-    return earlier_by > (is_in_doubt ? node.config().flood.clock_skew_max
-                                     : clock_lag_of(message.publisher, hosts));
+    if (head != saved.streams.end() && !head->second.finished.all().empty() &&
+        (is_kept ? message.kept_number : message.seq) <= head->second.finished.all().back().last)
+        return false;
+    return began_in_this_process(saved, node) ? std::nullopt : std::optional(true);
 }
 
 Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {

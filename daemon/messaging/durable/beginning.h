@@ -17,13 +17,10 @@ bool marks_beginning(const NamedReader::StreamName& stream);
 // Returns whether the date has changed. `hosts` is filled when it is first needed.
 bool redate_beginning(NamedReader& reader, const NodePort& node,
                       std::optional<gossip::Snapshot>& hosts, Now now);
-// nullopt: unknown. That is so for a name of an older release, and for one of this process, whose
-// host may have been fetching history when it began.
+// nullopt: unknown. That is so for a name of an older release, and above the numbers of one of
+// this process, whose host may have been fetching history when it began.
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                                       const gossip::Delivery& message);
-// Whether the clocks show that the message is older than the name.
-bool seems_older(const NamedReader::Saved& saved, const NodePort& node,
-                 const gossip::Delivery& message, const gossip::Snapshot& hosts, WallTime now);
 
 // For where only clocks can tell.
 // How far that publisher's clock is behind this host's or the neighbours', whichever is more.

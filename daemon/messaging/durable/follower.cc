@@ -18,12 +18,12 @@ Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
 }
 
-// After a crash the neighbours bring back what is older than the reader, too. Only for what existed
-// when this host joined do clocks decide that, since a new message's may be behind.
+// After a crash the neighbours bring back what is older than the reader, too. Above the name's
+// own numbers, only what is older than this process can be left out. Its date then says whether
+// `since` reaches it.
 // `hosts` is filled when it is first needed.
 bool is_older_than_name(const NamedReader& reader, const gossip::ReplayStep& step,
-                        const NodePort& node, std::optional<gossip::Snapshot>& hosts,
-                        WallTime now) {
+                        const NodePort& node, std::optional<gossip::Snapshot>& hosts) {
     if (step.messages.empty()) return false;
     const gossip::Delivery& first = step.messages.front();
     if (!first.may_repeat) return false;
@@ -31,10 +31,12 @@ bool is_older_than_name(const NamedReader& reader, const gossip::ReplayStep& ste
         follows.has_value())
         return !*follows;
     // The filter has judged by its age what this host was spared.
-    if (first.kept_number != 0 || !step.predates_join || first.spared_at != Instant::max())
+    const WallTime began = reader.saved().began;
+    if (!step.predates_start || first.spared_at != Instant::max() || first.created >= began)
         return false;
     if (!hosts) hosts = node.snapshot();
-    return seems_older(reader.saved(), node, first, *hosts, now);
+    return std::chrono::milliseconds(began.ms - first.created.ms) >
+           clock_lag_of(first.publisher, *hosts);
 }
 
 void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
@@ -347,8 +349,7 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
         if (!step.gap && step.messages.empty()) return;
         if (step.gap) tell_gap(step.gap);
         if (precedes_start(step) ||
-            (named_ != nullptr &&
-             is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now().wall))) {
+            (named_ != nullptr && is_older_than_name(*named_, step, feed_.node(), hosts))) {
             if (named_ != nullptr) note_step_skipped(*named_, step);
             continue;
         }

@@ -470,6 +470,9 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
     step.batch = position_at(entry.number);
     step.follows_open = follows_open(cursor, entry);
     step.predates_join = entry.predates_join;
+    if (const StoredBatch* const batch = entry.predates_join ? batch_of(entry) : nullptr)
+        step.predates_start = progress_.predates_start(
+            {batch->header.publisher, batch->header.epoch}, batch->header.seq);
     // What was fetched from a route comes late, but is as old.
     step.may_repeat =
         entry.number < cursor.doubts_to_ ||
