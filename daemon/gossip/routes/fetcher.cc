@@ -281,7 +281,7 @@ void RouteFetcher::look_at_holes(Instant now) {
             deliveries_.order().availability().note_expired(key, search.expired_to);
         const auto hole =
             progress_.find(key)->first_hole(std::max(search.searched_to + 1, search.first));
-        if (!hole || search.round) continue;
+        if (!hole || search.round || search.is_turn_of_copies) continue;
         if (std::exchange(search.hole, hole->first) != hole->first) search.hole_since = now;
         if (now - search.hole_since >= kHolePatience) make_due(key, search);
     }
@@ -291,6 +291,7 @@ void RouteFetcher::look_at_holes(Instant now) {
 
 void RouteFetcher::make_due(const StreamKey& key, Search& search) {
     search.is_due = true;
+    if (std::exchange(search.is_turn_of_copies, false)) search.round.reset();
     active_.insert(key);
     tick_at_ = {};
 }
@@ -312,7 +313,8 @@ std::vector<wire::NumberRange> RouteFetcher::missing(const StreamKey& key, const
             range.last = std::min(range.last, within.last);
         }
         if (range.first > range.last) break;
-        ranges.push_back(range);
+        const auto needed = search.copies.first_absent(range);
+        if (needed) ranges.push_back(range = *needed);
         within.first = range.last + 1;
     }
     return ranges;
@@ -320,6 +322,9 @@ std::vector<wire::NumberRange> RouteFetcher::missing(const StreamKey& key, const
 
 void RouteFetcher::begin_round(const StreamKey& key, Search& search, Instant now) {
     search.is_due = false;
+    const Refetch& refetch = deliveries_.refetch();
+    search.copies = search.is_turn_of_copies ? RangeSet() : refetch.copies_of(key);
+    search.wanted_count = refetch.wanted_count();
     const Route& route = table_.routes().at(key);
     const Progress::Entry* const entry = progress_.find(key);
     Round& round = search.round.emplace(Round{{}, entry == nullptr ? 0 : entry->head});
@@ -330,6 +335,17 @@ void RouteFetcher::begin_round(const StreamKey& key, Search& search, Instant now
     for (const crypto::NodeId& host : search.offerers)
         if (std::ranges::count(round.sources, host) == 0) round.sources.push_back(host);
     std::ranges::reverse(round.sources);
+}
+
+// A reader that has come since the round began must not wait behind copies.
+void RouteFetcher::put_copies_last(Search& search) const {
+    const bool lacks_more = search.wanted_count != deliveries_.refetch().wanted_count();
+    if (search.is_turn_of_copies ? lacks_more || search.looks_back_since
+                                 : lacks_more && !search.copies.is_empty()) {
+        search.round.reset();
+        search.is_turn_of_copies = false;
+        search.asked_all_to = 0;
+    }
 }
 
 // False: there is nothing more to be had from it.
@@ -401,8 +417,13 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     const Round round = *std::exchange(search.round, std::nullopt);
     search.hole_since = now;
     if (search.is_due) return;  // there is news, such as an offer
-    active_.erase(key);
-    if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, round.last);
+    const std::uint64_t last = search.before_copies(round.last);
+    search.is_turn_of_copies = !std::exchange(search.copies, {}).is_empty();
+    if (search.is_turn_of_copies)
+        search.asked_all_to = 0;
+    else
+        active_.erase(key);
+    if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, last);
     const bool has_expired = !round.is_incomplete && round.is_final && round.knows_source;
     const bool has_stock = search.stock && has_all_of(key, *search.stock);
     // On a slow link some may have expired only while they were being fetched.
@@ -410,7 +431,7 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
         asked && !has_stock && (!has_expired || now - *asked > 2 * kExpiryMargin))
         report_lost_past(key, search, now);
     if (has_expired) {
-        search.expired_to = round.last;
+        search.expired_to = last;
         search.expired_at = now;
     }
     stop_looking_back(key, search);
@@ -521,7 +542,9 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
         return;  // it has no room, which counts as no reply
     } else {
         // A slow link may take minutes for a round, while the lowest numbers expire.
-        if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
+        if (round.is_final)
+            search.searched_to =
+                std::max(search.searched_to, search.before_copies(round.page_first - 1));
         round.next = std::max(round.next, reply.looked_to + 1);
         if (!round.unsure)
             round.unsure = {std::max(round.page_first, round.repeated_to + 1), reply.last_sent};
@@ -544,6 +567,7 @@ void RouteFetcher::handle_timeout(Now now) {
     for (auto next = active_.begin(); next != active_.end();) {
         const StreamKey key = *next++;
         Search& search = searches_.at(key);
+        put_copies_last(search);
         if (!search.round) begin_round(key, search, now.monotonic);
         if (!advance(key, search, now)) end_round(key, search, now.monotonic);
     }

@@ -16,6 +16,9 @@ namespace hearsay::gossip {
 // stream goes and which numbers are older than what is wanted, and then page by page for what is
 // missing. If something still is, it asks all hosts once who has any. A round begins when a hole
 // stays, when more is wanted, and when hosts come or go.
+//
+// After a restart a round leaves out the copies that no reader lacks, as Refetch does on the flood.
+// They get a round of their own behind it, which gives way to any other.
 class RouteFetcher {
 public:
     static constexpr Duration kTick = std::chrono::milliseconds(20);
@@ -105,6 +108,14 @@ private:
         std::optional<Stock> stock{};  // only while it looks back
         bool holds_order = false;
         std::optional<Round> round{};
+        RangeSet copies{};  // that the round leaves out
+        bool is_turn_of_copies = false;
+        std::uint64_t wanted_count = 0;  // of Refetch, when the round began
+
+        // The highest number up to `last` that lies below all that the round leaves out.
+        std::uint64_t before_copies(std::uint64_t last) const {
+            return copies.is_empty() ? last : std::min(last, copies.lowest() - 1);
+        }
 
         // What is older is not wanted, or had expired before it was asked for and is no loss.
         Instant oldest(Instant now) const {
@@ -132,6 +143,7 @@ private:
     std::vector<wire::NumberRange> missing(const StreamKey& key, const Search& search,
                                            wire::NumberRange within) const;
     void begin_round(const StreamKey& key, Search& search, Instant now);
+    void put_copies_last(Search& search) const;
     // False: the round is over.
     bool advance(const StreamKey& key, Search& search, Now now);
     bool ask_source(const StreamKey& key, Search& search, Now now);

@@ -1,6 +1,7 @@
 #include "daemon/gossip/messages/delivery/refetch.h"
 
 #include <bit>
+#include <utility>
 
 namespace hearsay::gossip {
 
@@ -44,7 +45,7 @@ void Refetch::want(Batch& batch, std::uint64_t rank, Instant now) {
     const bool is_queued = queue_.erase(turn_of(batch)) > 0;
     // A full store may have kept it from being asked for until now.
     if (is_queued && !batch.is_wanted) advanced_at_ = std::max(advanced_at_, now);
-    batch.is_wanted = true;
+    if (!std::exchange(batch.is_wanted, true)) ++wanted_count_;
     batch.rank = rank;
     if (is_queued) queue_[turn_of(batch)] = &batch;
 }
@@ -60,6 +61,13 @@ bool Refetch::is_waited_for(const Batch& batch, Instant now) const {
 bool Refetch::is_absent(const Batch& batch) const {
     return holders_of(batch) == 0 &&
            !availability_.first_pending(batch.stream, {batch.seq, batch.seq});
+}
+
+RangeSet Refetch::copies_of(const StreamKey& key) const {
+    RangeSet copies;
+    for (const auto& [uid, batch] : batches_)
+        if (!batch.is_wanted && batch.stream == key) copies.add(batch.seq);
+    return copies;
 }
 
 // ---- who holds what -----------------------------------------------------------------------------

@@ -71,6 +71,13 @@ public:
     // All neighbours have said that they lack it.
     bool is_absent(const Batch& batch) const;
 
+    // ---- for RouteFetcher
+
+    // The numbers of that stream that no reader lacks.
+    RangeSet copies_of(const StreamKey& key) const;
+    // Rises when a reader turns out to lack a further batch.
+    std::uint64_t wanted_count() const { return wanted_count_; }
+
     // ---- for Repair
 
     // The first number from `seq` on that is not fetched by this class.
@@ -112,6 +119,7 @@ private:
     std::map<Turn, Batch*> queue_;          // what somebody has offered
     std::size_t batch_size_ = kCopyWindow;  // a decaying maximum, as sizes are not saved
     std::size_t chunks_held_ = 0;           // of the last window
+    std::uint64_t wanted_count_ = 0;
     LinkMask stalled_ = 0;
     Instant offers_until_{};
     Instant advanced_at_ = Instant::min();
