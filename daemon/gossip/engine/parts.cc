@@ -77,10 +77,6 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
         const Member* const member = membership.find(key.publisher);
         return member != nullptr && !member->is_gone() && member->epoch == run;
     };
-    streams.progress().known_since = [this](const crypto::NodeId& host) {
-        const Member* const member = membership.find(host);
-        return member == nullptr ? std::nullopt : std::optional(member->known_since);
-    };
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_unsigned = std::bind_front(&DirectLetters::take_unsigned, &direct);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);

@@ -23,6 +23,14 @@ std::uint64_t last_stored_by(ChunkStore& store, const Stream& stream, Instant ti
     return found;
 }
 
+Inventory::Inventory(Core& core, MessageParts parts, Repair& repair)
+    : core_(core), parts_(parts), repair_(repair), budget_(core) {
+    parts.streams.progress().known_since = [&members = parts.membership](const crypto::NodeId& id) {
+        const Member* const member = members.find(id);
+        return member == nullptr ? std::nullopt : std::optional(member->known_since);
+    };
+}
+
 void Inventory::handle_link_up(const Link& link, Instant now) {
     if (!link.tracks_streams()) parts_.streams.progress().note_joined(now);
     peers_[link.slot()] = {};

@@ -27,8 +27,7 @@ public:
     static constexpr Duration kEndedRunTime = std::chrono::hours(24);
     static constexpr std::size_t kLookedMax = 4096;
 
-    Inventory(Core& core, MessageParts parts, Repair& repair)
-        : core_(core), parts_(parts), repair_(repair), budget_(core) {}
+    Inventory(Core& core, MessageParts parts, Repair& repair);
 
     void handle_link_up(const Link& link, Instant now);
     void handle_heads(const Link& from, std::span<const Head> heads, Instant now);
