@@ -272,6 +272,14 @@ std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
                        {"hearsay members   # upgrade them",
                         config::hint::sudo() + "hearsay forget HOST   # if one is gone for good"},
                        true};
+    if (!flood.routed.empty() && routing.is_short_of_routes)
+        return Finding{"routes_used_up",
+                       Severity::notice,
+                       "this host has used up nearly all of its 63 routes, so further routed "
+                       "topics also reach hosts that do not read them. Let the topics that one "
+                       "host reads share a prefix, as in user/gateway1/42",
+                       {"hearsay status   # lists the routes"},
+                       true};
     auto advice = routing.advice;
     // The advice outlasts the reload that has followed it.
     std::erase_if(advice, [&](const gossip::RoutingSnapshot::Advice& busy) {

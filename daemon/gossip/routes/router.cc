@@ -38,19 +38,38 @@ bool Router::is_routed(const Draft& draft) const {
            }));
 }
 
-// nullopt: too many, or they are not known yet.
-std::optional<Router::Hosts> Router::readers_of(const Draft& draft) const {
-    if (!table_.knows_readers()) return std::nullopt;
+// nullopt: too many.
+template <typename Reads>
+std::optional<Router::Hosts> Router::hosts_that(const Reads& reads) const {
     Hosts readers;
     for (const RouteTable::Host& host : table_.hosts()) {
-        if (all_topics(draft, [&](const std::string& topic) {
-                return !host.reads(topic, !draft.letter.empty());
-            }))
-            continue;
+        if (!reads(host)) continue;
         if (readers.size() == RouteStatement::kMembersMax) return std::nullopt;
         readers.push_back(host.id);
     }
     return readers;
+}
+
+// nullopt: too many, or they are not known yet.
+std::optional<Router::Hosts> Router::readers_of(const Draft& draft) const {
+    if (!table_.knows_readers()) return std::nullopt;
+    const bool is_addressed = !draft.letter.empty();
+    auto readers = hosts_that([&](const RouteTable::Host& host) {
+        return !all_topics(
+            draft, [&](const std::string& topic) { return !host.reads(topic, is_addressed); });
+    });
+    if (!readers || !is_short_of_routes_ || draft.has_jobs ||
+        std::ranges::any_of(routes_, [&](const auto& entry) {
+            return entry.second.suits(draft, *readers) && entry.second.names(draft);
+        }))
+        return readers;
+    auto of_level = hosts_that([&](const RouteTable::Host& host) {
+        return !all_topics(draft, [&](const std::string& topic) {
+            const std::size_t size = first_level_of(topic).size();
+            return !host.reads(config::starred(topic, size < topic.size() ? size : 0), is_addressed);
+        });
+    });
+    return of_level && of_level->size() < table_.hosts().size() ? of_level : readers;
 }
 
 std::uint64_t Router::group_of(const Draft& draft) const {
@@ -227,9 +246,16 @@ std::uint64_t Router::find_route(const Draft& draft, Now now) {
     return take(std::move(*route), draft, now) ? number : 0;
 }
 
+bool Router::has_few_routes_left(Now now) const {
+    const auto taken = std::ranges::count_if(
+        routes_, [&](const auto& entry) { return !entry.second.has_ended(now); });
+    return static_cast<std::size_t>(taken) + kWideRoutes >= wire::kRoutesMax;
+}
+
 void Router::choose_way(Draft& draft, Now now) {
     if (!is_routed(draft)) return advisor_.note_flooded(draft, now.monotonic);
     table_.ask_interests(now.monotonic);
+    is_short_of_routes_ = has_few_routes_left(now);
     draft.route = find_route(draft, now);
     if (draft.route != 0) return;
     for (auto& [number, route] : routes_) route.has_failed |= route.names(draft);
@@ -328,6 +354,7 @@ RoutingSnapshot Router::snapshot(Now now) const {
                            advisor_.advice(now.monotonic),
                            table_.old_hosts(),
                            table_.topics_of_others(now.monotonic)};
+    result.is_short_of_routes = has_few_routes_left(now);
     for (const crypto::NodeId& id : mixing_.older_members())
         if (!std::ranges::binary_search(table_.old_hosts(), id)) result.old_hosts.push_back(id);
     for (const auto& [number, route] : routes_)

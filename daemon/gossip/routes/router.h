@@ -13,6 +13,7 @@ namespace hearsay::gossip {
 // has an old statement of it still judges its numbers rightly. Topics share one while the same
 // hosts read them. When another host begins to read some, the route rests and they go to others.
 //
+// The last few routes are kept for whole first levels, and go to all hosts that read anything there.
 // Whatever finds no route is flooded, which is always right.
 class Router final : public PublishRoutes {
 public:
@@ -28,6 +29,8 @@ public:
     static constexpr std::size_t kSpareCandidates = 3;
     // So many topics of jobs that have no levels are named one by one. Each takes a new route.
     static constexpr std::size_t kNamedJobTopicsMax = 8;
+    // A first level takes two routes, and two more whenever a further host begins to read it.
+    static constexpr std::size_t kWideRoutes = 12;
 
     Router(Core& core, const Membership& membership, Board& board, Mixing& mixing,
            Inventory& inventory, RouteTable& table, RouteCarrier& carrier, RouteServer& server)
@@ -94,6 +97,8 @@ private:
 
     bool is_routed(const Draft& draft) const;
     std::optional<Hosts> readers_of(const Draft& draft) const;
+    template <typename Reads>
+    std::optional<Hosts> hosts_that(const Reads& reads) const;
     bool is_read_by_others(const Route& route, std::string_view pattern) const;
     // False: its statement has no room for that topic.
     bool cover(Route& route, const std::string& topic, bool has_jobs) const;
@@ -102,6 +107,7 @@ private:
     std::optional<Route> new_route(const Draft& draft, Hosts readers, Now now) const;
     bool take(Route route, const Draft& draft, Now now);
     std::uint64_t find_route(const Draft& draft, Now now);
+    bool has_few_routes_left(Now now) const;
     void choose_way(Draft& draft, Now now);
     void name_followed(Draft& draft, Now now);
     void give_run_seq(Draft& draft);
@@ -121,6 +127,7 @@ private:
     Sequence* sequence_ = nullptr;             // of the last draft, if it has messages
     bool is_read_ = false;                     // of the last draft: subscribers get it
     std::uint64_t table_version_ = 0;
+    bool is_short_of_routes_ = false;  // only those of kWideRoutes are left
     TokenBucket statements_{kStatementRate, kStatementBurst};
 };
 

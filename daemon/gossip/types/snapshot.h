@@ -194,6 +194,7 @@ struct RoutingSnapshot {
     // there is one, everything is flooded.
     std::vector<crypto::NodeId> old_hosts;
     std::vector<Topic> topics_of_others{};  // the latest first
+    bool is_short_of_routes = false;        // so further topics reach more hosts than read them
 };
 
 struct Snapshot {
