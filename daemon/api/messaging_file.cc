@@ -3,24 +3,20 @@
 #include "daemon/state/state_file.h"
 
 namespace hearsay::host {
-namespace {
-
-constexpr std::string_view kPatternsKind = "patterns";
-constexpr const char* kPatternsSuffix = ".topics";
-
-}  // namespace
 
 MessagingFile::MessagingFile(Loop& loop, Persistent& state, const std::string& folder,
                              const Kind& kind, const StateWriter::Warn& warn)
     : state_(state),
       kind_(kind.name),
       path_(folder + "/" + std::string(kind.name)),
+      second_kind_(kind.second_kind),
+      second_path_(path_ + std::string(kind.second_suffix)),
       writer_(loop, warn),
       timer_(loop, [this] { save_if_due(); }) {
     const auto content = read_state(path_, kind_, kind.size_max);
     if (content && state_.decode(*content)) {
-        if (const auto patterns = read_state(path_ + kPatternsSuffix, kPatternsKind, kind.size_max))
-            state_.decode_patterns(*patterns);
+        if (const auto second = read_state(second_path_, second_kind_, kind.size_max))
+            state_.decode_second_file(*second);
         return;
     }
     if (!content && content.error() == StateFileError::not_there) return;
@@ -41,8 +37,8 @@ void MessagingFile::save_if_due() {
 void MessagingFile::save() {
     is_saving_ = true;
     writer_.add({path_, state_content(kind_, state_.begin_saving())});
-    if (const auto patterns = state_.take_patterns())
-        writer_.add({path_ + kPatternsSuffix, state_content(kPatternsKind, *patterns)});
+    if (const auto second = state_.take_second_file())
+        writer_.add({second_path_, state_content(second_kind_, *second)});
     writer_.when_written(path_, [this](const std::string& problem) {
         is_saving_ = false;
         state_.end_saving(problem);

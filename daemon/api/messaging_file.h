@@ -15,12 +15,14 @@ public:
         std::string_view name;  // of the file, and in its first line
         std::size_t size_max = 0;
         std::string_view if_lost;  // the consequence, for the log
+        std::string_view second_suffix = ".topics";  // of the second file, if it has one
+        std::string_view second_kind = "patterns";   // in the first line of that file
     };
     static constexpr Kind kReaders{
         "readers", std::size_t{128} << 20,  // half of it is there at worst
         "durable subscriptions get a gap, and receive all stored messages again"};
     static constexpr Kind kGroups{"groups", std::size_t{1} << 30,
-                                  "queue groups may repeat jobs that they have done"};
+                                  "queue groups may repeat jobs that they have done", ".cuts", "cuts"};
     static constexpr Kind kQueues{
         api::SavedQueues::kFileName, api::SavedQueues::kFileSizeMax,
         "this host learns the queues from the others; alone, create them again to get their jobs"};
@@ -43,6 +45,8 @@ private:
     Persistent& state_;
     std::string_view kind_;
     std::string path_;
+    std::string_view second_kind_;
+    std::string second_path_;
     StateWriter writer_;
     Timer timer_;
     bool is_saving_ = false;

@@ -151,6 +151,7 @@ public:
         has_heard_heads_ = true;
         has_all_heads_ |= is_informed;
     }
+    bool has_heard_heads() const { return has_heard_heads_; }
     bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
     void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "daemon/gossip/types/batch_place.h"
-#include "daemon/gossip/types/outputs.h"
+#include "daemon/gossip/types/cut.h"
 
 // Reading what this node has delivered from its chunk store: for applications that were away, that
 // read slowly, or that want order. It changes nothing of what the engine does.
@@ -27,6 +27,7 @@ struct ReplayStart {
     // their old places, so this is only for a reader that keeps a record of what it has had.
     bool takes_late = false;
     bool ends_now = false;  // it reads only what has been delivered so far
+    bool notes_present = false;  // see Cursor::present()
 };
 
 // Why something may be missing.
@@ -99,6 +100,8 @@ public:
     Cursor(const ReplayStart& start, Instant now);
 
     const Position& position() const { return position_; }
+    // Where the streams stood when it began, if ReplayStart::notes_present has asked for that.
+    const Present& present() const { return present_; }
     // The reader has had no room for the messages of the last step from this one on.
     void put_back(const Position& first_unread);
     // The reader has not finished this message, which it has had. It comes again, or a gap in its
@@ -115,6 +118,7 @@ private:
     void move_back(const Position& to);
 
     Position position_;  // of the next message
+    Present present_;
     bool in_order_ = false;
     bool takes_late_ = false;
     std::uint64_t end_ = UINT64_MAX;

@@ -60,7 +60,7 @@ Bytes Feed::begin_saving() {
     return readers_.encode(now().wall);
 }
 
-std::optional<Bytes> Feed::take_patterns() {
+std::optional<Bytes> Feed::take_second_file() {
     Bytes patterns = readers_.encode_patterns();
     if (patterns == saved_patterns_) return std::nullopt;
     return saved_patterns_ = std::move(patterns);

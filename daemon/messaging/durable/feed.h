@@ -52,12 +52,12 @@ public:
 
     bool decode(ByteView content) override { return readers_.decode(content, now().wall); }
     void note_loss() override { readers_.note_loss(now().wall); }
-    void decode_patterns(ByteView content) override { readers_.decode_patterns(content); }
+    void decode_second_file(ByteView content) override { readers_.decode_patterns(content); }
     // If somebody waits for it, and not too often.
     std::optional<Instant> save_due() const override;
     bool saves_at_end() const override { return readers_.size() > 0; }
     Bytes begin_saving() override;
-    std::optional<Bytes> take_patterns() override;
+    std::optional<Bytes> take_second_file() override;
 
 private:
     NodePort& node_;

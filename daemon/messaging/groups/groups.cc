@@ -280,6 +280,7 @@ void QueueGroups::serve() {
         }
         tell_gap(group, gap);
         report_losses(name, group);
+        if (group.take_cut_changed()) ++revision_;
     }
 }
 
@@ -372,6 +373,28 @@ bool QueueGroups::decode(ByteView content) {
     // The file says that the daemon has stopped, which must not stand if it crashes.
     if (!groups_.empty()) ++revision_;
     return true;
+}
+
+std::optional<Bytes> QueueGroups::take_second_file() {
+    Bytes content;
+    ByteWriter writer(content);
+    for (const auto& [name, group] : groups_) {
+        const Bytes cut = group.save_cut();
+        write_short_text(writer, name);
+        writer.u16(static_cast<std::uint16_t>(cut.size()));
+        writer.bytes(cut);
+    }
+    if (content == saved_cuts_) return std::nullopt;
+    return saved_cuts_ = std::move(content);
+}
+
+void QueueGroups::decode_second_file(ByteView content) {
+    saved_cuts_.assign(content.begin(), content.end());
+    for (ByteReader reader(content); reader.ok() && !reader.at_end();) {
+        const auto group = groups_.find(std::string(text_of(reader.bytes(reader.u8()))));
+        const ByteView cut = reader.bytes(reader.u16());
+        if (group != groups_.end()) group->second.restore_cut(cut);
+    }
 }
 
 std::uint64_t QueueGroups::revision() const {

@@ -84,6 +84,9 @@ public:
     std::optional<Instant> save_due() const override;
     bool saves_at_end() const override { return has_saved_ || revision() != saved_revision_; }
     Bytes begin_saving() override;
+    // The second file has their cuts: (name_size u8 | name | size u16 | GroupCut)...
+    std::optional<Bytes> take_second_file() override;
+    void decode_second_file(ByteView content) override;
 
 private:
     Now now() const { return feed_.now(); }
@@ -112,6 +115,7 @@ private:
     std::uint64_t revision_ = 0;
     std::uint64_t left_ = 0;  // groups, since the daemon started
     std::uint64_t saved_revision_ = 0;
+    Bytes saved_cuts_;
     Instant save_from_{};
     Instant synced_at_ = now().monotonic;  // when the sync state last changed
     std::optional<Instant> farewells_due_;

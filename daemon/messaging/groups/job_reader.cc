@@ -89,6 +89,7 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
     // A durable message has no number in a stream, so its place has to say whether it may be old.
     const auto is_old_history = [&](const gossip::ReplayStep& step) {
         const gossip::Delivery& job = step.messages.front();
+        if (cut_.older && cut_.older->covers(job)) return true;
         const bool may_be_old =
             job.kept_number == 0 ? step.predates_join : step.batch < caught_up_from_;
         if (!may_be_old || job.created >= began_) return false;
@@ -107,7 +108,10 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
         const bool is_misdated =
             job.created.ms < epoch_ms && epoch_ms <= now.wall.ms + whole_ms(skew_max);
         const Duration lag = is_new_here ? skew_max : clock_lag_of(job.publisher, *hosts);
-        return earlier_by > (is_misdated ? std::max(lag, skew_max) : lag);
+        // The neighbour that told the heads may have been cut off too, so no cut outweighs a date
+        // that is further back than any accepted clock.
+        const bool is_above_cut = cut_.newer && !cut_.newer->covers(job);
+        return earlier_by > (is_misdated || is_above_cut ? std::max(lag, skew_max) : lag);
     };
     gossip::Gap gap;
     for (std::size_t looks = kReadPerTurn; looks > 0 && !gap && has_more();) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/messaging/groups/group.h"
+#include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/hidden_topics.h"
 #include "daemon/messaging/port/node_port.h"
 
@@ -17,6 +18,9 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
+    // If the caller lowers it, it rewinds.
+    GroupCut& cut() { return cut_; }
+    const GroupCut& cut() const { return cut_; }
     // Returns whether that is a change, after which the caller rewinds.
     bool leave_out(const HiddenTopics& hidden) {
         return std::exchange(hidden_, hidden).entries() != hidden.entries();
@@ -63,6 +67,7 @@ private:
     NodePort& node_;
     JobTable& jobs_;
     HiddenTopics hidden_;
+    GroupCut cut_;
     gossip::Cursor cursor_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
     // that are running empty. The first reads the same messages later, and reports the gaps.

@@ -82,6 +82,8 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     constexpr auto kMs = std::chrono::milliseconds(1);
     const WallTime of_roster = rosters.of(member_.name()).began;
     bool has_moved = of_roster < began_;
+    // Another host has begun the group earlier, so what this one had may be jobs after all.
+    if (of_roster < announced_began_ && std::exchange(reader_.cut().older, {})) has_moved = true;
     began_ = std::min(began_, of_roster);
     announced_began_ = std::min(announced_began_, of_roster);
     if (!is_clock_confirmed_) {
@@ -117,7 +119,21 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         }
     }
     if (is_clock_confirmed_) announced_began_ = began_;
+    reader_.cut().began = announced_began_;
+    is_cut_changed_ |= has_moved;
     if (has_moved) reader_.rewind(tracked_, began_, now);
+}
+
+// Whatever heads a host learns after the beginning, all that lies above them is newer than that.
+void LocalGroup::follow_cut(Now now) {
+    GroupCut& cut = reader_.cut();
+    const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
+    if (is_young && !has_taken_heads_ && node_.sync().overall() == gossip::SyncStage::current) {
+        const auto heads = node_.begin_replay({.notes_present = true}).present().heads;
+        has_taken_heads_ = heads.has_value();
+        if (heads && heads->numbers.size() <= GroupCut::kStreamsMax)
+            is_cut_changed_ |= cut.merge({cut.began, {}, heads});
+    }
 }
 
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
@@ -212,6 +228,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
         has_predecessor_ = true;
         member_.handle_update(update, now);
     });
+    follow_cut(now);
     if (activates) member_.activate(now);
     const gossip::Gap gap = next_gap(may_read, now);
     has_unread_ = reader_.has_unread();
@@ -251,6 +268,10 @@ void LocalGroup::note_lost(std::uint64_t count, Instant now) {
 void LocalGroup::look_for_predecessor(bool has_left_values) {
     seeks_predecessor_ = true;
     has_predecessor_ = has_left_values;
+    // With `since` it has begun in the past, which only dates can tell.
+    if (began_.ms + 1 < made_at_.wall.ms) return;
+    gossip::Cut seen = node_.begin_replay({.notes_present = true}).present().seen;
+    if (seen.numbers.size() <= GroupCut::kStreamsMax) reader_.cut().older = std::move(seen);
 }
 
 std::uint64_t LocalGroup::take_dropped(Instant now) {
@@ -270,9 +291,23 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 
 // ---- on disk, and for people --------------------------------------------------------------------
 
+// The next run announces this, so it has the measured lag of the clock, but no mere doubt.
+WallTime LocalGroup::saved_beginning() const { return is_lag_measured_ ? announced_began_ : began_; }
+
+Bytes LocalGroup::save_cut() const {
+    GroupCut cut = reader_.cut();
+    cut.began = saved_beginning();
+    return cut.encode();
+}
+
+// An older release may have run meanwhile, and begun the group anew.
+void LocalGroup::restore_cut(ByteView bytes) {
+    if (auto cut = GroupCut::decode(bytes); cut && cut->began == began_)
+        reader_.cut() = std::move(*cut);
+}
+
 void LocalGroup::save(ByteWriter& writer) const {
-    // The next run announces this, so it has the measured lag of the clock, but no mere doubt.
-    writer.u64(is_lag_measured_ ? announced_began_.ms : began_.ms);
+    writer.u64(saved_beginning().ms);
     const bool is_complete = member_.has_left() && !has_unread_ && !untold_gap;
     writer.u8(static_cast<std::uint8_t>((is_complete ? 0U : kSavedGapRestarted) |
                                         (untold_loss_ ? kSavedGapNeverCame : 0U)));

@@ -24,6 +24,10 @@ public:
     static constexpr Duration kRefetchTime = std::chrono::seconds(10);
     static constexpr Duration kLossShownFor = gossip::DeliverySnapshot::kLossShownFor;
 
+    // For so long after its beginning a group's cut is made and told. By then the messages that are
+    // dated near that beginning have expired, unless they are durable.
+    static constexpr Duration kCutToldFor = std::chrono::hours(2);
+
     // `left`: see api::GroupRecord.
     LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
                std::uint64_t left, Now now);
@@ -62,6 +66,11 @@ public:
 
     void save(ByteWriter& writer) const;
     bool restore(ByteReader& reader, Now now);
+    // The cut has a file of its own, which older releases leave alone.
+    Bytes save_cut() const;
+    void restore_cut(ByteView bytes);
+    // True once after the cut has changed.
+    bool take_cut_changed() { return std::exchange(is_cut_changed_, false); }
     // Adds what only a host of the group knows.
     void describe(api::Group& listed, Now now) const;
 
@@ -76,6 +85,8 @@ public:
 private:
     void track_patterns(Now now);
     void follow_beginning(const Rosters& rosters, Now now);
+    void follow_cut(Now now);
+    WallTime saved_beginning() const;
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
     gossip::Gap next_gap(bool may_read, Now now);
@@ -120,6 +131,8 @@ private:
     Instant retries_checked_at_{};
     bool seeks_predecessor_ = false;
     bool has_predecessor_ = false;
+    bool is_cut_changed_ = false;
+    bool has_taken_heads_ = false;
     bool has_unread_ = false;
     bool has_new_rules_ = false;
     std::vector<std::string> restored_patterns_;  // until the first follow()

@@ -221,7 +221,8 @@ Bytes encode_update(const GroupUpdate& update) {
     }
     write_jobs(writer, update.jobs);
     const bool has_tail =
-        !update.echo_from.empty() || !update.leases.empty() || !update.stopped.empty();
+        !update.echo_from.empty() || !update.leases.empty() || !update.stopped.empty() ||
+        !update.cut.empty();
     if (has_tail || !update.failures.empty())
         writer.u16(static_cast<std::uint16_t>(update.failures.size()));
     for (const auto& [id, failure] : update.failures) {
@@ -236,6 +237,9 @@ Bytes encode_update(const GroupUpdate& update) {
     writer.u16(static_cast<std::uint16_t>(update.leases.size()));
     for (const ToldLease& lease : update.leases) write_lease(writer, lease);
     write_jobs(writer, update.stopped);
+    if (update.cut.empty()) return bytes;
+    writer.u16(static_cast<std::uint16_t>(update.cut.size()));
+    writer.bytes(update.cut);
     return bytes;
 }
 
@@ -274,6 +278,8 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
     for (unsigned left = reader.u16(); left > 0; --left)
         if (!read_lease(reader, update.leases.emplace_back())) return std::nullopt;
     if (!read_jobs(reader, update.stopped)) return std::nullopt;
+    const ByteView cut = reader.bytes(reader.u16());
+    update.cut.assign(cut.begin(), cut.end());
     return update;
 }
 

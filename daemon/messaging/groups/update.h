@@ -167,6 +167,9 @@ struct GroupUpdate {
     std::vector<ToldLease> leases{};
     JobRanges stopped{};  // they are cancelled, and their workers are to end them
 
+    // 0.5.0 ignores the rest.
+    Bytes cut{};  // a GroupCut, in a snapshot or a farewell
+
     bool operator==(const GroupUpdate&) const = default;
 };
 

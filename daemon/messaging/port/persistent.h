@@ -15,8 +15,9 @@ public:
     virtual bool decode(ByteView content) = 0;
     // There was a file, and it could not be read.
     virtual void note_loss() {}
-    // The patterns of readers have a second file, as older releases refuse more in the first.
-    virtual void decode_patterns(ByteView /*content*/) {}
+    // The patterns of readers and the cuts of groups have a second file, as older releases refuse
+    // more in the first.
+    virtual void decode_second_file(ByteView /*content*/) {}
 
     // nullopt: there is nothing to write.
     virtual std::optional<Instant> save_due() const = 0;
@@ -25,7 +26,7 @@ public:
     // Returns the content. When that is on disk, or has failed, end_saving() follows.
     virtual Bytes begin_saving() = 0;
     // After begin_saving(): the second file, if it has changed.
-    virtual std::optional<Bytes> take_patterns() { return std::nullopt; }
+    virtual std::optional<Bytes> take_second_file() { return std::nullopt; }
     void end_saving(const std::string& problem) { confirmations_.answer(problem); }
 
     Confirmations& confirmations() { return confirmations_; }

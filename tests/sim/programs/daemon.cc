@@ -10,7 +10,7 @@ constexpr Duration kSyncTime = 5ms;
 constexpr Duration kLookWhilePaused = 20ms;
 
 Disk::File begin_saving(host::Persistent& state, const Disk::File& before) {
-    Disk::File file{state.begin_saving(), state.take_patterns()};
+    Disk::File file{state.begin_saving(), state.take_second_file()};
     if (!file.patterns) file.patterns = before.patterns;
     return file;
 }
@@ -28,7 +28,7 @@ Daemon::Daemon(Network& network, std::size_t node, Disk& disk)
     if (!network.node(node).seeds.empty()) config_.discovery.seeds.emplace_back();
     for (const Saving& saving : savings_) {
         if (saving.file.content) INSIST(saving.state.decode(*saving.file.content));
-        if (saving.file.patterns) saving.state.decode_patterns(*saving.file.patterns);
+        if (saving.file.patterns) saving.state.decode_second_file(*saving.file.patterns);
     }
     keep_house();
 }

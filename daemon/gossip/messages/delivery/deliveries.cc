@@ -73,6 +73,28 @@ bool extend_gap(Gap& gap, const Gap& more) {
     return true;
 }
 
+Present present_of(const Progress& progress, const Shelf& shelf, Instant now) {
+    Present present;
+    for (const auto& [uid, mark] : shelf.marks()) {
+        const KeptStatement* const kept = shelf.find(uid);
+        if (kept == nullptr || !kept->is_message()) continue;
+        std::uint64_t& last =
+            present.seen.numbers[{kept->says.publisher, kept->says.epoch | Cut::kDurableEpoch}];
+        last = std::max(last, kept->says.seq);
+    }
+    Cut heads = present.seen;
+    for (const auto* each = progress.changed_after(0); each != nullptr;
+         each = progress.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        if (now - entry.grown_at >= kLifetimeMax) continue;
+        heads.numbers[{key.publisher, key.epoch}] = entry.head;
+        if (entry.verified_to > 0)
+            present.seen.numbers[{key.publisher, key.epoch}] = entry.verified_to;
+    }
+    if (progress.has_heard_heads()) present.heads = std::move(heads);
+    return present;
+}
+
 Instant last_added_to(const DeliveryLog& log) {
     return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
@@ -170,6 +192,7 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
     cursor.position_ = position_at(log.end());
     cursor.late_batches_ = late_batches_;
     if (start.ends_now) cursor.end_ = log.end();
+    if (start.notes_present) cursor.present_ = present_of(progress_, kept_.shelf(), now);
     if (start.after) {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
