@@ -3,6 +3,7 @@ import os
 import time
 
 from support.lab import Lab, run_cases
+from support.routes import await_route
 from support.topologies import add_fast_hosts, add_lan_host, wait_until_all_know_all
 from support.waiting import eventually
 
@@ -29,12 +30,16 @@ def read(api):
     return event["id"], int(payload.split(maxsplit=1)[0])
 
 
-def hosts_of(lab, **sections):
-    publisher, _ = add_fast_hosts(lab, 2)
+def hosts_of(lab, is_routed, **sections):
+    """A route has two holders, and needs a further host to spare."""
+    publisher, *_ = add_fast_hosts(lab, 4, flood={"routed": ["t", "probe"]}) if is_routed else add_fast_hosts(lab, 2)
     slow = add_lan_host(lab, "slow", **sections)
     lab.start_all()
     wait_until_all_know_all(lab)
-    return publisher.api(30), slow
+    api = publisher.api(30)
+    if is_routed:
+        await_route(api, "probe")
+    return api, slow
 
 
 def restart_behind_slow_link(lab, host):
@@ -42,11 +47,11 @@ def restart_behind_slow_link(lab, host):
     host.start().wait_ready(30)
 
 
-def gets_first_what_it_lacks(store):
+def gets_first_what_it_lacks(store, is_routed=False):
     """It counts bytes and not seconds, which depend on the machine's load. The history would take 26 s."""
     count, size = 400, 40_000  # just below the limit of unconfirmed bytes
     with Lab() as lab:
-        publisher, slow = hosts_of(lab, limits={"store": store})
+        publisher, slow = hosts_of(lab, is_routed, limits={"store": store})
         with subscribe(slow, ordered=True) as reader:
             for first in range(0, count, 10):
                 publish(publisher, range(first, first + 10), size, 3600)
@@ -65,11 +70,11 @@ def gets_first_what_it_lacks(store):
             assert [read(reader)[1] for _ in news] == list(news)
 
 
-def keeps_the_order_while_history_comes():
+def keeps_the_order_while_history_comes(is_routed=False):
     """The history takes 12 s, which is over twice the wait for a message that nobody offers."""
     count, size = 500, 15_000
     with Lab() as lab:
-        publisher, slow = hosts_of(lab)
+        publisher, slow = hosts_of(lab, is_routed)
         subscribe(slow, ordered=True).close()
         assert slow.stop() == 0
         publish(publisher, range(count), size, 600, pause=0.002)
@@ -83,4 +88,6 @@ def keeps_the_order_while_history_comes():
 if __name__ == "__main__":
     run_cases({"gets_first_what_it_lacks": lambda: gets_first_what_it_lacks("64MiB"),
                "also_with_a_small_store": lambda: gets_first_what_it_lacks("4MiB"),
-               "keeps_the_order_while_history_comes": keeps_the_order_while_history_comes})
+               "keeps_the_order_while_history_comes": keeps_the_order_while_history_comes,
+               "gets_first_what_it_lacks_of_a_route": lambda: gets_first_what_it_lacks("64MiB", True),
+               "keeps_the_order_of_a_route": lambda: keeps_the_order_while_history_comes(True)})
