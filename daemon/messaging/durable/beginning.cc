@@ -10,6 +10,9 @@ constexpr std::uint64_t kBeginningEpoch = std::uint64_t{1} << 62;
 // Its one number is the start time of the process in which the name began.
 NamedReader::StreamName stream_of_process() { return {{}, kBeginningEpoch}; }
 
+// It is there if the numbers also cover the routes that this host did not read.
+NamedReader::StreamName stream_of_routes() { return {{}, kBeginningEpoch | 1}; }
+
 bool began_in_this_process(const NamedReader::Saved& saved, const NodePort& node) {
     const auto process = saved.streams.find(stream_of_process());
     return process != saved.streams.end() &&
@@ -28,11 +31,19 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node,
         return true;
     };
     const Duration lifetime_max = std::chrono::milliseconds(wire::kLifetimeMsMax);
-    gossip::Cursor cursor = node.begin_replay({.since = lifetime_max, .ends_now = true});
+    gossip::Cursor cursor = 
+        node.begin_replay({.since = lifetime_max, .ends_now = true, .notes_present = true});
     const gossip::Position first = node.begin_replay({start.after, start.since}).position();
     while (cursor.position() < first && node.state_of(cursor) == gossip::ReplayState::readable) {
         std::size_t looks = 1;
         node.replay(cursor, filter, looks);
+    }
+    if (!start.after && !start.since) {
+        heads[stream_of_routes()] = 1;
+        const gossip::Cut known = cursor.present().heads.value_or(gossip::Cut{});
+        for (const auto& [stream, head] : known.numbers)
+            if (wire::route_of(stream.second) != 0)
+                heads[{stream.first, stream.second | kBeginningEpoch}] = head;
     }
     // The rest of the record prevents repeats, and needs the room more.
     if (heads.size() > NamedReader::kStreamsMax / 4) return;
@@ -82,6 +93,12 @@ std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const Nod
         (is_kept ? message.kept_number : message.seq) <= head->second.finished.all().back().last)
         return false;
     return began_in_this_process(saved, node) ? std::nullopt : std::optional(true);
+}
+
+bool follows_beginning_on_route(const NamedReader::Saved& saved, const NodePort& node,
+                                const gossip::Delivery& message) {
+    return wire::route_of(message.epoch) != 0 && saved.streams.contains(stream_of_routes()) &&
+           follows_beginning(saved, node, message).value_or(false);
 }
 
 Duration clock_lag_of(const crypto::NodeId& publisher, const gossip::Snapshot& hosts) {

@@ -21,6 +21,9 @@ bool redate_beginning(NamedReader& reader, const NodePort& node,
 // this process, whose host may have been fetching history when it began.
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                                       const gossip::Delivery& message);
+// Whether a fetched batch of a route is newer than the name by its number, whatever its age.
+bool follows_beginning_on_route(const NamedReader::Saved& saved, const NodePort& node,
+                                const gossip::Delivery& message);
 
 // For where only clocks can tell.
 // How far that publisher's clock is behind this host's or the neighbours', whichever is more.

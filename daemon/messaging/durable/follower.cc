@@ -59,8 +59,10 @@ void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
 // message that seems older still counts as new if its number or its publisher's clock says so.
 class ResumedPlace {
 public:
-    ResumedPlace(const NamedReader::Saved& saved, Now now) : began_(saved.began), now_(now) {
-        for (const auto& [name, stream] : saved.streams) {
+    ResumedPlace(const NamedReader& reader, const NodePort& node, Now now)
+        : reader_(reader), node_(node), began_(reader.saved().began), now_(now) {
+        for (const std::string& pattern : reader.patterns) former_topics_.add(pattern);
+        for (const auto& [name, stream] : reader.saved().streams) {
             if (stream.finished.all().empty() || marks_beginning(name)) continue;
             last_finished_[name] = stream.finished.all().back();
             std::uint64_t& last_run = last_runs_[name.publisher];
@@ -69,6 +71,9 @@ public:
     }
 
     bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
+        if (former_topics_.match(message.topic) &&
+            follows_beginning_on_route(reader_.saved(), node_, message))
+            return true;
         const auto finished = last_finished_.find({message.publisher, message.epoch});
         if (wire::route_of(message.epoch) != 0 && finished != last_finished_.end() &&
             message.seq > finished->second.last)
@@ -110,6 +115,9 @@ public:
     }
 
 private:
+    const NamedReader& reader_;
+    const NodePort& node_;
+    TopicPatterns former_topics_;
     WallTime began_;
     Now now_;
     std::map<NamedReader::StreamName, NumberRanges::Range> last_finished_;
@@ -133,7 +141,8 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     is_resumed_ = named_ != nullptr && !is_unsaved_;
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
     cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
-    resumed_ = is_resumed_ ? std::make_shared<ResumedPlace>(named_->saved(), feed_.now()) : nullptr;
+    resumed_ =
+        is_resumed_ ? std::make_shared<ResumedPlace>(*named_, feed_.node(), feed_.now()) : nullptr;
     start_ = start.since || start.after || is_resumed_ ? gossip::Position() : cursor_->position();
     filter_ = make_filter();
     if (start.in_order)
