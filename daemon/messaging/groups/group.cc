@@ -29,6 +29,7 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     if (!update || update->sender == view_.self()) return;
     view_.note_update(*update, now.monotonic);
     doubt_until_.ms = std::max(doubt_until_.ms, std::min(update->doubt_ms, now.wall.ms));
+    if (!update->cut.empty() && !jobs_.is_durable()) told_cuts.push_back(std::move(update->cut));
     const bool is_old = update->is_farewell && !view_.contains(update->sender);
     for (const JobRange& jobs : update->jobs) {
         // An old farewell names jobs as open whose outcome nobody remembers any more.
@@ -383,6 +384,7 @@ void Group::tell(Now now) {
     if (is_snapshot_due_) {
         jobs_.finished().append_to(jobs_.untold, view_.is_spokesman(), now.wall);
         next_.stopped = workers_.recent_stops(now.wall);
+        if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
         base_ = serial_ + 1;
     }
     if (is_marker_due_ || is_snapshot_due_) {
@@ -465,6 +467,7 @@ void Group::leave(Now now) {
         jobs_.finished().append_to(jobs_.untold, true, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
+    if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
     queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), now);
     send_unsent();
 }

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "daemon/messaging/groups/cut_off.h"
+#include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/workers.h"
 
 namespace hearsay::host {
@@ -65,6 +66,10 @@ public:
     // follow.
     void leave(Now now);
     bool has_left() const { return has_left_; }
+
+    // A queue group's owner sets the first, and takes the second in every turn.
+    const GroupCut* cut_to_tell = nullptr;
+    std::vector<Bytes> told_cuts;
 
     // These are for the operators of a durable queue, to whom a parked job is running.
     struct Running {

@@ -127,13 +127,20 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
 // Whatever heads a host learns after the beginning, all that lies above them is newer than that.
 void LocalGroup::follow_cut(Now now) {
     GroupCut& cut = reader_.cut();
+    bool is_lowered = false;
+    for (const Bytes& told : std::exchange(group_.told_cuts, {}))
+        if (const auto other = GroupCut::decode(told)) is_lowered |= cut.merge(*other);
+    if (is_lowered) reader_.rewind(tracked_, began_, now);
+    is_cut_changed_ |= is_lowered;
     const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
+    if (!is_young || has_heard_members() || cut_due_ <= now.monotonic) cut_due_.reset();
     if (is_young && !has_taken_heads_ && node_.sync().overall() == gossip::SyncStage::current) {
         const auto heads = node_.begin_replay({.notes_present = true}).present().heads;
         has_taken_heads_ = heads.has_value();
         if (heads && heads->numbers.size() <= GroupCut::kStreamsMax)
             is_cut_changed_ |= cut.merge({cut.began, {}, heads});
     }
+    group_.cut_to_tell = is_young ? &cut : nullptr;
 }
 
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
@@ -230,7 +237,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     });
     follow_cut(now);
     if (activates) member_.activate(now);
-    const gossip::Gap gap = next_gap(may_read, now);
+    const gossip::Gap gap = next_gap(may_read && !cut_due_, now);
     has_unread_ = reader_.has_unread();
     if (member_.has_left()) return gap;
     if (activates && std::exchange(seeks_predecessor_, false) && has_predecessor_ &&
@@ -249,13 +256,15 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
 }
 
 bool LocalGroup::has_work(bool may_read) const {
-    return can_tell_loss() || reader_.has_more_broadcasts() || (may_read && reader_.has_more());
+    return can_tell_loss() || reader_.has_more_broadcasts() ||
+           (may_read && reader_.has_more() && (!cut_due_ || has_heard_members()));
 }
 
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
     for (const auto& due : {group_.next_deadline(), value_.due(), member_.active_at(),
-                            tell_dropped_at_, tell_state_at_, farewell_due_, refetch_until_})
+                            tell_dropped_at_, tell_state_at_, farewell_due_, refetch_until_,
+                            cut_due_})
         if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
@@ -268,6 +277,7 @@ void LocalGroup::note_lost(std::uint64_t count, Instant now) {
 void LocalGroup::look_for_predecessor(bool has_left_values) {
     seeks_predecessor_ = true;
     has_predecessor_ = has_left_values;
+    cut_due_.reset();
     // With `since` it has begun in the past, which only dates can tell.
     if (began_.ms + 1 < made_at_.wall.ms) return;
     gossip::Cut seen = node_.begin_replay({.notes_present = true}).present().seen;
@@ -324,6 +334,7 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
     began_.ms = reader.u64();
     announced_began_ = began_;
     own_began_.reset();
+    cut_due_.reset();
     const unsigned gaps = reader.u8();
     if ((gaps & ~kSavedGapNeverCame) != 0) untold_gap.reason = gossip::ReplayGap::restarted;
     if ((gaps & kSavedGapNeverCame) != 0) untold_loss_.reason = gossip::ReplayGap::never_came;

@@ -27,6 +27,8 @@ public:
     // For so long after its beginning a group's cut is made and told. By then the messages that are
     // dated near that beginning have expired, unless they are durable.
     static constexpr Duration kCutToldFor = std::chrono::hours(2);
+    // A host that joins reads no jobs until the members have told it their cut, or for so long.
+    static constexpr Duration kCutWait = std::chrono::seconds(1);
 
     // `left`: see api::GroupRecord.
     LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
@@ -85,6 +87,9 @@ public:
 private:
     void track_patterns(Now now);
     void follow_beginning(const Rosters& rosters, Now now);
+    bool has_heard_members() const {
+        return !group_.view().members().empty() && group_.view().is_agreed();
+    }
     void follow_cut(Now now);
     WallTime saved_beginning() const;
     api::GroupState count_jobs(Instant now) const;
@@ -123,6 +128,7 @@ private:
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
     std::optional<Instant> refetch_until_;
+    std::optional<Instant> cut_due_ = made_at_.monotonic + kCutWait;
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
