@@ -34,6 +34,9 @@ struct Suspicion {
 };
 
 struct Member {
+    // One that is listed as alive for so long is within reach, or it would have been accused.
+    static constexpr Duration kSteadyAfter = std::chrono::seconds(5);
+
     crypto::NodeId id;
     std::shared_ptr<const Record> spoken;  // its newest presence; null: none yet
     std::uint64_t epoch = 0;               // of its newest record
@@ -44,6 +47,7 @@ struct Member {
     bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
     bool reads_mixed = false;              // as its newest record says; unknown counts as no
     bool is_secondhand = false;            // it had gone before this node heard of it
+    bool was_steady = false;               // see has_been_steady()
     std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
     Instant presence_at;                   // when that came; zero: none yet
     Instant signed_at;                     // its newest record: see Membership, rule 7
@@ -69,7 +73,12 @@ struct Member {
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     bool is_probed() const { return !is_gone() || (is_secondhand && state == MemberState::failed); }
     Duration known_for() const { return std::max(heard - known_since, Duration{}); }
+    // Whether it has ever been alive for kSteadyAfter at a stretch.
+    bool has_been_steady(Instant now) const {
+        return was_steady || (state == MemberState::alive && now - since >= kSteadyAfter);
+    }
     void become(MemberState next, Instant now) {
+        was_steady = has_been_steady(now);
         if (state != next) since = now;
         state = next;
         is_forgotten = is_forgotten && is_gone();

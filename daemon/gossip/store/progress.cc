@@ -126,8 +126,7 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
 
 // The join alone must not end this: new hosts may meet each other before they find the rest.
 bool Progress::is_new(const crypto::NodeId& publisher, Instant now) const {
-    return !has_heard_heads_ || was_joining(now) ||
-           now < known_since(publisher).value_or(now) + kJoinTime;
+    return !has_heard_heads_ || was_joining(now) || !has_met(publisher, now);
 }
 
 bool Progress::predates_start(const StreamKey& key, std::uint64_t seq) const {

@@ -108,9 +108,9 @@ public:
 
     // Whether that stream may still grow.
     std::function<bool(const StreamKey&)> is_running = [](const StreamKey&) { return false; };
-    // When this process first heard of that host. nullopt: it is no member.
-    std::function<std::optional<Instant>(const crypto::NodeId&)> known_since =
-        [](const crypto::NodeId&) { return std::nullopt; };
+    // Whether this process has had that host within reach for some seconds, now or earlier.
+    std::function<bool(const crypto::NodeId&, Instant now)> has_met =
+        [](const crypto::NodeId&, Instant) { return false; };
 
     Progress(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
 

@@ -25,9 +25,9 @@ std::uint64_t last_stored_by(ChunkStore& store, const Stream& stream, Instant ti
 
 Inventory::Inventory(Core& core, MessageParts parts, Repair& repair)
     : core_(core), parts_(parts), repair_(repair), budget_(core) {
-    parts.streams.progress().known_since = [&members = parts.membership](const crypto::NodeId& id) {
-        const Member* const member = members.find(id);
-        return member == nullptr ? std::nullopt : std::optional(member->known_since);
+    parts.streams.progress().has_met = [this](const crypto::NodeId& id, Instant now) {
+        const Member* const member = parts_.membership.find(id);
+        return member != nullptr && member->has_been_steady(now);
     };
 }
 

@@ -21,7 +21,7 @@ constexpr unsigned kStreamEventCount = 7;
 bool play_stream_events(Ground& ground, unsigned sequence, bool has_crashed) {
     Progress progress(ground.core, 10);
     const StreamKey key{node_of(5), kEpoch};
-    progress.known_since = [](const crypto::NodeId&) { return kStart; };
+    progress.has_met = [](const crypto::NodeId&, Instant) { return true; };
     if (has_crashed) progress.note_crash(kStart - 1min);
     progress.note_joined(kStart);
     progress.note_all_heads(true);
