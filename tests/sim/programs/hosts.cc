@@ -10,14 +10,15 @@ namespace {
 
 // Links and trees have settled by then, so that a test of one situation meets no other.
 constexpr Duration kSettledAfter = 6s;
+// With HEARSAY_SIM_ROUTED=1 a test of the flood has every topic routed. A route has to spare a host,
+// so there are further ones.
+constexpr std::size_t kIdleHosts = 2;
 
 }  // namespace
 
 Hosts::Hosts(Options options, Start start)
     : has_one_sequence_(options.config.flood.one_sequence),
       random_(plan_random("programs", options.seed)),
-      disks_(options.nodes),
-      daemons_(options.nodes),
       network_(with_tenant(std::move(options), start)) {
     history_.began = network_.time() - network_.elapsed();
     if (start == Start::with_daemons) return;
@@ -33,6 +34,14 @@ Hosts::~Hosts() {
 
 Options Hosts::with_tenant(Options options, Start start) {
     if (start == Start::with_daemons) options.start_spread = 1us;
+    if (start == Start::after_forming && number_from_environment("HEARSAY_SIM_ROUTED", 0) != 0 &&
+        options.host(0).config.flood.routed.empty()) {
+        options.nodes += kIdleHosts;
+        for (std::size_t node = 0; node < options.nodes; ++node)
+            options.host(node).config.flood.routed = {"*"};
+    }
+    disks_.resize(options.nodes);
+    daemons_.resize(options.nodes);
     history_.hosts.resize(options.nodes);
     options.tenant = this;
     return options;

@@ -331,6 +331,8 @@ TEST_CASE("a host that joins amid short-lived messages reports no loss",
     };
     outage.unplug();
     publish_for(5s);
+    // A host that has crashed is owed all since its start, so the late one has to be new.
+    if (lateness > 0s) outage.network.forget_state(Outage::kSubject);
     outage.cut_power();
     publish_for(lateness);
     outage.plug_in();
