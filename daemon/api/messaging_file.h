@@ -22,7 +22,8 @@ public:
         "readers", std::size_t{128} << 20,  // half of it is there at worst
         "durable subscriptions get a gap, and receive all stored messages again"};
     static constexpr Kind kGroups{"groups", std::size_t{1} << 30,
-                                  "queue groups may repeat jobs that they have done", ".cuts", "cuts"};
+                                  "queue groups may repeat jobs that they have done", ".cuts",
+                                  "cuts"};
     static constexpr Kind kQueues{
         api::SavedQueues::kFileName, api::SavedQueues::kFileSizeMax,
         "this host learns the queues from the others; alone, create them again to get their jobs"};

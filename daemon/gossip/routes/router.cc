@@ -66,7 +66,8 @@ std::optional<Router::Hosts> Router::readers_of(const Draft& draft) const {
     auto of_level = hosts_that([&](const RouteTable::Host& host) {
         return !all_topics(draft, [&](const std::string& topic) {
             const std::size_t size = first_level_of(topic).size();
-            return !host.reads(config::starred(topic, size < topic.size() ? size : 0), is_addressed);
+            return !host.reads(config::starred(topic, size < topic.size() ? size : 0),
+                               is_addressed);
         });
     });
     return of_level && of_level->size() < table_.hosts().size() ? of_level : readers;

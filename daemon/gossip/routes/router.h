@@ -13,8 +13,8 @@ namespace hearsay::gossip {
 // has an old statement of it still judges its numbers rightly. Topics share one while the same
 // hosts read them. When another host begins to read some, the route rests and they go to others.
 //
-// The last few routes are kept for whole first levels, and go to all hosts that read anything there.
-// Whatever finds no route is flooded, which is always right.
+// The last few routes are kept for whole first levels, and go to all hosts that read anything
+// there. Whatever finds no route is flooded, which is always right.
 class Router final : public PublishRoutes {
 public:
     static constexpr double kStatementRate = 10;

@@ -109,8 +109,8 @@ public:
     // Whether that stream may still grow.
     std::function<bool(const StreamKey&)> is_running = [](const StreamKey&) { return false; };
     // Whether this process has had that host within reach for some seconds, now or earlier.
-    std::function<bool(const crypto::NodeId&, Instant now)> has_met =
-        [](const crypto::NodeId&, Instant) { return false; };
+    std::function<bool(const crypto::NodeId&, Instant now)> has_met = [](const crypto::NodeId&,
+                                                                         Instant) { return false; };
 
     Progress(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
 

@@ -31,7 +31,7 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node,
         return true;
     };
     const Duration lifetime_max = std::chrono::milliseconds(wire::kLifetimeMsMax);
-    gossip::Cursor cursor = 
+    gossip::Cursor cursor =
         node.begin_replay({.since = lifetime_max, .ends_now = true, .notes_present = true});
     const gossip::Position first = node.begin_replay({start.after, start.since}).position();
     while (cursor.position() < first && node.state_of(cursor) == gossip::ReplayState::readable) {

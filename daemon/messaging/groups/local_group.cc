@@ -262,9 +262,9 @@ bool LocalGroup::has_work(bool may_read) const {
 
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
-    for (const auto& due : {group_.next_deadline(), value_.due(), member_.active_at(),
-                            tell_dropped_at_, tell_state_at_, farewell_due_, refetch_until_,
-                            cut_due_})
+    for (const auto& due :
+         {group_.next_deadline(), value_.due(), member_.active_at(), tell_dropped_at_,
+          tell_state_at_, farewell_due_, refetch_until_, cut_due_})
         if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
@@ -302,7 +302,9 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 // ---- on disk, and for people --------------------------------------------------------------------
 
 // The next run announces this, so it has the measured lag of the clock, but no mere doubt.
-WallTime LocalGroup::saved_beginning() const { return is_lag_measured_ ? announced_began_ : began_; }
+WallTime LocalGroup::saved_beginning() const {
+    return is_lag_measured_ ? announced_began_ : began_;
+}
 
 Bytes LocalGroup::save_cut() const {
     GroupCut cut = reader_.cut();

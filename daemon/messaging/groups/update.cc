@@ -220,9 +220,8 @@ Bytes encode_update(const GroupUpdate& update) {
         write_jobs(writer, claim.candidates);
     }
     write_jobs(writer, update.jobs);
-    const bool has_tail =
-        !update.echo_from.empty() || !update.leases.empty() || !update.stopped.empty() ||
-        !update.cut.empty();
+    const bool has_tail = !update.echo_from.empty() || !update.leases.empty() ||
+                          !update.stopped.empty() || !update.cut.empty();
     if (has_tail || !update.failures.empty())
         writer.u16(static_cast<std::uint16_t>(update.failures.size()));
     for (const auto& [id, failure] : update.failures) {

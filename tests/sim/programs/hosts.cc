@@ -10,8 +10,8 @@ namespace {
 
 // Links and trees have settled by then, so that a test of one situation meets no other.
 constexpr Duration kSettledAfter = 6s;
-// With HEARSAY_SIM_ROUTED=1 a test of the flood has every topic routed. A route has to spare a host,
-// so there are further ones.
+// With HEARSAY_SIM_ROUTED=1 a test of the flood has every topic routed. A route has to spare a
+// host, so there are further ones.
 constexpr std::size_t kIdleHosts = 2;
 
 }  // namespace

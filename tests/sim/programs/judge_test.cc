@@ -101,7 +101,8 @@ TEST_CASE("a planted cost is counted after a fault, and breaks a rule in a calm 
 
     ReaderHistory& reader = history.readers.at(1);
     ReaderHistory::Receipt& second = reader.receipts.at(1);
-    if (cost == Cost::needless_gap) reader.gaps = {{reader.receipts.back().at + 1s, ReplayGap::dropped}};
+    if (cost == Cost::needless_gap)
+        reader.gaps = {{reader.receipts.back().at + 1s, ReplayGap::dropped}};
     if (cost == Cost::early_message) history.messages.front().published = *reader.began - 3s;
     if (cost == Cost::flagged_disorder) std::swap(reader.receipts.front().message, second.message);
     second.is_out_of_order = rule == "flag";
@@ -118,7 +119,8 @@ TEST_CASE("after a restart the flag is owed only behind what was confirmed",
     const bool is_durable = GENERATE(false, true);
     ReaderHistory& reader = history.readers.at(is_durable ? 2 : 1);
     std::swap(reader.receipts.at(0).message, reader.receipts.at(1).message);
-    if (is_durable) reader.seen.at(reader.receipts.at(0).message).confirmed = reader.receipts.at(0).at;
+    if (is_durable)
+        reader.seen.at(reader.receipts.at(0).message).confirmed = reader.receipts.at(0).at;
     CHECK(is_broken(history, "order"));
     reader.gaps = {{reader.receipts.at(1).at, ReplayGap::restarted}};
     CHECK(is_broken(history, "order") == is_durable);

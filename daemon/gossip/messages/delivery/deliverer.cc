@@ -263,7 +263,8 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
     ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
     for (Delivery& delivery : replayed_) delivery.may_repeat |= step.may_repeat;
     if (step.place.seq != 0)
-        step.place.follows = decode_follows(content_.follows, wire::run_of(replayed_.front().epoch));
+        step.place.follows =
+            decode_follows(content_.follows, wire::run_of(replayed_.front().epoch));
     if (step.batch && open_replayed())
         step.messages = replayed_;
     else if (step.batch)

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "daemon/gossip/store/progress.h"
-#include "daemon/gossip/types/batch_place.h"
 #include "daemon/gossip/messages/delivery/delivery_log.h"
+#include "daemon/gossip/store/progress.h"
 #include "daemon/gossip/store/streams.h"
+#include "daemon/gossip/types/batch_place.h"
 #include "daemon/gossip/types/replay.h"
 
 namespace hearsay::gossip {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "daemon/gossip/store/progress.h"
-#include "daemon/gossip/types/batch_place.h"
 #include "daemon/gossip/store/streams.h"
+#include "daemon/gossip/types/batch_place.h"
 
 namespace hearsay::gossip {
 
