@@ -15,6 +15,7 @@ MessagingFile::MessagingFile(Loop& loop, Persistent& state, const std::string& f
       timer_(loop, [this] { save_if_due(); }) {
     const auto content = read_state(path_, kind_, kind.size_max);
     if (content && state_.decode(*content)) {
+        if (second_kind_.empty()) return;
         if (const auto second = read_state(second_path_, second_kind_, kind.size_max))
             state_.decode_second_file(*second);
         return;

@@ -14,21 +14,23 @@ public:
     struct Kind {
         std::string_view name;  // of the file, and in its first line
         std::size_t size_max = 0;
-        std::string_view if_lost;  // the consequence, for the log
-        std::string_view second_suffix = ".topics";  // of the second file, if it has one
-        std::string_view second_kind = "patterns";   // in the first line of that file
+        std::string_view if_lost;        // the consequence, for the log
+        std::string_view second_suffix;  // of the second file; empty: it has none
+        std::string_view second_kind;    // in the first line of that file
     };
     static constexpr Kind kReaders{
         "readers", std::size_t{128} << 20,  // half of it is there at worst
-        "durable subscriptions get a gap, and receive all stored messages again"};
+        "durable subscriptions get a gap, and receive all stored messages again", ".topics",
+        "patterns"};
     static constexpr Kind kGroups{"groups", std::size_t{1} << 30,
                                   "queue groups may repeat jobs that they have done", ".cuts",
                                   "cuts"};
     static constexpr Kind kQueues{
         api::SavedQueues::kFileName, api::SavedQueues::kFileSizeMax,
-        "this host learns the queues from the others; alone, create them again to get their jobs"};
+        "this host learns the queues from the others; alone, create them again to get their jobs",
+        "", ""};
     static constexpr Kind kLeases{"leases", std::size_t{256} << 20,
-                                  "jobs that were running on this host may run again"};
+                                  "jobs that were running on this host may run again", "", ""};
 
     // Reads the file into `state`.
     MessagingFile(Loop& loop, Persistent& state, const std::string& folder, const Kind& kind,
