@@ -119,6 +119,10 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         }
     }
     if (is_clock_confirmed_) announced_began_ = began_;
+    // Another host vouches for this beginning, so a crash must not put this clock's in its place.
+    if (announced_began_ == of_roster &&
+        (!value_.is_set() || rosters.of(member_.name()).members.size() > 1))
+        is_lag_measured_ = true;
     reader_.cut().began = announced_began_;
     is_cut_changed_ |= has_moved;
     if (has_moved) reader_.rewind(tracked_, began_, now);
