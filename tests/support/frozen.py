@@ -1,6 +1,7 @@
 """Imitates a virtual machine that sleeps while its uptime stands still."""
 import contextlib
 import signal
+import socket
 import subprocess
 import time
 
@@ -38,9 +39,13 @@ def make_freezable(daemon):
 
 @contextlib.contextmanager
 def frozen(daemon):
-    """A daemon can be frozen once."""
+    """A daemon can be frozen once. A sleeping machine receives nothing, so its socket is filled with zeros first."""
+    port = daemon.port()
     daemon.process.send_signal(signal.SIGSTOP)
     began = time.monotonic()
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as filler:
+        for size in [1200] * 1000 + [1] * 100:
+            filler.sendto(bytes(size), ("127.0.0.1", port))
     try:
         yield
     finally:
