@@ -111,6 +111,8 @@ sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_churn sim "[churn]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_programs sim "[programs]" HEARSAY_SIM_SEEDS=24)
 sim_part(sim_routed sim "[routed]" HEARSAY_SIM_SEEDS=24)
+# The named cases of the flood once more, with every topic routed.
+sim_part(sim_programs_routed sim "[programs]~[flood]~[requests]~[judge]" HEARSAY_SIM_ROUTED=1)
 sim_part(sim_slow_links sim "[slow_links]")
 
 # The same code with more seeds, hosts and hours: for what is rare.

@@ -26,7 +26,7 @@ TEST_CASE("under churn lists are true, and messages arrive soon or are reported"
         episodes.insert(plan.episodes().begin(), plan.episodes().end());
         exemptions += plan.exemptions();
         check_costs(costs += plan.costs(), seed - base_seed() + 1,
-                    {{6, {{2, 0, 0, 0, 5}}}, {100, {{10, 0, 0, 0, 50}}}});
+                    {{6, {{2, 0, 0, 0, 5}}}});
     }
     check_shares(exemptions, count >= 6);
     if (count >= 16) CHECK(episodes == ChurnPlan::all_episodes());

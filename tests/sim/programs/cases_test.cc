@@ -11,7 +11,7 @@ namespace {
 using ReaderKind = ReaderHistory::Kind;
 
 TEST_CASE("a new reader on an automatic leaf gets what it would get on a full host",
-          "[sim][programs]") {
+          "[sim][programs][flood]") {
     constexpr std::size_t kLeaf = 2;
     const ReaderKind kind = GENERATE(ReaderKind::plain, ReaderKind::durable, ReaderKind::worker);
     const Duration since = kind == ReaderKind::durable ? GENERATE(0s, 6s) : 0s;
@@ -129,7 +129,7 @@ TEST_CASE("requests that a host made while it was banned are no gap afterwards",
 }
 
 TEST_CASE("a message that expires while a restarted host fetches it is not delivered again",
-          "[sim][programs]") {
+          "[sim][programs][flood]") {
     constexpr Duration kLifetime = 10s;
     const std::size_t size = GENERATE(200U, 200'000U);
     const Duration left = 40ms * GENERATE(range(1, 50));
@@ -150,7 +150,7 @@ TEST_CASE("a message that expires while a restarted host fetches it is not deliv
 }
 
 TEST_CASE("a restarted host reports what it has lost, and not what it could not fetch again",
-          "[sim][programs]") {
+          "[sim][programs][flood]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
     network.run_for(1s);

@@ -36,7 +36,8 @@ void set_stopped(Hosts& hosts, ReadingProgram& program, bool is_stopped) {
     hosts.wake(program.host());
 }
 
-TEST_CASE("after a restart a reader first gets what it lacks", "[sim][programs][catch_up]") {
+TEST_CASE("after a restart a reader first gets what it lacks",
+          "[sim][programs][catch_up][flood]") {
     // It comes back so much later than its daemon. Other topics follow its last message.
     const auto [kind, in_order, store_mib, size, delay] =
         GENERATE(table<CatchUpKind, bool, std::uint64_t, std::size_t, Duration>({
@@ -82,7 +83,8 @@ TEST_CASE("after a restart a reader first gets what it lacks", "[sim][programs][
     CHECK(network.engine(kBehind).counters()[gossip::Counter::store_evicted] == 0);
 }
 
-TEST_CASE("an ordered reader waits while its host fetches history", "[sim][programs][catch_up]") {
+TEST_CASE("an ordered reader waits while its host fetches history",
+          "[sim][programs][catch_up][flood]") {
     enum class Start { clean, crashed, first };
     const Start start = GENERATE(Start::clean, Start::crashed, Start::first);
     const auto [publishers, is_leaf, store_mib] = GENERATE(table<std::size_t, bool, std::uint64_t>(
@@ -136,7 +138,7 @@ TEST_CASE("a new host does not wait for history that nobody has", "[sim][program
 }
 
 TEST_CASE("no message expires in the wait for what all hosts have lost",
-          "[sim][programs][catch_up]") {
+          "[sim][programs][catch_up][flood]") {
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
     auto& program = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
@@ -154,7 +156,7 @@ TEST_CASE("no message expires in the wait for what all hosts have lost",
 
 // Method: a short-lived message overtakes a large one, which takes longer than that lives.
 TEST_CASE("a late message is flagged for the readers of what overtook it",
-          "[sim][programs][catch_up]") {
+          "[sim][programs][catch_up][flood]") {
     const bool reads_both = GENERATE(false, true);
     const bool is_addressed = GENERATE(false, true);
     Hosts hosts(ethernet(3, base_seed()));
@@ -184,7 +186,7 @@ TEST_CASE("a late message is flagged for the readers of what overtook it",
 
 // Method: the new messages wait for a large one of the run before, and expire stream by stream.
 TEST_CASE("a host's own message is flagged if a later one has overtaken it",
-          "[sim][programs][catch_up]") {
+          "[sim][programs][catch_up][flood]") {
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
     publish_evenly(hosts, {kBehind, "old", 1h, 1, {}, 900'000}, 1, 1s);
@@ -206,7 +208,8 @@ TEST_CASE("a host's own message is flagged if a later one has overtaken it",
         CHECK(receipt.is_out_of_order == (&receipt == &reader.receipts.back()));
 }
 
-TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][programs][catch_up]") {
+TEST_CASE("what an automatic leaf was spared is replayed in order",
+          "[sim][programs][catch_up][flood]") {
     const CatchUpKind kind = GENERATE(CatchUpKind::resuming, CatchUpKind::durable);
     const bool has_earlier_reader = GENERATE(false, true);
     const bool reconnects = GENERATE(false, true);
@@ -255,7 +258,7 @@ TEST_CASE("what an automatic leaf was spared is replayed in order", "[sim][progr
 }
 
 TEST_CASE("a new ordered reader on an automatic leaf gets nothing from before its first message",
-          "[sim][programs][catch_up]") {
+          "[sim][programs][catch_up][flood]") {
     Hosts hosts(ethernet(4, base_seed()));
     Network& network = hosts.network();
     network.bottlenecks().set_access(kBehind, {2 * kMbit});
@@ -634,7 +637,7 @@ TEST_CASE("after a crash, a group does the job of a neighbour that is more than 
 }
 
 TEST_CASE("after a crash a durable reader gets nothing older than itself, whatever the clock",
-          "[sim][programs][catch_up]") {
+          "[sim][programs][catch_up][flood]") {
     const std::int64_t ahead_ms = GENERATE(-60'000, 60'000);
     const Duration since = GENERATE(0ms, 2500ms);
     CAPTURE(ahead_ms, since / 1ms);

@@ -167,7 +167,7 @@ TEST_CASE("after a power cut of many hosts, a request causes no flood and no new
 }
 
 TEST_CASE("only the readers of what has expired in an outage get a gap",
-          "[sim][programs][positions]") {
+          "[sim][programs][positions][flood]") {
     const Attachment attachment = each_attachment();
     const bool is_alarm_lost = GENERATE(false, true);
     const bool publisher_crashes = GENERATE(false, true);
@@ -202,7 +202,7 @@ TEST_CASE("only the readers of what has expired in an outage get a gap",
 }
 
 TEST_CASE("after a partition, hosts pass on what they have learned of lost topics",
-          "[sim][programs][positions]") {
+          "[sim][programs][positions][flood]") {
     Outage outage(Attachment::neighbour);
     const ReaderHistory& alarms = outage.read("alarm", ReaderHistory::Kind::plain);
     outage.network.partition({{Outage::kSubject, 3}});
@@ -218,7 +218,7 @@ TEST_CASE("after a partition, hosts pass on what they have learned of lost topic
 }
 
 TEST_CASE("a host reports what it loses just after it has joined, and nothing older",
-          "[sim][programs][positions]") {
+          "[sim][programs][positions][flood]") {
     const Attachment attachment = each_attachment();
     const int old_messages = GENERATE(0, 20);
     const Duration away = GENERATE(3s, 12s);
@@ -244,7 +244,7 @@ TEST_CASE("a host reports what it loses just after it has joined, and nothing ol
 }
 
 TEST_CASE("a host reports what it has lost since it joined, however slow its way to the others",
-          "[sim][programs][positions]") {
+          "[sim][programs][positions][flood]") {
     const Duration up = GENERATE(0ms, 200ms, 600ms);
     const Duration down = GENERATE(0ms, 200ms, 600ms);
     CAPTURE(up / 1ms, down / 1ms);
@@ -267,7 +267,7 @@ TEST_CASE("a host reports what it has lost since it joined, however slow its way
 }
 
 TEST_CASE("a host reports what it has lost since it joined, although the publisher's clock was set",
-          "[sim][programs][positions]") {
+          "[sim][programs][positions][flood]") {
     const std::int64_t ahead_ms = GENERATE(-20'000, 20'000);
     CAPTURE(ahead_ms);
     Outage outage(Attachment::neighbour);

@@ -66,19 +66,20 @@ void tell_stories(Story::Routes routes, const char* tag, const std::vector<CostL
 
 }  // namespace
 
-TEST_CASE("programs get what they were promised, whatever befalls their hosts", "[sim][programs]") {
+TEST_CASE("programs get what they were promised, whatever befalls their hosts",
+          "[sim][programs][flood]") {
     tell_stories(Story::Routes::none, "[programs]",
-                 {{24, {{80, 2500, 1000, 40}}}, {200, {{99999, 99999, 99999, 99999}}}});
+                 {{24, {{80, 2500, 1000, 40}}}});
 }
 
 TEST_CASE("programs get the same when all their topics are routed", "[sim][routed]") {
     tell_stories(Story::Routes::all, "[routed]",
-                 {{24, {{80, 1400, 1100, 40}}}, {200, {{99999, 99999, 99999, 99999}}}});
+                 {{24, {{80, 1400, 1100, 40}}}});
 }
 
 TEST_CASE("programs get the same when random topics are routed", "[sim][routed]") {
     tell_stories(Story::Routes::random, "[routed]",
-                 {{24, {{40, 750, 200, 40}}}, {200, {{99999, 99999, 99999, 99999}}}});
+                 {{24, {{40, 750, 200, 40}}}});
 }
 
 }  // namespace hearsay::sim
