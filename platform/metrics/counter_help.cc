@@ -20,9 +20,11 @@ constexpr std::pair<std::string_view, const char*> kCounterHelp[] = {
     {"batches_verified",
      "Number of message batches whose signature this host has checked and found valid."},
     {"messages_delivered",
-     "Number of messages, requests and replies that have arrived for this host's programs, "
-     "including those sent from this host."},
-    {"messages_published", "Number of messages, requests and replies that this host has sent."},
+     "Number of messages, requests and replies delivered on this host, including the internal "
+     "messages with which hosts run queues and groups."},
+    {"messages_published",
+     "Number of messages, requests and replies that this host has sent, including the internal "
+     "messages with which hosts run queues and groups."},
     {"chunks_sent",
      "Number of chunks (datagram-sized parts of message batches) sent to neighbours, including "
      "retransmissions."},

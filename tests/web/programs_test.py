@@ -136,6 +136,26 @@ class Programs(Console):
         b.stop()
         self.soon(lambda: "Not available" in self.browser.text("#failed-section"), "unknown jobs not to be none")
 
+    def test_the_overview_counts_a_job_as_one_message(self):
+        a, b, _ = self.network_of("alpha", "beta", "gamma")
+        worker = self.program(b, "mailer", "subscribe", topics=["mail/*"], queue="mail")
+        eventually(lambda: a.call("queues")["queues"], "the queue on alpha")
+        self.browser.open(self.web(a).url + "#topics", 1280)
+
+        def rate_of_topic():
+            a.call("publish", b"", topic="mail/welcome")
+            worker.call("confirm", message=worker.next_event("message")[0]["id"])
+            return self.rows("topics").get("mail/welcome", "|").split("|")[1]
+        self.soon(rate_of_topic, "the topic's rate")
+        # In one turn of the page, so that both views show the same answer of the daemon.
+        of_topic, traffic = self.browser.run("""
+            const rate = document.querySelector("#topics-section tbody tr").children[1].textContent;
+            history.replaceState(null, "", "#overview");
+            dispatchEvent(new Event("hashchange"));
+            return [rate, document.querySelector("#traffic li").textContent];""")
+        self.assertEqual(traffic, "Messages and jobs" + of_topic)
+        self.look("overview")
+
     def test_a_job_whose_pause_is_over_says_what_it_waits_for(self):
         a, = self.network_of("alpha")
         with a.api() as worker:

@@ -68,14 +68,22 @@ const pair = (left, right) => make("li", {}, make("span", {}, ...left), make("sp
 export const changeOf = ({ state }) =>
   (state === "alive" ? "joined" : state === "failed" || state === "left" ? state : "is " + state);
 
+const kTopicsMax = 256;  // the daemon counts only so many recent topics
+
+/** @type {(topics: Topic[]) => string} */
+const messageRate = (topics) => (topics.length >= kTopicsMax ? "at least " : "")
+  + count(topics.reduce((sum, topic) => sum + (topic.rate || 0), 0)) + "/s";
+
 /** @type {(state: State) => void} */
 export function showOverview(state) {
   const { rates, members } = state;
   showFigures(state);
   showPicture(state);
   update(byId("traffic"), [
-    pair(["Messages received"], count(rates.messages_delivered) + "/s"),
-    pair(["Messages published"], count(rates.messages_published) + "/s"),
+    pair(["Messages and jobs"], messageRate(state.topics)),
+    // The daemon's counters include the messages with which hosts run a queue, about ten for each job.
+    pair(["Received, with requests and queue upkeep"], count(rates.messages_delivered) + "/s"),
+    pair(["Sent, with requests and queue upkeep"], count(rates.messages_published) + "/s"),
     pair(["Bytes in and out"], bytes(rates.bytes_received + rates.bytes_sent) + "/s"),
     pair(["Links"], String(members.filter((member) => member.linked).length)),
   ]);
