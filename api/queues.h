@@ -21,6 +21,24 @@ struct QueueHolder {
     }
 };
 
+// Jobs that are kept for a worker whose host is away, for more than another minute.
+struct StalledJobs {
+    std::uint64_t jobs = 0;
+    // These describe the job that has longest to wait.
+    std::string id;
+    std::string host;  // its label; empty if that is not known
+    Duration waits{};  // at most, in whole minutes so that the holder's value seldom changes
+
+    bool operator==(const StalledJobs&) const = default;
+
+    static void fields(auto& field, auto& self) {
+        field.required("jobs", self.jobs);
+        field.required("id", self.id);
+        field.sparse("host", self.host);
+        field.required("waits", self.waits);
+    }
+};
+
 // What one host has on its disk. Jobs that workers are doing count as waiting.
 struct QueueCounts {
     std::uint64_t waiting = 0;
@@ -35,6 +53,7 @@ struct QueueCounts {
     // Of the newest delayed jobs: those that have failed, and how many attempts they have had.
     std::uint64_t retrying = 0;
     std::uint64_t failed_attempts = 0;
+    std::optional<StalledJobs> stalled = {};  // they count as waiting and as running
 
     std::uint64_t jobs() const { return waiting + delayed + failed; }
     bool operator==(const QueueCounts&) const = default;
@@ -49,6 +68,7 @@ struct QueueCounts {
         field.required("causes", self.causes);
         field.sparse("retrying", self.retrying);
         field.sparse("failed_attempts", self.failed_attempts);
+        field.sparse("stalled", self.stalled);
     }
 };
 

@@ -28,6 +28,13 @@ constexpr const char* kFurtherTotals = R"(
     COMMIT;
 )";
 
+constexpr const char* kSomeFailures = R"((
+    SELECT * FROM (SELECT revision, error, place, due, attempts FROM jobs INDEXED BY
+        jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?)
+    UNION SELECT * FROM (SELECT revision, error, place, due, attempts FROM jobs INDEXED BY
+        jobs_by_due WHERE place IS NULL ORDER BY due LIMIT ?)
+) WHERE place IS NULL AND error IS NOT NULL)";
+
 constexpr auto kKeyKeptForMs =
     static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
 
@@ -35,6 +42,12 @@ constexpr auto kKeyKeptForMs =
 // hear of them and whatever their clocks say.
 bool are_twins(std::uint64_t one_ms, std::uint64_t other_ms) {
     return std::max(one_ms, other_ms) - std::min(one_ms, other_ms) < kKeyKeptForMs;
+}
+
+// The state in which an undecided job is once it has been chosen.
+JobState as_chosen(JobState state) {
+    state.version = 1;
+    return state;
 }
 
 std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
@@ -99,6 +112,7 @@ void SqliteJobStore::open() {
     database_.run(
         "SELECT created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done, "
         "done_floor, keys_floor, open_bytes, checked FROM totals");  // their names are intact
+    if (has_keyed_jobs()) last_undecided_ = totals_.last_batch;
 }
 
 std::uint64_t SqliteJobStore::Totals::checksum() const {
@@ -238,6 +252,7 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     if (!has_jobs) return Added::is_new;
     totals_.last_batch = number;
     if (earlier) {
+        if (last_undecided_ >= earlier->number) last_undecided_ = number;
         database_.run("UPDATE batches SET number = ? WHERE number = ?", number, earlier->number);
         database_.run("UPDATE bodies SET batch = ? WHERE batch = ?", number, earlier->number);
         database_.run("UPDATE jobs SET batch = ? WHERE batch = ?", number, earlier->number);
@@ -253,8 +268,17 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     return Added::is_new;
 }
 
-// Of two open jobs with one key each host keeps the older, unless workers may have the other. The
-// loser does not count as done, or two hosts that chose differently would delete both.
+bool SqliteJobStore::has_keyed_jobs() {
+    return database_.number("SELECT 1 FROM jobs WHERE key IS NOT NULL LIMIT 1").has_value();
+}
+
+bool SqliteJobStore::is_kept_back(bool has_key, std::uint64_t version) const {
+    return has_key && version == 0 && twin_role_ != TwinRole::alone;
+}
+
+// Of two open jobs with one key each host keeps the chosen one, or else the older, unless workers
+// may have the other. The loser does not count as done, or two hosts that chose differently would
+// delete both.
 bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
     if (const auto used_ms = key_used_at(*job.key);
         used_ms && are_twins(*used_ms, batch.created_ms)) {
@@ -265,15 +289,19 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
     std::uint32_t index = 0;
     {
         SqliteRows twin = database_.query(
-            "SELECT idx, place, created, batches.* FROM jobs LEFT JOIN batches "
+            "SELECT idx, place, created, version, batches.* FROM jobs LEFT JOIN batches "
             "ON number = batch WHERE key = ?",
             job.key->view());
         if (!twin.next()) return false;
-        const bool is_offered = !twin.is_null(1) && twin.number(1) <= read_to_;
-        twins = tables_.batch_in(twin, 3);
+        const bool is_offered =
+            !twin.is_null(1) && twin.number(1) <= read_to_ && !is_kept_back(true, twin.number(3));
+        twins = tables_.batch_in(twin, 4);
         index = static_cast<std::uint32_t>(twin.number(0));
-        if (is_offered || std::tuple(twin.number(2), twins.head.stream, twins.head.seq) <=
-                              std::tuple(batch.created_ms, batch.head.stream, batch.head.seq))
+        const auto rank_of = [](std::uint64_t version, std::uint64_t ms, const BatchHead& head) {
+            return std::tuple(version == 0, ms, head.stream, head.seq);
+        };
+        if (is_offered || rank_of(twin.number(3), twin.number(2), twins.head) <=
+                              rank_of(job.state.version, batch.created_ms, batch.head))
             return true;
     }
     tables_.check_key(twins, index, *job.key);
@@ -291,8 +319,36 @@ bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
     return used_ms && *used_ms != batch.created_ms && are_twins(*used_ms, batch.created_ms);
 }
 
+JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
+    Chosen chosen{(jobs.last_batch + 1) << kJobIndexBits};
+    std::vector<std::tuple<Batch, std::uint32_t, JobState>> found;
+    std::size_t rows = 0;
+    for (SqliteRows job = database_.query(
+             "SELECT batch, idx, key, created, version, attempts, flags, due, batches.* FROM jobs "
+             "CROSS JOIN batches ON number = batch WHERE (batch, idx) >= (?, ?) AND batch <= ? "
+             "ORDER BY batch, idx",
+             jobs.from >> kJobIndexBits, jobs.from & kIndexMask, jobs.last_batch);
+         job.next();) {
+        if (++rows > kRowsPerStep) {
+            chosen.next = job.number(0) << kJobIndexBits | job.number(1);
+            break;
+        }
+        if (!job.is_null(2) && job.number(3) >= jobs.since_ms && job.number(4) == 0)
+            found.emplace_back(tables_.batch_in(job, 8), static_cast<std::uint32_t>(job.number(1)),
+                               tables_.state_of(job.number(0), job.number(1), job, 4));
+    }
+    for (const auto& [batch, index, state] : found) {
+        set_state(batch, index, as_chosen(state), nullptr);
+        chosen.first_batch = chosen.first_batch.value_or(batch.number);
+        last_choice_ = totals_.revision;
+    }
+    return chosen;
+}
+
 void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
-    const JobState& state = job.state;
+    const bool is_undecided = job.key && job.state.version == 0;
+    const bool chooses = is_undecided && twin_role_ == TwinRole::arbiter;
+    const JobState state = chooses ? as_chosen(job.state) : job.state;
     const bool is_due = state.due_ms <= now_ms_;
     const bool has_failure = !job.failure.error.empty();
     database_.run("INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", batch,
@@ -305,6 +361,10 @@ void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
                   has_failure ? std::optional(job.failure.host.view()) : std::nullopt,
                   has_failure ? std::optional(std::string_view(job.failure.error)) : std::nullopt);
     ++count_of(is_due, state.due_ms);
+    if (chooses)
+        last_choice_ = totals_.revision;
+    else if (is_undecided)
+        last_undecided_ = batch;
 }
 
 std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std::uint32_t last,
@@ -393,23 +453,26 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
                                const JobFailure* failure) {
     std::uint64_t place = 0;
     JobState before;
+    bool was_kept_back = false;
     {
         SqliteRows job = database_.query(
-            "SELECT place, version, attempts, flags, due FROM jobs "
+            "SELECT place, version, attempts, flags, due, key FROM jobs "
             "WHERE batch = ? AND idx = ?",
             batch.number, index);
         if (!job.next()) return;
         place = job.number(0);
         before = tables_.state_of(batch.number, index, job, 1);
+        was_kept_back = is_kept_back(!job.is_null(5), before.version);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
+    const bool is_passed = place != 0 && place <= read_to_;
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
-    if ((place != 0 && place <= read_to_) || before.is_provisional)
+    if ((is_passed && state != as_chosen(before)) || before.is_provisional)
         append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
     --count_of(place != 0, before.due_ms);
     if (state.due_ms != 0)
         place = 0;
-    else if (place == 0)
+    else if (place == 0 || (is_passed && was_kept_back))
         place = ++totals_.last_place;
     ++count_of(place != 0, state.due_ms);
     database_.run(
@@ -652,7 +715,7 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
     std::size_t jobs = 0;
     std::size_t bytes = 0;
     SqliteRows job = database_.query(
-        "SELECT place, batch, idx, topic, expires, version, attempts, flags, due "
+        "SELECT place, batch, idx, topic, expires, version, attempts, flags, due, key "
         "FROM jobs WHERE place > ? ORDER BY place",
         after);
     for (; rows < 2 * kRowsPerStep && jobs < kPageJobs; ++rows) {
@@ -666,7 +729,7 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             tables_.check_topic(job.number(1), job.number(2), job.text(3));
         } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
             tables_.check_expiry(job.number(1), job.number(2), job.number(4));
-        } else {
+        } else if (!is_kept_back(!job.is_null(9), job.number(5))) {
             if (!entries.contains(job.number(1))) {
                 if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
                 tables_.check_uid(job.number(1));
@@ -726,24 +789,24 @@ Bytes SqliteJobStore::bytes_of(const JobId& id) {
     return batch ? tables_.body_of(batch->number) : Bytes();
 }
 
+// These two look at the jobs that have changed last. Choices are changes too, and may have crowded
+// out the failures. So a queue with keys adds the jobs that are due next.
 api::Entries<std::uint64_t> SqliteJobStore::causes() {
+    static const std::string kQuery = std::string("SELECT error, count(*) FROM ") + kSomeFailures +
+                                      " GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3";
     api::Entries<std::uint64_t> found;
-    for (SqliteRows row = database_.query(
-             "SELECT error, count(*) FROM (SELECT error, place FROM jobs INDEXED BY "
-             "jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?) "
-             "WHERE place IS NULL AND error IS NOT NULL GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3",
-             kRowsPerStep);
+    for (SqliteRows row =
+             database_.query(kQuery.c_str(), kRowsPerStep, has_keyed_jobs() ? kRowsPerStep : 0);
          row.next();)
         found.emplace_back(error_line(row.text(0)), row.number(1));
     return found;
 }
 
 JobStore::Retries SqliteJobStore::retries() {
-    SqliteRows row = database_.query(
-        "SELECT count(*), sum(attempts) FROM (SELECT error, place, due, attempts FROM jobs INDEXED "
-        "BY jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?) "
-        "WHERE place IS NULL AND error IS NOT NULL AND due < ? AND attempts > 0",
-        kRowsPerStep, kNever);
+    static const std::string kQuery = std::string("SELECT count(*), sum(attempts) FROM ") +
+                                      kSomeFailures + " AND due < ? AND attempts > 0";
+    SqliteRows row =
+        database_.query(kQuery.c_str(), kRowsPerStep, has_keyed_jobs() ? kRowsPerStep : 0, kNever);
     return row.next() ? Retries{row.number(0), row.number(1)} : Retries{};
 }
 
@@ -760,7 +823,9 @@ StoreStatus SqliteJobStore::status() {
             totals_.last_place,
             next_chores_ms(),
             has_room(),
-            std::min(totals_.open_bytes, totals_.bytes)};
+            std::min(totals_.open_bytes, totals_.bytes),
+            last_undecided_,
+            last_choice_};
 }
 
 // ---- what time asks of a database ---------------------------------------------------------------

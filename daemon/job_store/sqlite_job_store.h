@@ -54,8 +54,10 @@ public:
     void release_cache() { database_.release_cache(); }
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
+    void set_twin_role(TwinRole role) override { twin_role_ = role; }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
+    Chosen choose(const UndecidedJobs& jobs) override;
     bool has(const BatchHead& head) override;
     std::optional<JobBatch> load(const BatchHead& head) override;
     std::vector<std::pair<std::uint64_t, BatchHead>> heads(std::uint64_t after, std::uint64_t until,
@@ -111,6 +113,8 @@ private:
     bool has_room();
 
     std::uint64_t& count_of(bool has_place, std::uint64_t due_ms);
+    bool has_keyed_jobs();
+    bool is_kept_back(bool has_key, std::uint64_t version) const;
     bool is_duplicate(const JobBatch& batch, const StoredJob& job);
     void insert(std::uint64_t batch, const StoredJob& job);
     // Returns how many there were. The batch goes with its last job.
@@ -144,6 +148,9 @@ private:
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;  // the highest place that read() has passed
+    TwinRole twin_role_ = TwinRole::alone;
+    std::uint64_t last_undecided_ = 0;  // see StoreStatus
+    std::uint64_t last_choice_ = 0;
     std::uint64_t trimmed_at_revision_ = 0;
     std::uint64_t shrink_below_ = UINT64_MAX;  // pages in use, after it has failed
     JobRanges news_;

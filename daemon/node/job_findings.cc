@@ -59,6 +59,7 @@ public:
         if (!queue.counts) return;
         if (!queue.is_paused) judge_backlog(queue, *queue.counts);
         judge_failures(queue.name, *queue.counts);
+        if (queue.counts->stalled) advise_of_stalled(queue.name, *queue.counts->stalled);
     }
 
     void judge(const api::Group& group) {
@@ -205,6 +206,20 @@ private:
                 number_of_jobs(counts.retrying) + " failed " +
                     std::to_string(counts.failed_attempts) + " attempts" + causes_text(counts),
                 {"hearsay queue show " + name + " --state delayed", "hearsay clients --problems"});
+    }
+
+    void advise_of_stalled(const std::string& name, const api::StalledJobs& stalled) {
+        std::vector<std::string> commands{"hearsay queue retry " + name + " --now " + stalled.id +
+                                          "   # if its worker has ended"};
+        if (!stalled.host.empty())
+            commands.push_back("sudo hearsay forget " + stalled.host +
+                               "   # if it will not return");
+        std::string text = "the job " + stalled.id + " waits up to " + rounded(stalled.waits) +
+                           " for its worker on " +
+                           (stalled.host.empty() ? "a host that" : stalled.host + ", which") +
+                           " is offline";
+        if (stalled.jobs > 1) text += "; " + number_of_jobs(stalled.jobs) + " wait like this";
+        advise("stalled_job", text, std::move(commands));
     }
 
     const gossip::Snapshot& snapshot_;

@@ -5,6 +5,7 @@
 
 #include "daemon/node/commands.h"
 #include "os/log.h"
+#include "os/process_end.h"
 
 namespace hearsay::host {
 
@@ -88,6 +89,9 @@ public:
     std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
                                                           bool verifies) const override;
     bool allows(const crypto::NodeId& host, std::string_view topic) const override;
+    bool has_process_ended(pid_t pid, WallTime was_running) const override {
+        return os::has_process_ended(pid, was_running);
+    }
     bool allows_former(const crypto::NodeId& host, std::string_view topic) const override;
     void set_readers(std::set<std::string> patterns) override;
     void require_signed_questions(bool is_required) override;

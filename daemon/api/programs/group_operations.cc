@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/text/glob.h"
+#include "daemon/messaging/queues/absent_workers.h"
 
 namespace hearsay::host {
 namespace {
@@ -74,8 +75,7 @@ WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const
     wanted.grace = request.grace;
     wanted.cut_off_wait = request.cut_off_word ? Duration::max() : request.cut_off_wait;
     const Caller& caller = client.output().caller();
-    wanted.worker_name =
-        error_line("pid " + std::to_string(caller.peer().pid) + ", user " + caller.user());
+    wanted.worker_name = worker_name_of(caller.peer().pid, caller.user());
     const auto notify = [this, group, &client](std::string_view kind, const JobId& job) {
         std::string line;
         JsonWriter json(line);

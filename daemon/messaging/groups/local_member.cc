@@ -5,6 +5,12 @@
 
 namespace hearsay::host {
 
+bool knows_host(const NodePort& node, const Rosters& rosters, const crypto::NodeId& host) {
+    return rosters.member(host) != nullptr ||
+           std::ranges::any_of(node.remembered_hosts(),
+                               [&](const RememberedHost& one) { return one.member.id == host; });
+}
+
 LocalMember::LocalMember(NodePort& node, GroupName name, JobBudget& budget, std::uint64_t left)
     : node_(node),
       name_(std::move(name)),
@@ -39,11 +45,9 @@ bool LocalMember::follow(const Rosters& rosters, Others others, Now now) {
 
 // An operator who forgets the hosts says that they will not work on the backlog.
 bool LocalMember::knows_lost_host(const Rosters& rosters) const {
-    const auto is_lost = [&](const gossip::MemberSnapshot& host) {
-        return group_.cut_off().lost().contains(host.id);
-    };
-    return std::ranges::any_of(rosters.snapshot.members, is_lost) ||
-           std::ranges::any_of(node_.remembered_hosts(), is_lost, &RememberedHost::member);
+    return std::ranges::any_of(group_.cut_off().lost(), [&](const auto& lost) {
+        return knows_host(node_, rosters, lost.first);
+    });
 }
 
 void LocalMember::count_held(std::vector<api::GroupHost>& hosts) const {

@@ -5,6 +5,10 @@
 
 namespace hearsay::host {
 
+// Returns whether the host is a member or on the roll, from both of which `hearsay forget` takes
+// it.
+bool knows_host(const NodePort& node, const Rosters& rosters, const crypto::NodeId& host);
+
 // This host as a member of a group or queue: it connects a Group with the other members, wherever
 // the jobs come from.
 class LocalMember {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <sys/types.h>
+
 #include <functional>
 #include <memory>
 #include <optional>
@@ -65,6 +67,8 @@ public:
     // When all that has changed so far in this file of StateFolder is on disk, or has failed. Now
     // or in a later turn, and in the order of the calls for one file.
     virtual void when_saved(std::string_view file, OnSaved on_saved) = 0;
+    // Whether a process of this host, which was running at that time, is known to have ended.
+    virtual bool has_process_ended(pid_t /*pid*/, WallTime /*was_running*/) const { return false; }
 
     // The accepted event with the ticket follows.
     virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/messaging/queues/absent_workers.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -21,11 +23,32 @@ struct CommandStep {
     std::uint64_t count = 0;
     std::uint64_t delayed = 0;
     std::vector<JobId> running{};  // that it has cancelled
+    std::vector<JobId> freed{};    // parked jobs that it has made due
 };
+
+// With the attempts that it had.
+JobState freed(JobState state) {
+    ++state.version;
+    state.was_parked = false;
+    state.due_ms = 0;
+    return state;
+}
+
+// The jobs that run as far as the command is concerned. `retry --now` frees the parked jobs that it
+// names, or else those that are stalled.
+std::vector<JobId> running_for(const JobCommand& command, const Group& group, WallTime now) {
+    std::vector<JobId> running = group.running_jobs();
+    std::erase_if(running, [&](const JobId& id) {
+        const Job& job = group.jobs().open().at(id);
+        return command.is_now &&
+               (command.query.ids.empty() ? is_stalled(group, job, now) : awaits_worker(job));
+    });
+    return running;
+}
 
 // `running` is sorted. A parked job is running too, although the database has it as delayed.
 CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_t last_batch,
-                        const std::vector<JobId>& running) {
+                        const std::vector<JobId>& running, WallTime now) {
     CommandStep step{last_batch != 0 ? last_batch : store.status().last_batch};
     const bool retries = command.verb == JobCommand::Verb::retry;
     const bool is_for_delayed = command.query.phase == JobPhase::delayed;
@@ -33,8 +56,15 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
     JobRanges changes;
     for (const ListedJob& job : jobs) {
         const bool is_parked = job.state.is_parked() && job.phase == JobPhase::delayed;
-        if (job.position >> kJobIndexBits > step.last_batch ||
-            (is_parked && (retries || is_for_delayed)) ||
+        if (job.position >> kJobIndexBits > step.last_batch) continue;
+        if (is_parked && command.is_now && !std::ranges::binary_search(running, job.id) &&
+            (!command.query.ids.empty() || outlasts_restart(job.state, now))) {
+            append_jobs(changes, {job.id, 1, kNever, freed(job.state)});
+            ++step.count;
+            step.freed.push_back(job.id);
+            continue;
+        }
+        if ((is_parked && (retries || is_for_delayed)) ||
             (retries && job.phase == JobPhase::waiting))
             continue;
         // A delay that the publisher has asked for is no pause between attempts.
@@ -180,11 +210,11 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
     const bool retries_all = command.verb == JobCommand::Verb::retry && command.query.ids.empty();
     if (retries_all && last_batch == 0) command.query.phase = JobPhase::delayed;
     command.query.limit = kListMax;
-    auto take_step = [command, last_batch,
-                      running = group == nullptr ? std::vector<JobId>()
-                                                 : group->running_jobs()](JobStore& store) {
-        return change_page(store, command, last_batch, running);
-    };
+    const WallTime now = now_().wall;
+    auto take_step =
+        [command, last_batch, now,
+         running = group == nullptr ? std::vector<JobId>() : running_for(command, *group, now)](
+            JobStore& store) { return change_page(store, command, last_batch, running, now); };
     auto go_on = [this, sender, command, retries_all,
                   before = std::move(result)](std::optional<CommandStep> step) {
         if (!step) return send_(sender, CommandResult{command.serial, database_.problem()});
@@ -192,6 +222,7 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
         const std::vector<JobId>& told =
             command.stops && !command.query.ids.empty() ? command.query.ids : step->running;
         if (group != nullptr && !told.empty()) group->cancel(told, command.stops, now_());
+        if (group != nullptr) free_parked_jobs(*group, step->freed, now_());
         CommandResult sum = before;
         sum.count += step->count;
         sum.running += step->running.size();

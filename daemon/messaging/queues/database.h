@@ -50,6 +50,8 @@ public:
     void keep_after(std::uint64_t batch, Duration clock_skew);
     // Until then work is done only if there is a database already.
     void create();
+    // This applies from the next transaction on.
+    void set_twin_role(TwinRole role) { twin_role_ = role; }
 
     // `size`: of the batches that it brings.
     void run(QueueDisk::Work work, OnDone on_done, std::size_t size = 0,
@@ -118,6 +120,7 @@ private:
 
     QueueDisk& disk_;
     QueueFile file_;
+    TwinRole twin_role_ = TwinRole::alone;
     Transaction next_;
     std::vector<OnDone> on_done_;  // of next_
     std::size_t backlog_ = 0;      // likewise

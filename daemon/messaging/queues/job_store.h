@@ -140,6 +140,24 @@ struct StoreStatus {
     bool has_room = true;              // for new batches
     // The share of counts.bytes that belongs to jobs which are not done. The limit counts this.
     std::uint64_t open_bytes = 0;
+    std::uint64_t last_undecided = 0;  // no batch with a higher number has an undecided job
+    std::uint64_t last_choice = 0;     // the revision at which this host has last chosen a job
+};
+
+// A job with a key is undecided while its state has version 0. See Arbitration.
+enum class TwinRole : std::uint8_t {
+    alone,     // it hands out undecided jobs
+    follower,  // it keeps them back
+    arbiter,   // it chooses each new job as it stores it
+};
+
+// The undecided jobs from a position (see ListedJob) to the end of a batch.
+struct UndecidedJobs {
+    std::uint64_t from = 1 << kJobIndexBits;
+    std::uint64_t last_batch = 0;
+    std::uint64_t since_ms = 0;  // jobs that were published earlier are left out
+
+    bool is_empty() const { return from >> kJobIndexBits > last_batch; }
 };
 
 // All calls of one piece of work are one transaction. If one fails, the work ends there.
@@ -162,15 +180,23 @@ public:
         std::uint64_t attempts = 0;
     };
 
+    struct Chosen {
+        std::uint64_t next = 0;                      // the position at which to go on
+        std::optional<std::uint64_t> first_batch{};  // that had an undecided job
+    };
+
     virtual ~JobStore() = default;
 
     // The first call of each piece of work.
     virtual void set_time(WallTime now) = 0;
+    virtual void set_twin_role(TwinRole role) = 0;
 
     // Leaves out the jobs that are here or done, and those whose key has been used.
     virtual Added add(const JobBatch& batch) = 0;
     // After add(): whether that job was left out because another one has its key.
     virtual bool is_twin(const JobBatch& batch, const StoredJob& job) = 0;
+    // Chooses the first few of these jobs, so that they can be handed out.
+    virtual Chosen choose(const UndecidedJobs& jobs) = 0;
     // Whether each message of the batch is here as a job, or done. Of any other message, another
     // holder may know that it is a job.
     virtual bool has(const BatchHead& head) = 0;

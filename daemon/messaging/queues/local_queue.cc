@@ -4,6 +4,7 @@
 
 #include "base/deadline.h"
 #include "config/text/glob.h"
+#include "daemon/messaging/queues/absent_workers.h"
 #include "daemon/messaging/queues/access_changes.h"
 
 namespace hearsay::host {
@@ -75,6 +76,8 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     if (seat_ && !has_stopped_) {
         if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
         seat_->member.group().expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
+        if (services_.node.sync().values == gossip::SyncStage::current)
+            free_jobs_of_forgotten_hosts(seat_->member.group(), services_.node, rosters, now);
     }
     if (const auto told = source_state(); told && told->counts != told_counts_) {
         told_counts_ = told->counts;
@@ -326,7 +329,11 @@ bool LocalQueue::misses_topics() const {
 
 LocalQueue::Running LocalQueue::count_running() const {
     if (!seat_) return {};
-    return seat_->member.group().count_running(services_.now().wall);
+    const Group& group = seat_->member.group();
+    const WallTime now = services_.now().wall;
+    const Group::Running count = group.count_running(now);
+    if (count.delayed == 0) return {count};
+    return {count, stalled_jobs_of(group, services_.names, now)};
 }
 
 std::string LocalQueue::disk_problem() const {
@@ -346,6 +353,7 @@ api::HolderState LocalQueue::own_state(Running running) const {
     const std::uint64_t parked = std::min(running.delayed, state.counts.delayed);
     state.counts.delayed -= parked;
     state.counts.waiting += parked;
+    state.counts.stalled = running.stalled;
     if (state.problem.empty() && has_old_hosts_ && misses_topics())
         state.problem =
             "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
@@ -499,6 +507,7 @@ bool LocalQueue::serve(Alarm& alarm) {
     }
     serve_seat(now, alarm);
     replicator_.serve(alarm);
+    if (!has_stopped_) arbitration_.serve(boot_ ? boot_->wall : WallTime{}, now.monotonic, alarm);
     const bool is_alone = !holders_.has_self && choose_source() == services_.node.identity().id;
     server_.serve(!has_stopped_ && ((holders_.has_self && replicator_.has_compared()) || is_alone),
                   replicator_.session(), now.monotonic, alarm, !boot_);
@@ -549,6 +558,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
     group.workers().set_attempts(record_.attempts);
     group.workers().withhold_backlog(boot_ ? std::optional(boot_->wall) : std::nullopt);
     if (group.workers().count() > 0) unused_since_.reset();
+    watch_absent_workers(now, alarm);
     group.serve(now);
     if (group.view().contains(group.view().self()) && !services_.seems_stopped)
         seat_->window.serve(choose_source(), now, alarm);
@@ -566,6 +576,16 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         alarm.set(needed_at_ + kIdleMemberFor);
     else
         give_up_seat(now);
+}
+
+// This host stays a member while a job waits for one of its workers, as only it can see that end.
+void LocalQueue::watch_absent_workers(Now now, Alarm& alarm) {
+    if (now.monotonic >= watch_workers_at_) {
+        if (!free_jobs_of_ended_workers(seat_->member.group(), services_.node, now)) return;
+        needed_at_ = now.monotonic;
+        watch_workers_at_ = now.monotonic + kProcessPause;
+    }
+    alarm.set(watch_workers_at_);
 }
 
 void LocalQueue::save_changes() {

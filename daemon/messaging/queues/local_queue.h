@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/queues/arbitration.h"
 #include "daemon/messaging/queues/commands.h"
 #include "daemon/messaging/queues/done_count.h"
 #include "daemon/messaging/queues/handover.h"
@@ -35,6 +36,8 @@ public:
     static constexpr Duration kStatePause = std::chrono::seconds(2);
     // A host that is no holder stays a member for so long after its last worker.
     static constexpr Duration kIdleMemberFor = std::chrono::seconds(10);
+    // Between two looks at the processes for which jobs are parked.
+    static constexpr Duration kProcessPause = std::chrono::seconds(1);
     // A host that boots waits so long to hear what was done meanwhile. Its network may come late.
     static constexpr Duration kBootWaitMax = std::chrono::seconds(30);
     // A transaction, or the copying of a job, that takes longer counts as stalled. Publishers have
@@ -105,7 +108,9 @@ public:
     void close(const std::string& why);
 
 private:
-    using Running = Group::Running;
+    struct Running : Group::Running {
+        std::optional<api::StalledJobs> stalled{};
+    };
 
     SendToHost sender();
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
@@ -125,6 +130,7 @@ private:
     std::uint64_t count_only_here() const;
     bool is_full(std::uint64_t more) const;
     void serve_seat(Now now, Alarm& alarm);
+    void watch_absent_workers(Now now, Alarm& alarm);
     void save_changes();
     // A new holder's database is still being made, and work for it waits behind that.
     bool has_database() const { return database_.exists() || holders_.has_self; }
@@ -145,6 +151,7 @@ private:
 
     QueueDatabase database_;
     Replicator replicator_;
+    Arbitration arbitration_{database_, replicator_, holders_};
     OwnJobs own_jobs_{database_, holders_, sender()};
     FloodedJobs flooded_jobs_{services_.node, database_, replicator_, own_jobs_};
     JobServer server_{services_.node, database_, sender()};
@@ -152,6 +159,7 @@ private:
     Handover handover_{database_, replicator_, record_, holders_};
     std::optional<Seat> seat_;
     Instant needed_at_{};  // when the seat last was
+    Instant watch_workers_at_{};
     bool has_stopped_ = false;
     std::optional<Now> boot_;  // while the backlog is withheld
     bool is_disk_stalled_ = false;

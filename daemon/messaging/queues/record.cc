@@ -157,6 +157,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
         holder.is_old = runs_first_queues(*member);
+        holder.can_arbitrate = !holder.is_old && !member->software.starts_with("hearsay 0.5.");
         holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
                                               may_join(rosters.keeping, member->id, queue_));
         if (const auto state = states.find(holder.id); state != states.end())

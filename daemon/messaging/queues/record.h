@@ -36,7 +36,8 @@ struct Holders {
         bool is_self = false;
         bool is_alive = false;
         std::optional<api::HolderState> state{};
-        bool is_old = false;  // see runs_first_queues()
+        bool is_old = false;         // see runs_first_queues()
+        bool can_arbitrate = false;  // between twins, which releases before 0.6.0 cannot
 
         bool is_other() const { return is_alive && !is_self; }
         bool is_able() const { return is_alive && !(state && state->is_failing); }

@@ -68,6 +68,15 @@ void Replicator::compare_again() {
     }
 }
 
+// The answer to a page that is under way would move the holder's position forward again.
+void Replicator::offer_again(std::uint64_t first_batch) {
+    for (auto& [host, peer] : peers_) {
+        peer.batches = std::min(peer.batches, first_batch - 1);
+        peer.serial = 0;
+        peer.sent.reset();
+    }
+}
+
 // An answer to an earlier page does not count, or two holders could stop relying on each other.
 void Replicator::stop() {
     is_stopping_ = true;
@@ -207,7 +216,9 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     if (peer.serial != 0 || !(has_news || peer.has_asked || needs_answer || wants_changes(peer)))
         return;
     if (!peer.wanted.empty() && !database_.has_memory()) return;
-    now < peer.next_at ? alarm.set(peer.next_at) : send_page(host, peer);
+    // That holder keeps jobs back until it hears that they are chosen.
+    const bool is_urgent = peer.is_holder && peer.changes < database_.status().last_choice;
+    now < peer.next_at && !is_urgent ? alarm.set(peer.next_at) : send_page(host, peer);
 }
 
 void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
@@ -222,7 +233,8 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         SyncPage page = begun;
         page.changes = store.changes(changes);
         Sent sent{page.serial, page.changes.end, batches, {}, true};
-        if (page.changes.last_batch > batches) sent.early = {changes, page.changes.last_batch};
+        if (page.changes.last_batch > batches)
+            sent.early = {changes, page.changes.last_batch, page.changes.end};
         if (!page.changes.is_last) return std::pair(std::move(page), std::move(sent));
         std::size_t size = 0;
         for (const BatchHead& head : wanted) {
@@ -251,7 +263,7 @@ void Replicator::note_session(Peer& peer, std::uint64_t session) const {
     if (const std::uint64_t before = std::exchange(peer.session, session);
         before == 0 || before == session)
         return;
-    peer.changes = peer.batches = peer.serial = 0;
+    peer.changes = peer.safe_changes = peer.batches = peer.serial = 0;
     peer.early.reset();
     peer.wanted.clear();
     peer.sent.reset();
@@ -274,10 +286,10 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     peer.changes = sent.changes_end;
     peer.next_at = sent.has_more ? now : now + kPause;
     if (!peer.is_holder) return;
-    if (sent.early) {
-        const Early before = peer.early.value_or(*sent.early);
-        peer.early = {std::min(before.revision, sent.early->revision),
-                      std::max(before.batch, sent.early->batch)};
+    // Later pages are sent again with the first, which must not wait for a pause in publishing.
+    if (!peer.early && sent.early && sent.early->end > peer.safe_changes) {
+        peer.early = sent.early;
+        peer.early->revision = std::max(peer.early->revision, peer.safe_changes);
     }
     if (ack.term != term_) return void(peer.next_at = now + kPause);
 
@@ -302,8 +314,10 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     const bool is_refused = has_sent_batches && end == peer.batches;
     if (!peer.wanted.empty()) peer.next_at = is_refused ? now + kPatienceMin : now;
     peer.batches = end;
-    if (peer.early && peer.early->batch <= end)
-        peer.changes = std::exchange(peer.early, std::nullopt)->revision;
+    if (peer.early && peer.early->batch <= end) {
+        peer.changes = peer.early->revision;
+        peer.safe_changes = std::exchange(peer.early, std::nullopt)->end;
+    }
     on_stored(sender, {std::move(stored), ack.duplicates});
 }
 

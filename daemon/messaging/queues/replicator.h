@@ -57,6 +57,8 @@ public:
     void follow(const Rosters& rosters);
     // This host may have missed something.
     void compare_again();
+    // Offers the batches from this number on to each holder once more.
+    void offer_again(std::uint64_t first_batch);
     void handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page);
     void handle_ack(const crypto::NodeId& sender, const SyncAck& ack);
     // Tells a publisher that this holder has stored its batches.
@@ -92,10 +94,11 @@ public:
 private:
     // A holder ignores the state of a job that it lacks, and the flood may bring that job later
     // without it. So the changes behind `revision` are sent again once it has the batches to
-    // `batch`.
+    // `batch`. Then those up to `end` are safe.
     struct Early {
         std::uint64_t revision = 0;
         std::uint64_t batch = 0;
+        std::uint64_t end = 0;
     };
     struct Sent {
         std::uint64_t serial = 0;
@@ -118,6 +121,7 @@ private:
         std::uint64_t changes = 0;
         std::uint64_t batches = 0;
         std::optional<Early> early{};
+        std::uint64_t safe_changes = 0;  // the end of the last Early that was sent again
         std::vector<BatchHead> wanted{};
         std::uint64_t serial = 0;  // of the page that is being read or is under way; 0: none
         std::optional<Sent> sent{};

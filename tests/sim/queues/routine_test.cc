@@ -38,11 +38,18 @@ public:
         workers_.add({.host = any_host(), .limit = 256});
         CHECK(network_.run_until([&] { return is_through(); }, 2min));
         CHECK(workers_.count_done() > 0);
+        std::map<std::string, std::size_t> starts_by_key;
         for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
             const QueueHosts::Job& job = hosts_.jobs[number];
-            if (job.starts.size() > 1 || (job.copies > 0 && !job.confirmed))
+            if (!job.key.empty()) {
+                if (job.copies > 0 || !job.starts.empty())
+                    starts_by_key[job.key] += job.starts.size();
+            } else if (job.starts.size() > 1 || (job.copies > 0 && !job.confirmed))
                 FAIL_CHECK("job " << number << " has started " << job.starts.size() << " times");
         }
+        for (const auto& [key, starts] : starts_by_key)
+            if (starts != 1)
+                FAIL_CHECK("twins from " << key << " have started " << starts << " times");
         for (const LeaseWorkers::Worker& worker : workers_.all) CHECK(worker.refusals == 0);
     }
 
@@ -77,9 +84,20 @@ private:
             workers_.publish(host, random_.between(1ms, one_in(2) ? 15s : 50ms),
                              {one_in(5) ? 4000U : 0U});
     }
+    // As a cron line on every host does. Hosts that do not reach each other may each run their own.
+    void publish_twins() {
+        if (!network_.members_agree() || is_split_) return;
+        const std::string key = "job " + std::to_string(hosts_.jobs.size());
+        const Duration time = random_.between(1ms, one_in(2) ? 15s : 50ms);
+        for (const std::size_t host : network_.running()) {
+            trace(host, "publishes a twin");
+            workers_.publish(host, time, {.key = key});
+            if (one_in(3)) network_.run_for(random_.between(0ms, 5ms));
+        }
+    }
     void work_for(Duration duration) {
         for (const Instant end = network_.time() + duration; network_.time() < end;) {
-            publish_some();
+            one_in(3) ? publish_twins() : publish_some();
             network_.run_for(std::min(random_.between(1ms, 2s), end - network_.time()));
         }
     }
@@ -132,12 +150,14 @@ private:
         const std::size_t host = any_host();
         stop(host);
         network_.partition({{host}, network_.running()});
+        is_split_ = true;
         start(host);
         work_for(one_in(4) ? 25s : random_.between(1s, 25s));
         trace(host, "gets its network");
         network_.heal();
         REQUIRE(network_.run_until([&] { return network_.members_agree(); }, 1min));
         trace(host, "has found the others");
+        is_split_ = false;
     }
     void deploy() {
         std::vector<LeaseWorkers::Worker*> old;
@@ -188,6 +208,7 @@ private:
     QueueHosts hosts_;
     Network& network_ = hosts_.network();
     LeaseWorkers workers_{hosts_};
+    bool is_split_ = false;
 };
 
 TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {

@@ -1,0 +1,146 @@
+// Jobs with one id that several hosts publish at the same moment.
+#include "tests/catch.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/queues/lease_workers.h"
+
+namespace hearsay::sim {
+namespace {
+
+struct TwinQueue {
+    explicit TwinQueue(std::size_t size) : hosts(ethernet(size, base_seed())) {
+        hosts.create(0);
+        network.run_for(3s);
+    }
+    void add_workers(std::optional<std::uint64_t> attempts = {}) {
+        for (const std::size_t host : network.running())
+            workers.add({.host = host, .limit = 8, .attempts = attempts});
+        network.run_for(2s);
+    }
+    void publish_everywhere(const std::string& key, Duration time = 1ms, std::size_t failures = 0) {
+        for (const std::size_t host : network.running())
+            workers.publish(host, time, {.key = key, .failures = failures});
+    }
+    void check_stored(std::uint64_t waiting, std::uint64_t failed) {
+        for (const std::size_t host : network.running()) {
+            CHECK(hosts.stored(host).waiting == waiting);
+            CHECK(hosts.stored(host).failed == failed);
+        }
+    }
+
+    QueueHosts hosts;
+    Network& network = hosts.network();
+    LeaseWorkers workers{hosts};
+};
+
+TEST_CASE("of twins from all hosts one starts, and without a noticeable wait", "[sim][twins]") {
+    TwinQueue queue(GENERATE(2U, 3U, 5U));
+    queue.add_workers();
+    for (int round = 0; round < 100; ++round) {
+        queue.publish_everywhere(std::to_string(round));
+        queue.network.run_for(100ms);
+    }
+    queue.network.run_for(20s);
+    CHECK(queue.workers.count_starts() == 100);
+    for (const QueueHosts::Job& job : queue.hosts.jobs)
+        if (!job.starts.empty()) CHECK(job.starts.front() - job.published < 100ms);
+    queue.check_stored(0, 0);
+}
+
+TEST_CASE("all holders keep the twin that runs or has failed, and no other", "[sim][twins]") {
+    TwinQueue queue(3);
+    queue.add_workers(1);
+    for (int round = 0; round < 10; ++round) {
+        queue.publish_everywhere("long " + std::to_string(round), 10min);
+        queue.publish_everywhere("bad " + std::to_string(round), 1ms, 1);
+        queue.network.run_for(30ms);
+    }
+    queue.network.run_for(1min);
+    queue.check_stored(10, 10);
+    for (const std::size_t host : queue.network.running()) {
+        queue.hosts.stop_and_wait(host);
+        queue.network.restart(host);
+        queue.network.run_for(40s);
+    }
+    CHECK(queue.workers.count_starts() == 20);
+}
+
+TEST_CASE("a job with an id reaches the workers of any one host at once", "[sim][twins]") {
+    TwinQueue queue(4);
+    queue.workers.add({.host = GENERATE(0U, 1U, 2U, 3U), .limit = 8});
+    queue.network.run_for(2s);
+    for (std::size_t number = 0; number < 200; ++number) {
+        queue.workers.publish(number % 4, 1ms, {.key = std::to_string(number)});
+        queue.network.run_for(20ms);
+    }
+    queue.network.run_for(1s);
+    for (const QueueHosts::Job& job : queue.hosts.jobs) {
+        REQUIRE(job.starts.size() == 1);
+        CHECK(job.starts.front() - job.published < 100ms);
+    }
+}
+
+TEST_CASE("twins start once when any holder has just crashed", "[sim][twins]") {
+    TwinQueue queue(3);
+    queue.add_workers();
+    queue.network.kill(GENERATE(0U, 1U, 2U));
+    queue.publish_everywhere("nightly", 1min);
+    queue.network.run_for(8s);
+    CHECK(queue.workers.count_starts() == 1);
+    queue.network.run_for(2min);
+    CHECK(queue.workers.count_starts() == 1);
+}
+
+TEST_CASE("each side of a partition runs one twin", "[sim][twins]") {
+    TwinQueue queue(4);
+    queue.add_workers();
+    const std::size_t alone = GENERATE(0U, 1U, 2U, 3U);
+    std::vector<std::size_t> rest = queue.network.running();
+    std::erase(rest, alone);
+    queue.network.partition({{alone}, rest});
+    queue.publish_everywhere("nightly");
+    queue.network.run_for(8s);
+    CHECK(queue.hosts.jobs.at(alone).starts.size() == 1);
+    CHECK(queue.workers.count_starts() == 2);
+    queue.network.heal();
+    queue.network.run_for(1min);
+    CHECK(queue.workers.count_starts() == 2);
+    queue.check_stored(0, 0);
+}
+
+TEST_CASE("a side of a partition without a worker drops its twin afterwards", "[sim][twins]") {
+    TwinQueue queue(3);
+    queue.workers.add({.host = 1});
+    queue.network.run_for(2s);
+    queue.network.partition({{0}, {1, 2}});
+    queue.publish_everywhere("nightly");
+    queue.network.run_for(30s);
+    queue.network.heal();
+    queue.network.run_for(1min);
+    CHECK(queue.workers.count_starts() == 1);
+    queue.check_stored(0, 0);
+}
+
+TEST_CASE("a holder that boots alone runs its own job with an id", "[sim][twins]") {
+    TwinQueue queue(3);
+    queue.add_workers();
+    queue.hosts.stop_and_wait(0);
+    queue.network.partition({{0}, {1, 2}});
+    queue.network.restart(0);
+    queue.network.run_for(1s);
+    queue.workers.publish(0, 1ms, {.key = "own"});
+    queue.network.run_for(10s);
+    CHECK(queue.workers.count_done() == 1);
+}
+
+TEST_CASE("a twin of a job that is cancelled at once does not wait for ever", "[sim][twins]") {
+    TwinQueue queue(3);
+    queue.publish_everywhere("nightly");
+    queue.network.run_for(20ms);
+    queue.hosts.command(GENERATE(0U, 1U, 2U), {.verb = host::JobCommand::Verb::cancel});
+    queue.add_workers();
+    queue.network.run_for(20s);
+    queue.check_stored(0, 0);
+}
+
+}  // namespace
+}  // namespace hearsay::sim
