@@ -28,6 +28,7 @@ from many_topics import many_topics
 from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
 from on_call import clients_and_drain
+from outage_stories import counts_of_repeats, times_of_outages, twins_in_mixed_network
 from planned_network import planned_network
 from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
@@ -155,4 +156,5 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
              lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
              loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
-             upgraded_route_reader, clients_and_drain, recalls, lossless_upgrade]
+             upgraded_route_reader, clients_and_drain, recalls, lossless_upgrade,
+             times_of_outages, counts_of_repeats, twins_in_mixed_network]
