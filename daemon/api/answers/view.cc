@@ -238,7 +238,8 @@ api::Members members_of(const gossip::Snapshot& snapshot) {
     return reply;
 }
 
-api::Links links_of(const gossip::Snapshot& snapshot) {
+api::Links links_of(const NodeFacts& facts) {
+    const gossip::Snapshot& snapshot = facts.snapshot;
     const Labels labels = labels_of(snapshot);
     api::Links reply;
     for (const gossip::LinkSnapshot& link : snapshot.links)
@@ -263,6 +264,15 @@ api::Links links_of(const gossip::Snapshot& snapshot) {
                                .packets_in_flight = link.packets_in_flight,
                                .is_slow = link.is_slow,
                                .is_behind_nat = link.is_behind_nat});
+    for (const gossip::NeighbourSnapshot& neighbour : facts.discovery.neighbours) {
+        const auto link =
+            std::ranges::find(reply.links, crypto::to_text(neighbour.id), &api::Link::id);
+        if (link == reply.links.end()) continue;
+        link->interface = neighbour.local_interface;
+        if (neighbour.local != Endpoint{})
+            link->local_address = config::address_text(neighbour.local);
+        link->moves = neighbour.moves;
+    }
     for (const gossip::CandidateSnapshot& candidate : snapshot.candidates)
         reply.candidates.push_back({config::to_text(candidate.at), candidate.learnt_from,
                                     candidate.failures, candidate.next_try});

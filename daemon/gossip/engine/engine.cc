@@ -473,8 +473,11 @@ DiscoverySnapshot Engine::discovery(Now now) const {
         // Beacons need not arrive on a path that the link has only moved to.
         const Interface* interface =
             link.at() == link.origin() ? parts.beacons.interface_of(link.at()) : nullptr;
+        const Interface* const local = parts.paths.interface_with(link.path().local);
         result.neighbours.push_back({link.at(), interface == nullptr ? 0 : interface->index,
-                                     now.monotonic - link.opened_at});
+                                     now.monotonic - link.opened_at, link.id(), link.path().local,
+                                     local == nullptr ? "" : local->name, link.moves(),
+                                     link.size_limit()});
     });
     result.wrong_network = turned_away(parts.core.sightings.wrong_network, now.monotonic);
     result.wrong_secret = turned_away(parts.core.sightings.wrong_secret, now.monotonic);

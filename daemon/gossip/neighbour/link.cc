@@ -75,12 +75,7 @@ void Link::add_channel(Established established, Instant now) {
                      old.is_initiator != established.is_initiator && old.at == established.at;
     const bool new_initiator_is_higher = established.is_initiator == (core_.self_id > id_);
     const bool prefers_new = !met || new_initiator_is_higher;
-    if (old.at != established.at) {
-        // The old path may be dead, so the handshake counts as a sign of life, and the initiator
-        // hears at once that the new session stands.
-        last_received_ = now;
-        reply_due_ |= !established.is_initiator;
-    }
+    if (old.at != established.at) last_received_ = now;  // the old path may be dead
     auto channel = std::make_unique<Channel>(std::move(established), now);
     if (prefers_new) {
         for (auto& other : channels_) other->retire(now + kRetireAfter);
@@ -93,8 +88,7 @@ void Link::add_channel(Established established, Instant now) {
     follow_move(now);
 }
 
-// What was learnt of the old path says nothing of the new one (RFC 9000 section 9.4). Packets in
-// flight are sent again at once, ahead of later ones: the old path may be dead or slow.
+// What was learnt of the old path says nothing of the new one (RFC 9000 section 9.4).
 void Link::follow_move(Instant now) {
     const Established& facts = preferred().facts();
     if (facts.at == measured_at_) return;
@@ -107,13 +101,26 @@ void Link::follow_move(Instant now) {
     pacer_ = {};
     drain_ = {};
     if (std::exchange(is_slow_, false)) served_since_ = now;
+    has_just_moved_ = true;
+    reply_due_ = true;  // the initiator moves when it has heard the new session
+    tell_of_path(EventKind::link_moved);
+}
+
+// The old path may be dead or slow, so what is in flight there is sent again, ahead of later
+// messages. Probe timeouts have shuffled it, so the order of publication is restored.
+void Link::requeue_from_old_path(ChunkStore& store) {
     for (auto& channel : channels_) {
         if (channel.get() == &preferred()) continue;
         lost_.clear();
         channel->recovery().take_all(lost_);
         chunks_.put_back(lost_);
     }
-    tell_of_path(EventKind::link_moved);
+    chunks_.sort_by([&](const ChunkRef& ref) {
+        using Place = std::tuple<std::uint64_t, std::uint64_t, std::uint16_t>;
+        const StoredBatch* const batch = store.find(ref);
+        return batch != nullptr ? Place{batch->header.created_ms, batch->header.seq, ref.index}
+                                : Place{};
+    });
 }
 
 void Link::tell_of_path(EventKind kind) {
@@ -317,9 +324,8 @@ void Link::drop_chunks(ChunkStore& store) {
 }
 
 bool Link::is_stalled(Instant now) const {
-    const LossRecovery& recovery = preferred().recovery();
     const Duration patience = std::max(kStalledAfterMin, 3 * round_trip_.probe_timeout());
-    return is_slow_ || (recovery.in_flight() > 0 && now - recovery.progress_at() >= patience);
+    return is_slow_ || unacknowledged_for(now) >= patience;
 }
 
 bool Link::drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store) {
@@ -494,7 +500,7 @@ LinkSnapshot Link::snapshot(Instant now) const {
     result.age = now - opened_at;
     result.idle = now - last_received_;
     result.rtt = round_trip();
-    if (round_trip_.has_sample()) result.rtt_min = round_trip_.least();
+    result.rtt_min = least_round_trip();
     result.clock_offset_ms = clock_offset_ms_;
     result.packets_sent = packets_sent_;
     result.packets_received = packets_received_;
@@ -746,6 +752,7 @@ void Link::send_path_probe(const NetworkPath& path, const wire::PathProbe& probe
 
 bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
     touch();
+    if (std::exchange(has_just_moved_, false)) requeue_from_old_path(store);
     // Acks owed in an old session leave in that session.
     for (auto& channel : channels_) {
         if (channel.get() == &preferred() || !channel->has_ack_pending()) continue;

@@ -90,6 +90,7 @@ public:
     const Endpoint& origin() const { return origin_; }
     // On which packets leave now. That is the former path until a move is confirmed.
     NetworkPath path() const { return {preferred().local(), preferred().facts().at}; }
+    std::uint64_t moves() const { return moves_; }
     bool probes_paths() const { return current().facts().probes_paths; }
     // `size`: of the plaintext. The probe is dropped if the outbox is full.
     void send_path_probe(const NetworkPath& path, const wire::PathProbe& probe,
@@ -203,6 +204,11 @@ public:
     // Its acks are far later than this link's usual ones. It may be dead or paused, which takes a
     // second to find out, and others are not to wait for that.
     bool is_stalled(Instant now) const;
+    // For how long packets have been in flight without an ack; zero if none is.
+    Duration unacknowledged_for(Instant now) const {
+        const LossRecovery& recovery = preferred().recovery();
+        return recovery.in_flight() > 0 ? now - recovery.progress_at() : Duration{};
+    }
     // The neighbour has just come or come back, and is fetching what it has missed. That makes it
     // slow for a while, and others are not to wait for it either.
     bool is_catching_up(Instant now) const {
@@ -284,6 +290,7 @@ private:
     const Channel& preferred() const;
     Channel& preferred() { return const_cast<Channel&>(std::as_const(*this).preferred()); }
     void follow_move(Instant now);
+    void requeue_from_old_path(ChunkStore& store);
     void tell_of_path(EventKind kind);
     void handle_fates(const LossRecovery& recovery, Instant now);
     void watch_progress(ChunkStore& store, Instant now);
@@ -339,6 +346,7 @@ private:
     Pacer pacer_;
     DrainMeter drain_;
     std::uint64_t moves_ = 0;
+    bool has_just_moved_ = false;  // until the next flush
 
     SendQueue chunks_;
     BundleSender bundles_sent_;

@@ -89,6 +89,12 @@ public:
             for (Topic& topic : flow.topics) count += std::erase_if(topic.lane, fits);
         return count;
     }
+    // Sorts each lane but the bulk one.
+    template <typename Key>
+    void sort_by(const Key& key) {
+        for (Flow& flow : quick_)
+            for (Topic& topic : flow.topics) std::ranges::stable_sort(topic.lane, {}, key);
+    }
     void clear() {
         quick_.clear();
         bulk_.clear();

@@ -28,9 +28,12 @@ bool PathSelector::is_allowed(const Interface& interface) const {
            (chosen.empty() || std::ranges::count(chosen, interface.name) > 0);
 }
 
-// One request for a heartbeat has gone unanswered.
+// Several retransmissions, or one request for a heartbeat, have gone unanswered.
 bool PathSelector::is_failing(const Link& link, Instant now) const {
-    return link.silence(now) >= core_.config.link.probe_after + Link::kAskInterval;
+    const Duration silence = link.silence(now);
+    return silence >= core_.config.link.probe_after + Link::kAskInterval ||
+           (silence >= kBusySilence && link.unacknowledged_for(now) >= kBusySilence &&
+            link.is_stalled(now));
 }
 
 // ---- probes that arrive -------------------------------------------------------------------------

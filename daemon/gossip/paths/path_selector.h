@@ -20,7 +20,7 @@ namespace hearsay::gossip {
 //    answered it there. The move itself is a handshake on that path, so nobody can draw a link to
 //    an address at which the neighbour is not.
 // 3. Only the end that began the link's session compares paths, so the two ends cannot disagree.
-// 4. Either end challenges all alternatives while the link is about to die of silence, and moves to
+// 4. Either end challenges all alternatives while the link is silent for too long, and moves to
 //    the first that answers.
 //
 // A host with one interface does none of this. Bounds: an entry for each link, and for kLinksMax
@@ -42,6 +42,9 @@ public:
     // A neighbour that was only paused answers on all paths within this time, and then nothing
     // moves.
     static constexpr Duration kFailoverDelay = std::chrono::milliseconds(20);
+    // A busy link fails over after so long, well before Link::kSlowAfter leaves its queue to
+    // repair.
+    static constexpr Duration kBusySilence = std::chrono::milliseconds(300);
     static constexpr std::size_t kFormerMax = 2;
     static constexpr Duration kFormerTime = std::chrono::hours(24);
 

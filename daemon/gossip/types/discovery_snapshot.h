@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/endpoint.h"
@@ -33,6 +34,11 @@ struct NeighbourSnapshot {
     Endpoint at;
     std::uint32_t interface = 0;  // whose range it is in; 0: none
     Duration age{};
+    crypto::NodeId id{};
+    Endpoint local{};               // this host's address on the link's path; unspecified: unknown
+    std::string local_interface{};  // the name of the interface that has it
+    std::uint64_t moves = 0;        // to another path
+    std::optional<std::size_t> size_limit{};  // of datagrams, if the path carries too little
 };
 
 // Who was last turned away for a reason.
