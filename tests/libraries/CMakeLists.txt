@@ -15,6 +15,7 @@ foreach(NAME native forwarded python_client_calls python_jobs python_leases pyth
     example runbook socket_io)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
+hearsay_script(libraries_duplicate_queue "libraries;later" duplicate_queue_test.py)
 hearsay_script(libraries_recall "libraries;later" recall_test.py Daemon Libraries Commands)
 hearsay_script(libraries_recall_celery "libraries;later" recall_test.py Celery)
 hearsay_script(libraries_late_network "libraries;later" late_network_test.py Short Alone)
