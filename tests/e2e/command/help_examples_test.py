@@ -99,7 +99,8 @@ class Examples(Case):
             done = self.shell(home, line, typed)
             # What `doctor` finds depends on this machine's firewall.
             self.assertIn(done.returncode, (0, 1) if "doctor" in line else (0,), done)
-            self.assertNotIn("hearsay: warning", done.stderr)
+            # `prepare-image` rightly warns that the hosts of this test have a fixed name.
+            self.assertNotRegex(done.stderr, "hearsay: warning: (?!node.name is set)")
 
     def type_endless(self, home, line, meanwhile, expected):
         process, output = self.begin(home, line)
