@@ -4,7 +4,6 @@ hearsay_slow(e2e_completions e2e_follow e2e_handlers_edit e2e_processes e2e_run_
   e2e_selectors e2e_share_bad_day e2e_share_in_use e2e_share_sealed e2e_share_store e2e_years)
 hearsay_slow(e2e_job_commands e2e_sidecar)
 hearsay_slow(e2e_stalled_jobs e2e_queue_copies)
-hearsay_slow(e2e_queue_copies)
 hearsay_slow(e2e_doubt e2e_many_routes)
 hearsay_slow(e2e_backup_checks e2e_stopping)
 hearsay_slow(e2e_gate e2e_budget e2e_memory_limit e2e_request_mix)
