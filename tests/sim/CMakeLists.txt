@@ -45,6 +45,16 @@ add_test(NAME sim_years_long COMMAND sim_years "[two_years]")
 set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT ${LONG_TIMEOUT}
   ENVIRONMENT HEARSAY_SIM_PASSING=10000)
 
+# Hosts with several addresses: likewise.
+add_executable(sim_paths paths/paths_test.cc)
+target_link_libraries(sim_paths PRIVATE sim_world hearsay_catch)
+hearsay_test_sources(sim_paths)
+add_test(NAME sim_paths COMMAND sim_paths)
+add_test(NAME sim_paths_long COMMAND sim_paths)
+set_tests_properties(sim_paths PROPERTIES LABELS sim TIMEOUT 1800)
+set_tests_properties(sim_paths_long PROPERTIES LABELS "sim;long" TIMEOUT ${LONG_TIMEOUT}
+  ENVIRONMENT HEARSAY_SIM_SEEDS=500)
+
 # Programs on top of the engines. sim_programs is a program of their tests alone.
 file(GLOB STORY_SOURCES CONFIGURE_DEPENDS programs/*.cc)
 list(FILTER STORY_SOURCES EXCLUDE REGEX "_test\\.cc$")

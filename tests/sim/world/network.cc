@@ -303,6 +303,12 @@ void Network::add_node_at(std::size_t lan, std::vector<std::size_t> seeds,
     node->settings.config.discovery.beacon = options_.topology == Topology::beacons;
     node->lan = lan;
     node->at = address_of(index, lan, options_.is_ipv6);
+    for (bool is_first = true; const Attachment& each : node->settings.attachments) {
+        if (!each.segment) continue;
+        const Endpoint address = each.interface.address.with_port(node->at.port);
+        by_address_[address] = index;
+        if (std::exchange(is_first, false)) node->at = address;
+    }
     node->seeds = std::move(seeds);
     node->codecs = std::make_unique<wire::CodecRegistry>();
     node->codecs->add(wire::make_flatbuffers_codec());
@@ -337,6 +343,7 @@ void Network::start(Node& node) {
     setup.codecs = node.codecs.get();
     setup.self = {node.name(), node.settings.tags, "hearsay-sim", node.at.port};
     setup.epoch = node.epoch;
+    setup.receive_buffer = node.settings.receive_buffer;
     setup.expects_others = !node.seeds.empty();
     setup.saved = node.saved.state;
     setup.saved_deliveries = node.saved.deliveries.names;
@@ -354,8 +361,10 @@ void Network::start(Node& node) {
     node.engine->set_readers(node.settings.readers, now_of(node));
     if (options_.tenant != nullptr) options_.tenant->handle_start(node.index);
 
-    const gossip::Interface interface = interface_of(node.at);
-    act(node, node.engine->handle_interfaces({&interface, 1}, now));
+    std::vector<gossip::Interface> interfaces;
+    for (const Attachment& each : node.settings.attachments) interfaces.push_back(each.interface);
+    if (interfaces.empty()) interfaces.push_back(interface_of(node.at));
+    act(node, node.engine->handle_interfaces(interfaces, now));
     settle(node);
     resolve(node);
     if (node.liar != nullptr) lie(node);

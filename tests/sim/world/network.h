@@ -94,6 +94,7 @@ public:
 
     // ---- faults
     Bottlenecks& bottlenecks() { return options_.bottlenecks; }
+    Segments& segments() { return options_.segments; }
     Fabric& fabric() { return fabric_; }
     const Fabric& fabric() const { return fabric_; }
     Faults& faults() { return fabric_.faults; }
@@ -201,6 +202,7 @@ private:
     void act(Node& node, gossip::Outputs outputs);
     void lie(Node& node);
     void send(Node& node, const gossip::Transmit& transmit);
+    void send_on_segment(const Node& node, const gossip::Transmit& transmit);
     void send_to(Node& from, const Node& to, ByteView datagram);
     void verify(Node& node, const gossip::VerifyJob& job);
     void follow_secrets(Node& node);

@@ -77,7 +77,8 @@ void Network::feed(Node& node, const Arrival& arrival) {
     // Its end holds the tag, which depends on all of it.
     const ByteView datagram = arrival.datagram;
     note(1, node.index, datagram.last(std::min<std::size_t>(datagram.size(), 32)));
-    act(node, node.engine->handle_datagram(arrival.from, arrival.datagram, now_of(node)));
+    act(node, node.engine->handle_datagram(arrival.from, arrival.datagram, now_of(node),
+                                           arrival.to.with_port(0)));
     if (!has_more(arrival)) settle(node);
 }
 
@@ -187,6 +188,7 @@ void Network::send(Node& node, const gossip::Transmit& transmit) {
     ++traffic_.datagrams;
     traffic_.bytes += transmit.datagram.size();
     traffic_.largest = std::max<std::uint64_t>(traffic_.largest, transmit.datagram.size());
+    if (!node.settings.attachments.empty()) return send_on_segment(node, transmit);
     if (!is_multicast(transmit.to)) {
         const auto found = by_address_.find(transmit.to);
         if (found != by_address_.end()) send_to(node, *nodes_[found->second], transmit.datagram);
@@ -195,6 +197,23 @@ void Network::send(Node& node, const gossip::Transmit& transmit) {
     for (const auto& other : nodes_)
         if (other->lan == node.lan && other->at.is_ipv4() == transmit.to.is_ipv4())
             send_to(node, *other, transmit.datagram);  // its sender too: loopback is the default
+}
+
+// It leaves by the interface in whose subnet the destination is, and from that address.
+void Network::send_on_segment(const Node& node, const gossip::Transmit& transmit) {
+    const auto target = by_address_.find(transmit.to);
+    const auto own = std::ranges::find_if(node.settings.attachments, [&](const Attachment& each) {
+        return each.segment && each.interface.contains(transmit.to);
+    });
+    if (target == by_address_.end() || own == node.settings.attachments.end()) return;
+    const std::size_t size = frame_size(transmit.datagram.size(), transmit.to.is_ipv4());
+    const auto at = segments().pass(*own->segment, node.index, size, now_);
+    if (!at) return;
+    carried_.clear();
+    fabric_.carry(node.index, target->second, transmit.datagram, *at, carried_);
+    const Endpoint from = own->interface.address.with_port(node.at.port);
+    for (Carried& carried : carried_)
+        queue_.add(carried.at, Arrival{from, transmit.to, std::move(carried.datagram)});
 }
 
 void Network::send_to(Node& from, const Node& to, ByteView datagram) {

@@ -34,7 +34,7 @@ struct Node {
     std::size_t index = 0;
     std::unique_ptr<crypto::Signer> signer;
     crypto::NodeId id;
-    Endpoint at;  // its only address
+    Endpoint at;  // its only address, unless it has settings.attachments
     std::size_t lan = 0;
     std::vector<std::size_t> seeds;    // nodes whose present addresses it is given at start
     std::int64_t clock_offset_ms = 0;  // its wall clock minus the true one

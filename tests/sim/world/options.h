@@ -9,6 +9,7 @@
 #include "tests/sim/world/bottleneck.h"
 #include "tests/sim/world/fabric.h"
 #include "tests/sim/world/liar.h"
+#include "tests/sim/world/segments.h"
 #include "tests/sim/world/tenant.h"
 
 namespace hearsay::sim {
@@ -29,6 +30,10 @@ struct HostSettings {
     // never another such host.
     bool is_firewalled = false;
     std::set<std::string> readers{"*"};  // the patterns that its programs subscribe to
+    // Its addresses, of which the first on a segment is the one that seeds name. Empty: it has one
+    // address, which reaches all other such hosts.
+    std::vector<Attachment> attachments{};
+    std::uint64_t receive_buffer = 4 << 20;  // bytes, as its engine is told
 };
 
 struct Options {
@@ -58,6 +63,7 @@ struct Options {
     Bottlenecks bottlenecks{};
     std::map<std::size_t, HostSettings> hosts{};  // the others have `config` and no tags
     Tenant* tenant = nullptr;                     // outlives the network
+    Segments segments{};
 
     // The node's own settings, which begin as a copy of `config`.
     HostSettings& host(std::size_t node) {
