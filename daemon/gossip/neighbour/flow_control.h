@@ -25,10 +25,10 @@ public:
     explicit FlowControl(bool is_limited = false) : is_limited_(is_limited) {}
 
     std::size_t window() const { return is_limited_ ? scaled(granted_) : kUnlimited; }
-    // Returns how many more packets may be sent while so many are in flight.
+    // Returns how many more packets may be sent while so many are in flight. A probe also
+    // leaves if the window has shrunk below that, since only its ack can free them (RFC 9002 7.5).
     std::size_t room(std::size_t in_flight) const {
-        return std::min(window() - std::min(window(), in_flight),
-                        probes_left_.value_or(kUnlimited));
+        return probes_left_.value_or(window() - std::min(window(), in_flight));
     }
 
     void handle_window(std::size_t granted, Duration least_round_trip, Instant now) {

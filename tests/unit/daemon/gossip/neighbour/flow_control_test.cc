@@ -63,6 +63,16 @@ TEST_CASE("a probe timeout makes room for the probe alone") {
     CHECK(sender.room(0) == 60);
 }
 
+TEST_CASE("a probe leaves although the receive window has shrunk below what is in flight") {
+    FlowControl sender(true);
+    sender.handle_window(60, 1ms, Instant{1h});
+    sender.note_sent(60);
+    sender.handle_window(20, 1ms, Instant{1h});
+    CHECK(sender.room(30) == 0);
+    sender.note_probe_timeout();  // the last ack was lost
+    CHECK(sender.room(28) == FlowControl::kProbePackets);
+}
+
 TEST_CASE("a receive window grows with a long path, and a large buffer sets none") {
     FlowControl sender(true);
     for (unsigned i = 0; i <= FlowControl::kWindowsBeforeScaling; ++i)
