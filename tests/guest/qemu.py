@@ -1,4 +1,6 @@
 """Debian machines in QEMU, on a bridge in the caller's network namespace. They are reached by ssh."""
+import contextlib
+import functools
 import hashlib
 import os
 import shutil
@@ -67,6 +69,16 @@ def make_bridge():
         run("ip", *command.split())
 
 
+@functools.cache
+def accelerator(kernel):
+    """Some virtual machines offer a KVM under which no kernel gets anywhere, so one has to prove it."""
+    with contextlib.suppress(subprocess.SubprocessError):
+        run("qemu-system-x86_64", "-accel", "kvm", "-nodefaults", "-display", "none", "-no-reboot",
+            "-kernel", kernel, "-append", "panic=-1", stderr=subprocess.DEVNULL, timeout=10)
+        return "kvm"
+    return "tcg"
+
+
 class Guest:
     def __init__(self, name, address, root, folder):
         self.name, self.address, self.root, self.folder = name, address, root, folder
@@ -78,10 +90,9 @@ class Guest:
     def power_on(self):
         kernel, = self.root.glob("boot/vmlinuz-*")
         initrd, = self.root.glob("boot/initrd.img-*")
-        accelerator = os.environ.get("HEARSAY_GUEST_ACCEL", "kvm:tcg")
         with (self.folder / f"{self.name}.console").open("a") as console:
             self.process = subprocess.Popen([
-                "qemu-system-x86_64", "-machine", f"q35,accel={accelerator}", "-cpu", "max", "-m", "1024",
+                "qemu-system-x86_64", "-machine", f"q35,accel={accelerator(kernel)}", "-m", "1024",
                 "-nodefaults", "-display", "none", "-serial", "stdio", "-kernel", kernel, "-initrd", initrd,
                 "-append", f"root=/dev/vda rw console=ttyS0 quiet systemd.hostname={self.name}",
                 "-drive", f"file={self.disk},format=raw,if=virtio", "-device", "virtio-rng-pci",
