@@ -319,7 +319,8 @@ TEST_CASE("status and doctor tell the same findings, and health those worth waki
     Fixture f;
     f.target.node_status.network = "office";
     f.target.node_status.network_is_open = true;
-    f.target.node_status.receive_buffer = 1;
+    f.target.node_status.receive_buffer = config::Listen().receive_buffer;
+    f.target.node_facts.disk_problem = "the disk is full";
     f.target.node_facts.seeds = {{{"alpha", 4327}, {}}};
     const Json status = f.ask(R"({"op":"status"})");
     REQUIRE(status["findings"].size() == 3);
