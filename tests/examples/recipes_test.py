@@ -15,7 +15,7 @@ STOCK_BUFFERS = "208KiB"
 
 
 class Loopback:
-    """A daemon in the place of a machine. Only hearsay and the test's own echo and cat reach a shell."""
+    """A daemon in the place of a machine. Only hearsay and the commands that carry its files reach a shell."""
 
     def __init__(self, case, name):
         self.case, self.name, self.daemon = case, name, case.daemon(name)
@@ -32,7 +32,7 @@ class Loopback:
                 for action in system[command]:
                     action()
                 continue
-            self.case.assertRegex(command, "^(hearsay|echo|cat) ")
+            self.case.assertRegex(command, "^(hearsay|echo|z?cat) ")
             # `setup` would change this machine's /etc, so its step of joining stands for it.
             command = command.replace("hearsay setup", "hearsay network join")
             command = command.replace("hearsay restore", f"hearsay restore --config {self.daemon.config_file}")

@@ -131,7 +131,7 @@ def cut_power(recipes, guest):
     guest.power_on()
     guest.await_boot()
     guest.run("sudo hearsay wait --copies")
-    soon(lambda: recipes.queue_on(guest)["counts"]["delayed"] == 1, "the job to be there")
+    soon(lambda: (recipes.queue_on(guest)["counts"] or {}).get("delayed") == 1, "the job to be there")
     guest.run(f"sudo hearsay queue purge {QUEUE} --state delayed --yes")
 
 
@@ -152,8 +152,9 @@ def pause_and_hang(guest):
 def limit_memory(guest):
     step("200 stuck subscribers under MemoryMax=64M")
     guest.run("sudo systemctl set-property --runtime hearsay MemoryMax=64M && sudo systemctl restart hearsay")
+    pid = guest.run("pidof hearsayd")
     guest.run("sudo python3", STUCK_SUBSCRIBERS)
-    assert restarts_of(guest) == 0
+    assert guest.run("pidof hearsayd") == pid
     guest.run("sudo hearsay wait --copies")
 
 
@@ -225,7 +226,8 @@ def main():
     parser.add_argument("released", type=pathlib.Path, help="the package of the last release")
     options = parser.parse_args()
     debs = [*options.packages.glob("hearsay_*.deb"), *options.packages.glob("hearsay-services_*.deb")]
-    root, folder = qemu.debian_root(options.release, [*debs, options.released]), ROOT / "build/guests"
+    root = qemu.debian_root(options.release, [*debs, options.released])
+    folder = ROOT / f"build/guests-{options.release}"
     if os.getpid() == 1:  # inside ISOLATED
         return boot_and_follow(root, folder)
     shutil.rmtree(folder, ignore_errors=True)

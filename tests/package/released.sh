@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # The package of a released commit, built from the git history once; prints where it is.
-# Usage: released.sh COMMIT
+# Usage: released.sh COMMIT [RELEASE] (of Debian: bookworm, unless another is named)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-commit=$1 tree=$PWD/build/released-$1
+commit=$1 release=${2:-bookworm} tree=$PWD/build/released-$1
+[ "$release" = bookworm ] || tree+=-$release
 
 if [ ! -d "$tree/built" ]; then
     rm -rf "$tree"
@@ -15,7 +16,7 @@ if [ ! -d "$tree/built" ]; then
     # An upgrade meets its files, scripts and state; optimising would take three times as long.
     sed -i 's/BUILD_TYPE=Release/BUILD_TYPE=None/' "$tree/packaging/debian/rules"
     DEB_BUILD_OPTIONS="nocheck noopt noautodbgsym" DEB_CXXFLAGS_STRIP=-g \
-        packaging/in_root.sh bookworm amd64 "$tree/packaging/build_deb.sh" >&2
+        packaging/in_root.sh "$release" amd64 "$tree/packaging/build_deb.sh" >&2
     mv "$tree/build/deb" "$tree/built"
 fi
 find "$tree/built" -name 'hearsay_*.deb'

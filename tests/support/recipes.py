@@ -91,7 +91,9 @@ class Recipes:
         self.follow(BACKUP, "Restore", machine, words=words)
         self.follow(BACKUP, "Restore", machine, block=1)
         assert machine.run("sudo hearsay key show") == key
-        # The second line of this block names a damaged database, and there is none.
+        backup = (words or {}).get("/var/backups", "/var/backups") + "/hearsay.backup"
+        machine.run(f"sudo cat {backup} | gzip > hearsay.backup.gz")
+        # The last line of this block names a damaged database, and there is none.
         self.follow(BACKUP, "Import jobs", machine, words={
             "/var/lib/hearsay/jobs/NETWORK/mail.db.damaged": f"/var/backups/hearsay.backup --queue {QUEUE}",
             **(words or {})})
