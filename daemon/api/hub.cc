@@ -20,8 +20,6 @@ bool changes_values(gossip::EventKind kind) {
 
 // Of patterns in the finding about a leaf's filter.
 constexpr std::size_t kUncoveredMax = 64;
-// With less, the largest message could not be published.
-constexpr std::uint64_t kProgramMemoryMin = std::uint64_t{8} << 20;
 
 }  // namespace
 
@@ -105,10 +103,10 @@ void ApiHub::sample_rates() {
 
 // The other half is for tables, for messages on their way, and for what the heap wastes.
 std::uint64_t ApiHub::memory_for_programs() const {
-    if (config().memory != 0) return std::max(config().memory, kProgramMemoryMin);
+    if (config().memory != 0) return std::max(config().memory, MemoryBudget::kLimitMin);
     const std::uint64_t usable = environment_.usable_memory;
     return std::max((usable - std::min(usable, target_.config().limits.store)) / 2,
-                    kProgramMemoryMin);
+                    MemoryBudget::kLimitMin);
 }
 
 void ApiHub::watch_memory() {

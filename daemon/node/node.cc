@@ -576,9 +576,7 @@ NodeStatus Node::status() const {
     status.bound = p.sockets.bound();
     if (p.network) {
         status.network = p.network->name;
-        const std::uint64_t tag = crypto::network_tag(p.network->id);
-        status.network_id =
-            crypto::to_hex({reinterpret_cast<const std::uint8_t*>(&tag), sizeof tag});
+        status.network_id = crypto::network_tag_text(p.network->id);
         status.whole_network_id = p.network->id;
         status.network_is_open = p.network->is_open;
         status.network_secrets = static_cast<std::uint32_t>(p.network->secrets.size());
