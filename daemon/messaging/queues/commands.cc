@@ -10,6 +10,8 @@ namespace {
 constexpr std::size_t kRecentCommandsMax = 256;
 // A further one is dropped, and its sender asks again.
 constexpr std::size_t kWaitingListsMax = 4096;
+// A link of 100 Mbit/s carries half of the largest job in this time.
+constexpr Duration kLinkPause = std::chrono::milliseconds(50);
 
 // With all its attempts again.
 JobState retried(const JobState& state) {
@@ -125,8 +127,12 @@ bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
 }
 
 void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm) {
-    for (; !lists_.empty() && database_.has_memory(); lists_.pop_front())
-        list(lists_.front().sender, lists_.front().command);
+    if (now >= unsent_until_) {
+        lists_.insert(lists_.begin(), unsent_.begin(), unsent_.end());
+        unsent_.clear();
+    }
+    if (!unsent_.empty()) alarm.set(unsent_until_);
+    for (; !lists_.empty() && database_.has_memory(); lists_.pop_front()) list(lists_.front());
     for (; !pending_.empty(); pending_.pop_front()) {
         const Pending& first = pending_.front();
         const Instant until = first.since + (is_filling ? kChangePatience / 2 : kCatchUpWait);
@@ -173,8 +179,8 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
     }
 }
 
-void JobCommands::list(const crypto::NodeId& sender, const JobCommand& command) {
-    JobQuery query = command.query;
+void JobCommands::list(const Pending& asked) {
+    JobQuery query = asked.command.query;
     query.limit = std::min(query.limit, kListMax + 1);
     const auto read = [query](JobStore& store) {
         CommandResult result{.jobs = store.list(query)};
@@ -184,12 +190,23 @@ void JobCommands::list(const crypto::NodeId& sender, const JobCommand& command) 
         return result;
     };
     database_.reserve(QueueDatabase::kReadBytesMax);
-    database_.query(read, [this, sender, serial = command.serial](auto found) {
+    database_.query(read, [this, asked](auto found) {
         CommandResult result = found ? std::move(*found) : CommandResult{0, database_.problem()};
-        result.serial = serial;
+        result.serial = asked.command.serial;
         add_leases(result);
-        send_(sender, std::move(result));
+        const bool has_job = !result.batch.empty();
+        if (!send_(asked.sender, std::move(result))) return list_again_later(asked);
+        if (has_job) pauses_ = 0;
     });
+}
+
+// A host with little memory keeps only a few jobs on a link. The pause doubles, or a slow link
+// would only ever have room for the first part of a job. After kListPatience the sender asks again.
+void JobCommands::list_again_later(const Pending& asked) {
+    const Instant now = now_().monotonic;
+    if (now >= asked.since + kListPatience || unsent_.size() >= kWaitingListsMax) return;
+    if (unsent_.empty()) unsent_until_ = now + kLinkPause * (1U << std::min(pauses_++, 4U));
+    unsent_.push_back(asked);
 }
 
 void JobCommands::add_leases(CommandResult& result) const {
@@ -217,7 +234,7 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
             JobStore& store) { return change_page(store, command, last_batch, running, now); };
     auto go_on = [this, sender, command, retries_all,
                   before = std::move(result)](std::optional<CommandStep> step) {
-        if (!step) return send_(sender, CommandResult{command.serial, database_.problem()});
+        if (!step) return void(send_(sender, CommandResult{command.serial, database_.problem()}));
         // A job that was cancelled earlier may still run, and no database has it.
         const std::vector<JobId>& told =
             command.stops && !command.query.ids.empty() ? command.query.ids : step->running;
@@ -231,7 +248,7 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
         rest.query.after = step->next;
         if (step->next == 0) {
             if (!retries_all || step->last_batch == 0 || command.query.phase == JobPhase::failed)
-                return send_(sender, std::move(sum));
+                return void(send_(sender, std::move(sum)));
             rest.query.phase = JobPhase::failed;
         }
         change(sender, std::move(rest), step->last_batch, std::move(sum));

@@ -61,7 +61,8 @@ private:
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                 CommandResult result);
-    void list(const crypto::NodeId& sender, const JobCommand& command);
+    void list(const Pending& asked);
+    void list_again_later(const Pending& asked);
     bool ask_further(Asked& asked, const CommandResult& result);
     void add_leases(CommandResult& result) const;
 
@@ -72,6 +73,10 @@ private:
     std::map<std::uint64_t, Asked> asked_;
     std::deque<Pending> pending_;
     std::deque<Pending> lists_;  // that wait for memory
+    // The lists whose results found no room on their links. They are read again after a pause.
+    std::vector<Pending> unsent_;
+    Instant unsent_until_{};
+    unsigned pauses_ = 0;  // since a job was last sent
     std::uint64_t last_serial_ = 0;
     // The flood may bring a command a second time.
     std::deque<std::pair<crypto::NodeId, std::uint64_t>> recent_;

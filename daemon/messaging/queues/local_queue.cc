@@ -25,7 +25,8 @@ LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::Qu
 
 SendToHost LocalQueue::sender() {
     return [this](const crypto::NodeId& to, QueueMessage::Body body) {
-        services_.mail.send(to, {name_.name, record_.created, record_.deleted, std::move(body)});
+        return services_.mail.send(
+            to, {name_.name, record_.created, record_.deleted, std::move(body)});
     };
 }
 

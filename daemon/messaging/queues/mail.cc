@@ -10,8 +10,11 @@ constexpr gossip::MessageId kQueueMailId{{}, 1};
 
 }  // namespace
 
-void QueueMail::send(const crypto::NodeId& to, QueueMessage message) {
-    if (to == node_.identity().id) return incoming_.push_back({to, 0, std::move(message)});
+bool QueueMail::send(const crypto::NodeId& to, QueueMessage message) {
+    if (to == node_.identity().id) {
+        incoming_.push_back({to, 0, std::move(message)});
+        return true;
+    }
     const Bytes bytes = encode_queue_message(message);
     gossip::PublishOptions options{kLifetime, gossip::Letter{}};
     options.letter->kind = gossip::Letter::Kind::answer;
@@ -29,8 +32,9 @@ void QueueMail::send(const crypto::NodeId& to, QueueMessage message) {
         writer.u8(static_cast<std::uint8_t>(part));
         writer.bytes(rest.first(std::min(rest.size(), kPartSize)));
         gossip::PublishTicket ticket = 0;
-        if (node_.publish("", payload, options, ticket)) return;
+        if (node_.publish("", payload, options, ticket)) return false;
     }
+    return true;
 }
 
 bool QueueMail::take(const gossip::Delivery& delivery) {

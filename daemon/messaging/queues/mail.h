@@ -29,8 +29,8 @@ public:
 
     explicit QueueMail(NodePort& node) : node_(node) {}
 
-    // Also to this host itself.
-    void send(const crypto::NodeId& to, QueueMessage message);
+    // Also to this host itself. False: there was no room for all of it, so it is lost.
+    bool send(const crypto::NodeId& to, QueueMessage message);
     // Returns whether the delivery is such mail.
     bool take(const gossip::Delivery& delivery);
     bool has_incoming() const { return !incoming_.empty(); }
@@ -52,7 +52,7 @@ private:
     std::vector<Incoming> incoming_;
 };
 
-// Sends a message about one queue.
-using SendToHost = std::function<void(const crypto::NodeId& to, QueueMessage::Body body)>;
+// Sends a message about one queue, and returns what QueueMail::send() does.
+using SendToHost = std::function<bool(const crypto::NodeId& to, QueueMessage::Body body)>;
 
 }  // namespace hearsay::host
