@@ -52,7 +52,7 @@ std::string warn_of_barred_holders(const LocalQueue& queue, const api::Queue& li
     if (staying.empty())
         return text +
                ". Its jobs move to hosts that are allowed, so keep these running until `hearsay "
-               "check --copies` passes";
+               "wait --copies` ends";
     if (staying.size() == 1 && choice.candidates(rosters).size() < 2)
         return text + ". Those copies will be deleted, and " + staying.front() +
                " will have the only one: allow a second host";

@@ -343,7 +343,7 @@ std::string LocalQueue::disk_problem() const {
 
 api::HolderState LocalQueue::own_state(Running running) const {
     api::HolderState state{.counts = database_.status().counts,
-                           .is_filling = replicator_.is_filling(),
+                           .is_filling = replicator_.is_filling() || replicator_.is_catching_up(),
                            .is_failing = database_.is_failing() || is_disk_stalled_,
                            .problem = error_line(disk_problem(), 320),
                            .is_stalled = is_disk_stalled_,

@@ -53,18 +53,20 @@ void Replicator::follow_holders() {
                     .batches = peer.batches,
                     .early = peer.early,
                     .has_asked = peer.has_asked,
-                    .heard_at = now_().monotonic};
+                    .heard_at = now_().monotonic,
+                    .comparing_since = now_().monotonic};
         peer.is_holder = true;
         peer.is_alive = holder.is_alive;
         peer.epoch = holder.epoch;
+        peer.jobs = holder.state ? holder.state->counts.jobs() : 0;
         peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
     }
 }
 
 void Replicator::compare_again() {
     for (auto& [host, peer] : peers_) {
-        peer.has_compared = false;
-        peer.next_at = peer.heard_at = now_().monotonic;
+        peer.has_compared = peer.has_brought_all = false;
+        peer.next_at = peer.heard_at = peer.comparing_since = now_().monotonic;
     }
 }
 
@@ -113,6 +115,21 @@ bool Replicator::is_filling() const {
            std::ranges::any_of(peers_, [](const auto& entry) {
                return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
            });
+}
+
+// Its first page may have been on its way since before this host was away, so its count matters
+// too. That count lags behind busy workers, and is therefore believed only for a while.
+bool Replicator::has_more_jobs(const Peer& peer) const {
+    return peer.has_unfetched || (peer.jobs > database_.status().counts.jobs() &&
+                                  now_().monotonic < peer.comparing_since + kCompareWaitMax);
+}
+
+bool Replicator::is_catching_up() const {
+    return std::ranges::any_of(peers_, [&](const auto& entry) {
+        const Peer& peer = entry.second;
+        return peer.is_holder && peer.is_alive && !peer.is_unreadable && !peer.has_brought_all &&
+               has_more_jobs(peer);
+    });
 }
 
 bool Replicator::lacks_batches() const {
@@ -199,6 +216,9 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     const auto wake_at = [&](Instant at) { at > now ? alarm.set(at) : void(); };
     if (peer.is_holder && holders_.has_self && !peer.has_compared)
         wake_at(peer.heard_at + kCompareWaitMax);
+    peer.has_brought_all |= holders_.are_known && peer.has_compared && !has_more_jobs(peer);
+    if (peer.is_holder && holders_.has_self && !peer.has_brought_all)
+        wake_at(peer.comparing_since + kCompareWaitMax);
     if (peer.is_holder && !holders_.has_self && database_.status().counts.jobs() > 0)
         wake_at(peer.subscribed_until - kSubscribedFor / 2);
     if (peer.sent && now >= peer.sent->at + peer.patience) {

@@ -73,6 +73,9 @@ public:
     // Whether it knows what was done while it was down: from a holder that knows, or from all.
     bool is_informed(const std::function<bool(const crypto::NodeId&)>& counts) const;
     bool is_filling() const;
+    // Whether it still fetches what a living holder had when they began to compare. is_filling()
+    // ends earlier, with the last page of heads, which may stand for gigabytes.
+    bool is_catching_up() const;
     // Whether a living holder has last offered batches that this one lacked.
     bool lacks_batches() const;
     // The batches above the first number, and up to the second, are old enough to have reached a
@@ -134,9 +137,14 @@ private:
         bool has_compared = false;
         bool has_more = false;
         bool has_unfetched = false;
+        bool has_brought_all = false;  // once; a busy holder always lacks the newest batches
         bool is_booting = false;
         Instant heard_at{};
+        Instant comparing_since{};
+        std::uint64_t jobs = 0;  // as its state last said
     };
+
+    bool has_more_jobs(const Peer& peer) const;
 
     void follow_holders();
     void note_session(Peer& peer, std::uint64_t session) const;

@@ -1,9 +1,10 @@
 """`hearsay wait --copies` judges only copies, and says what it waits for."""
+import signal
 import subprocess
 import unittest
 
-from support.jobs import JobsCase, fail, publish
-from support.waiting import PATIENCE
+from support.jobs import JobsCase, fail, publish, queue_on
+from support.waiting import PATIENCE, eventually
 
 
 class WaitForCopies(JobsCase):
@@ -30,6 +31,16 @@ class WaitForCopies(JobsCase):
         self.assertIn("Waiting: the queue work has 2 of 3 copies, c is offline\n", waiting.stderr)
         c.start()
         self.assertEqual(waiting.wait(PATIENCE), 0)
+
+    def test_a_restarted_holder_is_no_copy_until_it_has_fetched_its_last_job(self):
+        a, b = self.queue_network("a", "b")
+        b.stop(signal.SIGKILL)
+        self.await_holders([a], 1)
+        publish(a, range(1000), size=5000)
+        b.start()
+        queue = eventually(lambda: (now := queue_on(b)).get("copies") == 2 and now, "two copies")
+        self.assertEqual(queue["counts"]["waiting"], 1000)
+        b.command("wait", "--copies", check=True)
 
 
 if __name__ == "__main__":
