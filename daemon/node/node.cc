@@ -159,6 +159,10 @@ gossip::Snapshot Node::expected_hosts() const {
     return parts_->engine ? parts_->call_roll() : snapshot();
 }
 
+bool Node::is_dismissed(const crypto::NodeId& host) const {
+    return parts_->engine && parts_->engine->is_dismissed(host);
+}
+
 std::vector<RememberedHost> Node::remembered_hosts() const {
     if (!parts_->engine) return {};
     if (parts_->names_timer.due()) parts_->call_roll();  // members have changed since

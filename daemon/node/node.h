@@ -70,6 +70,7 @@ public:
     std::optional<Refusal> withdraw(const crypto::Uid& kept) override;
     gossip::Snapshot expected_hosts() const override;
     std::vector<RememberedHost> remembered_hosts() const override;
+    bool is_dismissed(const crypto::NodeId& host) const override;
     std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const override;
 
     const std::vector<config::Tag>& tags() const override;

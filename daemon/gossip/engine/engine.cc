@@ -622,11 +622,16 @@ std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {
     return parts_->kept.withdraw(kept, now);
 }
 
-bool Engine::is_unlisted(const crypto::NodeId& host) const {
+bool Engine::is_dismissed(const crypto::NodeId& host) const {
     const Member* member = parts_->membership.find(host);
-    if (parts_->keeping.is_out(host)) return true;
-    if (member != nullptr) return parts_->keeping.is_hidden(*member);
-    if (parts_->forgetting.is_forgotten(host)) return true;
+    return parts_->keeping.is_out(host) ||
+           (member != nullptr ? member->is_forgotten : parts_->forgetting.is_forgotten(host));
+}
+
+bool Engine::is_unlisted(const crypto::NodeId& host) const {
+    if (is_dismissed(host)) return true;
+    if (const Member* member = parts_->membership.find(host))
+        return parts_->keeping.is_hidden(*member);
     // Who came with a passing invitation is not expected back.
     const Decisions& decisions = parts_->keeping.decisions();
     const SignedDecision* const admission = decisions.admission_of(host);

@@ -163,6 +163,8 @@ public:
     bool needs_questions_after_stop(Now now) const;
     // It was put out or forgotten, or was only passing: nothing waits for it.
     bool is_unlisted(const crypto::NodeId& host) const;
+    // A person has put it out or forgotten it.
+    bool is_dismissed(const crypto::NodeId& host) const;
     // Takes a member out of the lists, everywhere. False: it is alive, or not known.
     bool forget(const crypto::NodeId& member, Now now);
     // True once after a host has been forgotten, here or elsewhere.

@@ -34,7 +34,8 @@ std::string_view error_of_sealed_job(std::string_view error) {
 SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker, WallTime now) {
     JobState state = job.state.parked(std::max(job.state.due_ms, now.ms));
     if (job.state.status == JobStatus::held) ++state.version;
-    return {{job.id, state, *job.lease},
+    const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.ms, UINT32_MAX);
+    return {{job.id, state, *job.lease, static_cast<std::uint32_t>(left_ms)},
             {.topic = job.message.topic, .is_sealed = job.message.is_sealed},
             user,
             worker};

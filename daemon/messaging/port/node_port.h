@@ -64,6 +64,8 @@ public:
     virtual gossip::KeepingSnapshot keeping() const = 0;
     // All that are on the roll, members or not.
     virtual std::vector<RememberedHost> remembered_hosts() const = 0;
+    // Whether a person has forgotten or banned the host.
+    virtual bool is_dismissed(const crypto::NodeId& /*host*/) const { return false; }
     // When all that has changed so far in this file of StateFolder is on disk, or has failed. Now
     // or in a later turn, and in the order of the calls for one file.
     virtual void when_saved(std::string_view file, OnSaved on_saved) = 0;

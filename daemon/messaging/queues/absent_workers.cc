@@ -59,12 +59,15 @@ void free_parked_jobs(Group& group, const std::vector<JobId>& ids, Now now) {
 
 void free_jobs_of_forgotten_hosts(Group& group, const NodePort& node, const Rosters& rosters,
                                   Now now) {
-    std::map<crypto::NodeId, bool> is_known;
+    std::map<crypto::NodeId, bool> is_forgotten;
     for (auto& [id, job] : group.jobs().open()) {
         if (!awaits_worker(job) || !job.lease) continue;
-        const auto [host, is_new] = is_known.try_emplace(job.lease->host);
-        if (is_new) host->second = knows_host(node, rosters, host->first);
-        if (!host->second) group.jobs().make_due(job, now);
+        const auto [host, is_new] = is_forgotten.try_emplace(job.lease->host);
+        // To be unlisted is not enough: so is an ephemeral host whose daemon restarts.
+        if (is_new)
+            host->second =
+                node.is_dismissed(host->first) && !knows_host(node, rosters, host->first);
+        if (host->second) group.jobs().make_due(job, now);
     }
 }
 
@@ -79,8 +82,9 @@ bool free_jobs_of_ended_workers(Group& group, const NodePort& node, Now now) {
         if (job == nullptr || !awaits_worker(*job) || job->state.version != saved.job.state.version)
             continue;
         const auto [process, is_new] = has_ended.try_emplace(pid_in(saved.job.lease.worker));
-        if (is_new && may_free)
-            process->second = node.has_process_ended(process->first, {saved.job.lease.since_ms});
+        // The job may have started before the clock was set, which would look like a reboot.
+        const WallTime saved_at{saved.job.state.due_ms - saved.job.parked_ms};
+        if (is_new && may_free) process->second = node.has_process_ended(process->first, saved_at);
         process->second ? group.jobs().make_due(*job, now) : void(has_waiting = true);
     }
     return has_waiting;

@@ -5,6 +5,7 @@ import sys
 import time
 import unittest
 
+from support.bad_days import HOUR, set_clock
 from support.jobs import JobsCase, count_on, publish, queue_on
 from support.waiting import eventually
 
@@ -66,6 +67,41 @@ class StalledJobs(JobsCase):
         eventually(lambda: not finding_on(self.holder), "the host to be back")
         self.assertEqual(self.holder.command("queue", "retry", "work", "--now", self.job).returncode, 0)
         self.assert_moves()
+
+
+class LivingWorkers(JobsCase):
+    def start_job_on(self, host):
+        process = self.enterContext(subprocess.Popen([sys.executable, "-c", WORKER, host.socket]))
+        self.addCleanup(process.kill)
+        publish(host, [1])
+        eventually(lambda: queue_on(host)["running"] == 1, "the job to start")
+        return process
+
+    def test_an_ephemeral_host_keeps_its_job_while_its_daemon_is_stopped(self):
+        holder, = self.queue_network("a", holders=["a"])
+        passing = self.join("passing", holder, passing=True)
+        self.start_job_on(passing)
+        idle = self.worker(holder)
+        eventually(lambda: queue_on(passing)["workers"] == 2, "both workers")
+        passing.stop()
+        eventually(lambda: finding_on(holder) or idle.starts, "the finding")
+        time.sleep(3)
+        self.assertEqual(idle.starts, [])
+        holder.command("queue", "retry", "work", "--now", check=True)
+        self.assert_done([idle], [1])
+
+    def test_a_clock_that_was_set_during_the_job_is_not_taken_for_a_reboot(self):
+        host, = self.queue_network("a")
+        set_clock(host, 0)
+        self.restart(host)
+        process = self.start_job_on(host)
+        set_clock(host, int(time.clock_gettime(time.CLOCK_BOOTTIME)) + HOUR)
+        self.restart(host)
+        idle = self.worker(host)
+        time.sleep(8)  # longer than a worker has to reconnect
+        self.assertEqual(idle.starts, [])
+        process.kill()
+        self.assert_done([idle], [1])
 
 
 if __name__ == "__main__":
