@@ -62,7 +62,10 @@ bool is_input_given() {
 std::string payload_of(const PublishOptions& options) {
     if (!options.payload && !is_input_given())
         throw Stop{kExitUsage,
-                   "no payload: give it as an argument, or - to read it from standard input"};
+                   "no payload: give it as an argument, or - to read it from standard input" +
+                       std::string(options.queue ? ". A job also needs a topic: hearsay publish "
+                                                   "TOPIC PAYLOAD --queue NAME"
+                                                 : "")};
     return typed_payload(options.payload.value_or("-"));
 }
 

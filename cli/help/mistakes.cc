@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <numeric>
 #include <optional>
 #include <span>
 
@@ -42,11 +43,11 @@ struct TypedLine {
     std::vector<std::size_t> operands{};     // the places of the positional arguments
     std::span<const std::string> command{};  // the words behind an option that takes all the rest
 
-    // The positional arguments that stand directly behind `option`.
-    std::span<const std::string> behind(const TypedOption& option) const {
-        std::size_t end = option.end;
+    // The positional arguments that stand from `begin` to the next option.
+    std::span<const std::string> operands_from(std::size_t begin) const {
+        std::size_t end = begin;
         while (std::ranges::binary_search(operands, end)) ++end;
-        return std::span(words).subspan(option.end, end - option.end);
+        return std::span(words).subspan(begin, end - begin);
     }
 };
 
@@ -102,6 +103,34 @@ bool is_bare_interpreter(const std::string& command) {
            is_among(kInterpreters, name.substr(0, name.find_last_not_of("0123456789.") + 1));
 }
 
+bool is_env(const std::string& word) { return word == "env" || word.ends_with("/env"); }
+
+// An interpreter with at most options, as in `python3 -u` or `/usr/bin/env node`.
+bool lacks_script(const std::string& command) {
+    const std::vector<std::string> words = CLI::detail::split(command, ' ');
+    auto word = words.begin();
+    if (word != words.end() && is_env(*word)) ++word;
+    return word != words.end() && is_bare_interpreter(*word) &&
+           std::all_of(word + 1, words.end(),
+                       [](const std::string& option) { return option.starts_with('-'); });
+}
+
+bool has_script_suffix(const std::string& word) {
+    return is_among(kScriptSuffixes, std::filesystem::path(word).extension());
+}
+
+// How many of the words behind `command` are plainly part of it. A suffix alone does not make a
+// script, since logs.php is also a topic.
+std::size_t words_up_to_script(std::string command, std::span<const std::string> behind) {
+    for (std::size_t i = 0; i < behind.size(); ++i) {
+        const bool has_suffix = has_script_suffix(behind[i]);
+        const bool exists = is_existing_file(behind[i]);
+        if (lacks_script(command) ? has_suffix || exists : has_suffix && exists) return i + 1;
+        command += " " + behind[i];
+    }
+    return 0;
+}
+
 // The whole line, with the words at `places` moved into the value of `exec`.
 std::string with_arguments_in_exec(const TypedLine& line, const TypedOption& exec,
                                    const std::vector<std::size_t>& places) {
@@ -122,22 +151,26 @@ void check_exec(const TypedLine& line, const TypedOption& exec) {
     if (next == line.operands.end()) return;
     const std::string& topic = line.words[*next];
     const std::string command = exec.value.value_or("");
-    std::vector<std::size_t> places{*next};
     const bool has_topics_before = next != line.operands.begin();
     const bool has_queue = std::ranges::count(line.options, "--queue", &TypedOption::name) > 0;
-    // Otherwise the words that follow are the subscriber's only topics.
-    if (has_topics_before || has_queue)
-        while (std::ranges::binary_search(line.operands, places.back() + 1))
-            places.push_back(places.back() + 1);
+    const auto run = line.operands_from(*next);
+    const std::size_t plain = words_up_to_script(command, run);
+    // Without other topics or a queue, the remaining words are the subscriber's only topics.
+    std::vector<std::size_t> places(
+        has_topics_before || has_queue ? run.size() : std::max<std::size_t>(plain, 1));
+    std::iota(places.begin(), places.end(), *next);
     const std::string advice =
         ". Put the command in quotes: " + with_arguments_in_exec(line, exec, places);
-    const bool is_script = is_among(kScriptSuffixes, std::filesystem::path(topic).extension());
-    if (is_bare_interpreter(command) && is_script && is_existing_file(topic))
+    if (is_bare_interpreter(command) && has_script_suffix(topic) && is_existing_file(topic))
         throw CLI::ValidationError(
             "--exec", printable("takes one word, so " + topic + " would be a topic, and " +
                                 command + " would run each payload as a program" + advice));
-    if (*next == exec.end &&
-        (has_topics_before || is_script || (has_queue && is_existing_file(topic))))
+    // A program is often named after its topic.
+    const bool is_other_file =
+        is_existing_file(topic) && std::filesystem::path(command).filename() != topic;
+    const bool lacks_program = is_env(command) && is_bare_interpreter(topic);
+    const bool is_misplaced = has_topics_before || (has_queue && is_other_file);
+    if (plain > 0 || lacks_program || (*next == exec.end && is_misplaced))
         warn_once(topic + " is a topic, and no argument of " + command + advice);
 }
 
@@ -193,7 +226,7 @@ void check_option(const Globals& globals, const TypedLine& line, const TypedOpti
         warn_once(line.words[typed.begin + 1] + " is the value of " + typed.name +
                   ", and no option; is a value missing?");
     if (typed.name == "--exec") return check_exec(line, typed);
-    const auto behind = line.behind(typed);
+    const auto behind = line.operands_from(typed.end);
     if (behind.empty() || typed.option->get_allow_extra_args()) return;
     const std::string& next = behind.front();
     if (typed.value) {

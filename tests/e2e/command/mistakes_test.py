@@ -5,13 +5,20 @@ import subprocess
 import unittest
 
 from support.harness import Case
-from support.waiting import eventually
+from support.waiting import PATIENCE, eventually
 
 # A line, and what its warning advises.
 MISTAKES = {
     "subscribe t --exec echo hello": "subscribe t --exec 'echo hello'",
     "subscribe t --exec 'python3 -u' worker.py": "--exec 'python3 -u worker.py'",
     "subscribe t --exec python3 missing.py": "--exec 'python3 missing.py'",
+    "subscribe --queue mail --exec /usr/bin/env python3 worker.py": "--exec '/usr/bin/env python3 worker.py'",
+    "subscribe --group g --exec /usr/bin/env python3 worker.py u": "--exec '/usr/bin/env python3 worker.py' u",
+    "subscribe --follow --exec '/usr/bin/env python3' missing.py": "--exec '/usr/bin/env python3 missing.py'",
+    "subscribe --queue mail --exec env python3": "--exec 'env python3'",
+    "subscribe --queue mail --exec 'python3 -u' --exec-jobs 2 worker.py": "--exec 'python3 -u worker.py'",
+    "subscribe --group g --exec python3 notes": "--exec 'python3 notes'",
+    "subscribe --queue mail --exec nice python3 worker.py": "--exec 'nice python3 worker.py'",
     "subscribe --queue mail --exec cat notes": "--queue mail --exec 'cat notes'",
     "subscribe t --follow audit": "--follow=audit",
     "subscribe --follow audit 'orders/*'": "--follow=audit",
@@ -35,6 +42,8 @@ MISTAKES = {
 AS_MEANT = ["subscribe --exec cat t", "subscribe --exec cat t notes", "subscribe worker.py --exec python3",
             "subscribe --queue mail --exec cat 'mail/*'", "subscribe t --exec 'python3 worker.py'",
             "subscribe --follow t", "subscribe t u --follow", "subscribe --follow=audit t u", "subscribe notes",
+            "subscribe --exec cat logs.php", "subscribe --exec 'python3 worker.py' orders.pl", "subscribe --exec env t",
+            "subscribe --queue notes --exec ./notes notes", "subscribe --exec sh commands",
             "subscribe --since 5 t", "queue create --holder alpha own o", "publish t --to alpha hello",
             "publish t --to alpha -- beta", "publish t --header a=1 -- b=2", "publish --ttl 5 t min"]
 TAKE_PATTERNS = ["subscribe {}", "subscribe {} --follow", "subscribe {} --group workers", "subscribe {} --queue new",
@@ -51,6 +60,7 @@ class Mistakes(Case):
         (self.cwd / "logs").mkdir(parents=True)
         for name in "logs/a", "logs/b", "notes", "worker.sh":
             (self.cwd / name).touch()
+        (self.cwd / "notes").chmod(0o755)
         (self.cwd / "worker.py").write_text("print('worked on', input())")
 
     def type(self, line):
@@ -81,6 +91,12 @@ class Mistakes(Case):
             done = self.type(line)
             self.assertEqual(done.returncode, 0, done)
             self.assertNotIn("warning", done.stderr, line)
+
+    def test_a_job_without_a_topic_gets_the_right_command(self):
+        done = subprocess.run(self.alpha.command_line("publish", "--queue", "mail", "hello"), text=True,
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("publish TOPIC PAYLOAD --queue NAME", done.stderr)
 
     def test_every_command_that_takes_a_pattern_checks_it(self):
         for line in TAKE_PATTERNS:
