@@ -26,6 +26,7 @@ EVERYDAY = {
     "tail -f app.log | hearsay publish logs --lines": "",
     "hearsay subscribe 'jobs/*' --json": '"payload":"done"',
     "hearsay queue create resize 'jobs/*'": "",
+    "hearsay queue set resize 'jobs/*'": "",
     "hearsay subscribe --queue resize --exec ./resize": "resized done",
     "hearsay publish jobs/resize cat.jpg": "",
     "hearsay queues": "resize",
