@@ -6,6 +6,7 @@
 #include "cli/shared/findings.h"
 #include "cli/shared/refusals.h"
 #include "cli/shared/sending.h"
+#include "cli/shared/upkeep.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
@@ -208,6 +209,8 @@ void print_status(Visit& visit, const Painter& paint) {
     if (status.sync) print_sync(status.sync->state, visit);
     if (status.scan) print_field("scan", scan_words(*status.scan));
     print_rates(status.rates);
+    if (counts_upkeep(status))
+        print_field("", "including the upkeep of queues; `hearsay top` has each topic's own rate");
     if (status.delivery) print_routes(status.delivery->routes);
     if (status.waiting) print_waiting(*status.waiting);
     if (status.kept) print_kept_use(*status.kept);

@@ -12,6 +12,7 @@
 #include "cli/shared/quit_key.h"
 #include "cli/shared/refusals.h"
 #include "cli/shared/screen.h"
+#include "cli/shared/upkeep.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
@@ -109,7 +110,10 @@ std::string head_text(const Sample& now, const Rates& rates, const Painter& pain
            per_second(rate("datagrams_sent")) + " datagrams, " +
            bytes_per_second(rate("bytes_sent")) + "   messages  " +
            per_second(rate("messages_delivered")) + " delivered, " +
-           per_second(rate("messages_published")) + " published\n";
+           per_second(rate("messages_published")) + " published\n" +
+           (counts_upkeep(now.status)
+                ? "These messages include the upkeep of queues. The table counts each job once.\n"
+                : "");
 }
 
 std::string topics_text(const Sample& now, const Rates& rates, const Painter& paint,

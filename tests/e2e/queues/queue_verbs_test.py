@@ -46,6 +46,15 @@ class Verbs(HandlersCase):
     def work(self, daemon, script, *words, code=0):
         return self.do(daemon, "subscribe", "jobs/*", "--queue", "q", *words, "--exec", f"sh -c '{script}'", code=code)
 
+    def test_status_and_top_say_when_their_rates_include_the_upkeep_of_queues(self):
+        a, _ = self.network_of("a", "b")
+        views = ("status",), ("top", "--interval", "100ms")
+        for view in views:
+            self.assertNotIn("upkeep", self.do(a, *view))
+        self.do(a, "queue", "create", "q", "jobs/*")
+        for view in views:
+            self.assertIn("the upkeep of queues", self.do(a, *view))
+
     def test_a_failed_job_is_shown_and_retried_from_another_host(self):
         a, b = self.with_queue("a", "b")
         sent = self.publish(a, "caf\u00e9\n", "--header", "trace=7")
