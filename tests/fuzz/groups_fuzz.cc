@@ -123,6 +123,7 @@ void run(ByteView bytes) {
                         {2,
                          kTimeout,
                          3,
+                         true,
                          port.is_durable,
                          {},
                          port.is_durable && program.coin() ? kTimeout : Duration{}});
