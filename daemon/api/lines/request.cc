@@ -5,6 +5,7 @@
 #include <cmath>
 #include <utility>
 
+#include "api/reply.h"
 #include "config/text/pattern_doubt.h"
 #include "wire/limits.h"
 
