@@ -34,6 +34,9 @@ inline constexpr const char* kRetiredKey = "hearsay/queue/!retired";
 inline constexpr const char* kDelayHeader = "hearsay-delay";
 inline constexpr const char* kExpiresHeader = "hearsay-expires";
 inline constexpr const char* kJobIdHeader = "hearsay-job-id";
+// Jobs with the same key run one at a time, in the order of their stamps.
+inline constexpr const char* kJobKeyHeader = "hearsay-job-key";
+inline constexpr const char* kJobStampHeader = "hearsay-job-stamp";
 inline constexpr const char* kOwnTopics = "hearsay/*";
 
 // Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.

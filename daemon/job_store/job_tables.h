@@ -12,7 +12,8 @@
 // while 0.4.0 runs, which would not update a checksum.
 namespace hearsay::host {
 
-inline constexpr std::uint64_t kJobSchemaVersion = 1;
+// The database of a keyed queue has this version, and any other has 1: see JobLines.
+inline constexpr std::uint64_t kJobSchemaVersion = 2;
 
 struct BatchRow {
     std::uint64_t number = 0;

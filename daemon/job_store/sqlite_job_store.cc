@@ -4,6 +4,7 @@
 
 #include "daemon/gossip/types/kept.h"
 #include "daemon/messaging/port/unset_clock.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -107,6 +108,7 @@ void SqliteJobStore::open() {
     if (checks_all || !is_counted) recount();
     tables_.add_copies(options_.free_bytes());
     ends_.open();
+    lines_.open();
     if (!database_.number("SELECT 1 FROM pragma_table_info('totals') WHERE name = 'checksum'"))
         database_.run_script(kFurtherTotals);
     database_.run(
@@ -245,7 +247,7 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     bool has_jobs = false;
     for (const StoredJob& job : batch.jobs) {
         if (is_known(job) || (job.key && is_duplicate(batch, job))) continue;
-        insert(number, job);
+        insert(number, head.stream, job);
         totals_.open_bytes += row.bytes_per_job();
         has_jobs = true;
     }
@@ -256,6 +258,7 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
         database_.run("UPDATE batches SET number = ? WHERE number = ?", number, earlier->number);
         database_.run("UPDATE bodies SET batch = ? WHERE batch = ?", number, earlier->number);
         database_.run("UPDATE jobs SET batch = ? WHERE batch = ?", number, earlier->number);
+        lines_.renumber(earlier->number, number);
         return Added::is_new;
     }
     const std::uint64_t size = batch.bytes.size();
@@ -294,7 +297,7 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
             job.key->view());
         if (!twin.next()) return false;
         const bool is_offered =
-            !twin.is_null(1) && twin.number(1) <= read_to_ && !is_kept_back(true, twin.number(3));
+            twin.number(1) > 0 && twin.number(1) <= read_to_ && !is_kept_back(true, twin.number(3));
         twins = tables_.batch_in(twin, 4);
         index = static_cast<std::uint32_t>(twin.number(0));
         const auto rank_of = [](std::uint64_t version, std::uint64_t ms, const BatchHead& head) {
@@ -345,7 +348,11 @@ JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
     return chosen;
 }
 
-void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
+std::uint64_t SqliteJobStore::new_place(bool has_line) {
+    return has_line ? JobLines::kFollowerPlace : ++totals_.last_place;
+}
+
+void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
     const bool is_undecided = job.key && job.state.version == 0;
     const bool chooses = is_undecided && twin_role_ == TwinRole::arbiter;
     const JobState state = chooses ? as_chosen(job.state) : job.state;
@@ -353,7 +360,7 @@ void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
     const bool has_failure = !job.failure.error.empty();
     database_.run("INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", batch,
                   job.index, std::string_view(job.topic),
-                  unless_zero(is_due ? ++totals_.last_place : 0),
+                  is_due ? std::optional(new_place(job.line.has_value())) : std::nullopt,
                   unless_zero(state.is_retried ? 0 : job.expires_ms),
                   job.key ? std::optional(job.key->view()) : std::nullopt,
                   unless_zero(state.version > 0 ? ++totals_.revision : 0), state.version,
@@ -361,6 +368,7 @@ void SqliteJobStore::insert(std::uint64_t batch, const StoredJob& job) {
                   has_failure ? std::optional(job.failure.host.view()) : std::nullopt,
                   has_failure ? std::optional(std::string_view(job.failure.error)) : std::nullopt);
     ++count_of(is_due, state.due_ms);
+    if (job.line) lines_.add(batch, stream, job);
     if (chooses)
         last_choice_ = totals_.revision;
     else if (is_undecided)
@@ -395,6 +403,7 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
     database_.run("DELETE FROM jobs WHERE batch = ? AND idx BETWEEN ? AND ?", batch.number, first,
                   last);
     if (database_.changes() != count) throw SqliteError::damage("its jobs are out of order");
+    lines_.erase(batch.number, first, last);
     if (!database_.number("SELECT 1 FROM jobs WHERE batch = ? LIMIT 1", batch.number)) {
         database_.run("DELETE FROM batches WHERE number = ?", batch.number);
         database_.run("DELETE FROM bodies WHERE batch = ?", batch.number);
@@ -451,36 +460,40 @@ void SqliteJobStore::apply(const JobRange& jobs) {
 // it again.
 void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                                const JobFailure* failure) {
-    std::uint64_t place = 0;
+    std::optional<std::uint64_t> place;
     JobState before;
     bool was_kept_back = false;
+    bool has_lifetime = false;
     {
         SqliteRows job = database_.query(
-            "SELECT place, version, attempts, flags, due, key FROM jobs "
+            "SELECT place, version, attempts, flags, due, key, expires FROM jobs "
             "WHERE batch = ? AND idx = ?",
             batch.number, index);
         if (!job.next()) return;
-        place = job.number(0);
+        if (!job.is_null(0)) place = job.number(0);
         before = tables_.state_of(batch.number, index, job, 1);
         was_kept_back = is_kept_back(!job.is_null(5), before.version);
+        has_lifetime = !job.is_null(6);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
-    const bool is_passed = place != 0 && place <= read_to_;
+    const bool is_passed = place && *place <= read_to_;
+    const std::optional<JobLine> line = lines_.find(batch.number, index);
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
     if ((is_passed && state != as_chosen(before)) || before.is_provisional)
         append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
-    --count_of(place != 0, before.due_ms);
+    --count_of(place.has_value(), before.due_ms);
     if (state.due_ms != 0)
-        place = 0;
-    else if (place == 0 || (is_passed && was_kept_back))
-        place = ++totals_.last_place;
-    ++count_of(place != 0, state.due_ms);
+        place.reset();
+    else if (!place || (is_passed && was_kept_back))
+        place = new_place(line.has_value());
+    ++count_of(place.has_value(), state.due_ms);
     database_.run(
         "UPDATE jobs SET (place, revision, version, attempts, flags, due) = "
         "(?3, ?4, ?5, ?6, ?7, ?8), expires = iif(?9, NULL, expires) "
         "WHERE batch = ?1 AND idx = ?2",
-        batch.number, index, unless_zero(place), ++totals_.revision, state.version, state.attempts,
+        batch.number, index, place, ++totals_.revision, state.version, state.attempts,
         state.flags(), state.due_ms, state.is_retried);
+    if (line) lines_.follow_state(batch.number, index, *line, state, has_lifetime);
     if (failure != nullptr && !failure->error.empty()) note_failure({batch.uid, index}, *failure);
 }
 
@@ -663,9 +676,12 @@ void SqliteJobStore::merge(const JobChanges& changes) {
         if (const auto batch = tables_.find(id.uid)) set_state(*batch, id.index, state, &failure);
 }
 
+// Each job that waits behind another of its key may keep two ranges of done jobs apart.
 void SqliteJobStore::forget_oldest() {
-    if (const auto floor = database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?",
-                                            options_.remembered_max))
+    const std::uint64_t ranges_max =
+        options_.remembered_max + (lines_.exist() ? progress().jobs : 0);
+    if (const auto floor =
+            database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?", ranges_max))
         database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
     key_hashes_.reset();
     if (database_.number("SELECT count(*) FROM keys") <= options_.remembered_max) return;
@@ -729,7 +745,15 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             tables_.check_topic(job.number(1), job.number(2), job.text(3));
         } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
             tables_.check_expiry(job.number(1), job.number(2), job.number(4));
-        } else if (!is_kept_back(!job.is_null(9), job.number(5))) {
+        } else if (is_kept_back(!job.is_null(9), job.number(5))) {
+            // It gets a new place when it is chosen.
+        } else if (auto outline =
+                       outline_of(job.number(1), static_cast<std::uint32_t>(job.number(2)))) {
+            outline->topic = job.text(3);
+            outline->state = tables_.state_of(job.number(1), job.number(2), job, 5);
+            page.outlines.push_back(std::move(*outline));
+            ++jobs;
+        } else {
             if (!entries.contains(job.number(1))) {
                 if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
                 tables_.check_uid(job.number(1));
@@ -746,6 +770,20 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
     }
     read_to_ = std::max(read_to_, std::min(page.end, totals_.last_place));
     return page;
+}
+
+std::optional<JobOutline> SqliteJobStore::outline_of(std::uint64_t batch, std::uint32_t index) {
+    const std::optional<JobLine> line = lines_.find(batch, index);
+    if (!line || line->is_addressed) return std::nullopt;
+    SqliteRows row = database_.query("SELECT * FROM batches WHERE number = ? AND count > 1", batch);
+    if (!row.next()) return std::nullopt;
+    const Batch found = tables_.batch_in(row);
+    return JobOutline{.id = {found.uid, index},
+                      .state = {},
+                      .topic = {},
+                      .publisher = row.fixed<crypto::NodeId>(7),
+                      .created_ms = found.created_ms,
+                      .line = line_hash(line->key)};
 }
 
 std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
@@ -814,7 +852,8 @@ StoreStatus SqliteJobStore::status() {
     const auto oldest_ms = database_.number(
         "SELECT max(created, due) FROM jobs CROSS JOIN batches ON number = batch "
         "WHERE place > 0 ORDER BY place LIMIT 1");
-    if (oldest_ms.has_value() != (totals_.waiting > 0))
+    // All waiting jobs of a keyed queue may be behind delayed or failed ones.
+    if (oldest_ms ? totals_.waiting == 0 : totals_.waiting > 0 && !lines_.exist())
         throw SqliteError::damage("waiting jobs are missing");
     return {{totals_.waiting, totals_.delayed, totals_.failed, totals_.bytes, totals_.done,
              oldest_ms.value_or(0)},
@@ -825,7 +864,9 @@ StoreStatus SqliteJobStore::status() {
             has_room(),
             std::min(totals_.open_bytes, totals_.bytes),
             last_undecided_,
-            last_choice_};
+            last_choice_,
+            lines_.exist(),
+            lines_.highest_stamp()};
 }
 
 // ---- what time asks of a database ---------------------------------------------------------------
@@ -893,8 +934,10 @@ void SqliteJobStore::do_chores() {
             from_ms, until_ms, kRowsPerStep));
     };
     for (const auto& [batch, index, state] : make_due(0, now_ms_)) {
-        database_.run("UPDATE jobs SET place = ? WHERE batch = ? AND idx = ?", ++totals_.last_place,
-                      batch.number, index);
+        const std::optional<JobLine> line = lines_.find(batch.number, index);
+        database_.run("UPDATE jobs SET place = ? WHERE batch = ? AND idx = ?",
+                      new_place(line.has_value()), batch.number, index);
+        if (line) lines_.reorder(line->key);
         --totals_.delayed;
         ++totals_.waiting;
     }

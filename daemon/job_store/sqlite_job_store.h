@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/job_store/job_ends.h"
+#include "daemon/job_store/job_lines.h"
 #include "daemon/job_store/job_tables.h"
 
 namespace hearsay::host {
@@ -55,6 +56,7 @@ public:
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
     void set_twin_role(TwinRole role) override { twin_role_ = role; }
+    void make_keyed() override { lines_.create(); }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
     Chosen choose(const UndecidedJobs& jobs) override;
@@ -76,6 +78,7 @@ public:
     Bytes bytes_of(const JobId& id) override;
     api::Entries<std::uint64_t> causes() override;
     Retries retries() override;
+    std::optional<BlockedLines> blocked_lines() override { return lines_.find_blocked(); }
     JobEnd end_of(const JobId& id) override { return ends_.find(id); }
     void do_chores() override;
     StoreStatus status() override;
@@ -116,7 +119,9 @@ private:
     bool has_keyed_jobs();
     bool is_kept_back(bool has_key, std::uint64_t version) const;
     bool is_duplicate(const JobBatch& batch, const StoredJob& job);
-    void insert(std::uint64_t batch, const StoredJob& job);
+    // For a job that becomes due. A keyed one gets its real place from JobLines::reorder().
+    std::uint64_t new_place(bool has_line);
+    void insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
     // Returns how many there were. The batch goes with its last job.
     std::uint64_t erase(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
     void finish(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
@@ -136,6 +141,9 @@ private:
     bool was_in_table(const JobChanges::UsedKey& used, const JobChanges& page);
     void forget_oldest();
 
+    // nullopt: the job has to go with its batch.
+    std::optional<JobOutline> outline_of(std::uint64_t batch, std::uint32_t index);
+
     std::uint64_t next_chores_ms();
     void shrink_if_mostly_free();
 
@@ -145,6 +153,7 @@ private:
     Options options_;
     std::optional<std::vector<std::uint64_t>> key_hashes_;  // sorted; about 1 MiB at most
     Totals totals_;
+    JobLines lines_{database_, totals_.last_place};
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;  // the highest place that read() has passed

@@ -144,7 +144,7 @@ bool read_lease(ByteReader& reader, ToldLease& told) {
 
 void append_jobs(JobRanges& ranges, const JobRange& more) {
     if (!ranges.empty() && ranges.back().at(ranges.back().count) == more.first &&
-        ranges.back().state == more.state)
+        ranges.back().state == more.state && ranges.back().line == more.line)
         ranges.back().count += more.count;
     else
         ranges.push_back(more);
@@ -154,13 +154,13 @@ void write_jobs(ByteWriter& writer, const JobRanges& ranges) {
     writer.u32(static_cast<std::uint32_t>(ranges.size()));
     JobRange before;
     for (const JobRange& range : ranges) {
-        const bool has_batch =
-            range.first.uid != before.first.uid || range.ends_ms != before.ends_ms;
+        const bool has_batch = range.first.uid != before.first.uid ||
+                               range.ends_ms != before.ends_ms || range.line != before.line;
         const bool has_state = range.state != before.state;
         writer.u8((has_batch ? kHasBatch : 0) | (has_state ? kHasState : 0));
         if (has_batch) {
             writer.bytes(range.first.uid.view());
-            writer.u64(range.ends_ms);
+            writer.u64(range.line != 0 ? range.line : range.ends_ms);
         }
         if (has_state) write_job_state(writer, range.state);
         writer.u32(range.first.index);
@@ -177,6 +177,8 @@ bool read_jobs(ByteReader& reader, JobRanges& ranges) {
         if ((flags & kHasBatch) != 0) {
             range.first.uid = reader.fixed<crypto::Uid>();
             range.ends_ms = reader.u64();
+            const bool is_line = range.ends_ms >= JobRange::kLineMin && range.ends_ms < kNever;
+            range.line = is_line ? std::exchange(range.ends_ms, kNever) : 0;
         }
         if ((flags & kHasState) != 0) range.state = read_job_state(reader);
         range.first.index = reader.u32();

@@ -111,11 +111,15 @@ void write_short_text(ByteWriter& writer, std::string_view text);
 struct JobRange {
     // More than the largest batch holds.
     static constexpr std::uint32_t kIndexEnd = 1 << 19;
+    // The jobs of a queue never end, so `line` travels in the place of `ends_ms`. No hash is below
+    // this, so releases that know no keys read it as a time that never comes.
+    static constexpr std::uint64_t kLineMin = std::uint64_t{1} << 62;
 
     JobId first;
     std::uint32_t count = 1;
     std::uint64_t ends_ms = 0;  // when the batch expires
     JobState state{};
+    std::uint64_t line = 0;  // the hash of their key, if they are open jobs of a keyed queue
 
     JobId at(std::uint32_t offset) const { return {first.uid, first.index + offset}; }
     bool operator==(const JobRange&) const = default;

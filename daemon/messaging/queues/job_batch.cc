@@ -4,6 +4,7 @@
 
 #include "api/names.h"
 #include "crypto/hash.h"
+#include "crypto/short_hash.h"
 #include "daemon/gossip/types/headers.h"
 #include "daemon/gossip/types/kept.h"
 
@@ -20,10 +21,31 @@ std::uint64_t time_after(const gossip::Delivery& message, std::string_view secon
 }
 
 // Holders need not be among the recipients of a sealed job, so they go by its open headers.
-void read_job_headers(const gossip::Delivery& message, StoredJob& job) {
+gossip::Headers job_headers_of(const gossip::Delivery& message) {
     const bool is_sealed = message.letter != nullptr && message.letter->is_sealed;
-    for (const auto& [name, value] :
-         gossip::decode_headers(is_sealed ? message.letter->job_headers : message.headers())) {
+    return gossip::decode_headers(is_sealed ? message.letter->job_headers : message.headers());
+}
+
+std::optional<JobLine> line_in(const gossip::Headers& headers, const gossip::Delivery& message) {
+    const auto value_of = [&](std::string_view name) {
+        const auto found = std::ranges::find(headers, name, &gossip::Headers::value_type::first);
+        return found == headers.end() ? std::string_view() : std::string_view(found->second);
+    };
+    const std::string_view key = value_of(api::kJobKeyHeader);
+    if (key.empty()) return std::nullopt;
+    const std::string_view text = value_of(api::kJobStampHeader);
+    std::uint64_t stamp = 0;
+    std::from_chars(text.data(), text.data() + text.size(), stamp);
+    if (text != stamp_text(stamp, message.publisher)) return std::nullopt;
+    const gossip::Letter* const letter = message.letter;
+    return JobLine{std::string(key), std::min(stamp, JobLine::kStampMax),
+                   letter != nullptr && (letter->is_sealed || !letter->to.empty())};
+}
+
+void read_job_headers(const gossip::Delivery& message, StoredJob& job) {
+    const gossip::Headers headers = job_headers_of(message);
+    job.line = line_in(headers, message);
+    for (const auto& [name, value] : headers) {
         if (name == api::kDelayHeader) job.state.due_ms = time_after(message, value);
         if (name == api::kExpiresHeader) job.expires_ms = time_after(message, value);
         if (name == api::kJobIdHeader && !value.empty())
@@ -44,6 +66,18 @@ std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch
     return bits_of(crypto::blake2b({publisher.view(), run}), 63 - kStreamTopicBits)
                << kStreamTopicBits |
            bits_of(crypto::blake2b({bytes_of(topic)}), kStreamTopicBits);
+}
+
+std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher) {
+    return std::to_string(stamp) + '@' + gossip::key_prefix_text(gossip::first_bytes_of(publisher));
+}
+
+std::optional<JobLine> line_of(const gossip::Delivery& message) {
+    return line_in(job_headers_of(message), message);
+}
+
+std::uint64_t line_hash(std::string_view key) {
+    return JobRange::kLineMin | crypto::short_hash({}, bytes_of(key)) >> 3;
 }
 
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,

@@ -12,6 +12,14 @@ inline constexpr unsigned kStreamTopicBits = 12;
 std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch, bool is_kept,
                             std::string_view topic);
 
+// The value of the header api::kJobStampHeader. It names the publisher, so a stamp that a program
+// on an older host passes on with other headers means nothing.
+std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher);
+// nullopt unless the message has a key and a stamp of its own publisher.
+std::optional<JobLine> line_of(const gossip::Delivery& message);
+// Stands for a key among the members of a queue. It is from JobRange::kLineMin to below kNever.
+std::uint64_t line_hash(std::string_view key);
+
 // The batch as a database takes it, with those of its messages that are jobs, in the state that
 // their headers ask for. nullopt: none is.
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,

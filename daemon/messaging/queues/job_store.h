@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 
 #include "api/queues.h"
@@ -31,6 +32,23 @@ struct BatchHead {
     static void fields(auto& io, auto& self) { io(self.stream, self.seq, self.after, self.count); }
 };
 
+// A keyed job's position among the jobs of its key, which are called its line.
+struct JobLine {
+    // Stamps are microseconds, so no clock comes near this, and adding to one cannot overflow.
+    static constexpr std::uint64_t kStampMax = std::uint64_t{1} << 62;
+
+    std::string key;
+    std::uint64_t stamp = 0;
+    bool is_addressed = false;  // or sealed, so only a host that has the batch knows if it is meant
+};
+
+// The keys that wait behind a job which has failed for good, and one of them with that job.
+struct BlockedLines {
+    std::uint64_t count = 0;
+    std::string key;
+    JobId job;
+};
+
 struct StoredJob {
     std::uint32_t index = 0;
     JobState state{};
@@ -40,6 +58,7 @@ struct StoredJob {
     std::string topic{};
     std::uint64_t expires_ms = 0;      // 0: never
     std::optional<crypto::Uid> key{};  // the hash of its topic and its id against duplicates
+    std::optional<JobLine> line{};
 
     static void fields(auto& io, auto& self) { io(self.index, self.state, self.failure); }
 };
@@ -55,7 +74,24 @@ struct JobBatch {
     crypto::NodeId publisher{};
     std::uint64_t created_ms = 0;
 
+    bool has_lines() const {
+        return std::ranges::any_of(jobs, [](const StoredJob& job) { return job.line.has_value(); });
+    }
     static void fields(auto& io, auto& self) { io(self.head, self.bytes, self.jobs); }
+};
+
+// A due job without its batch, which a host fetches once it has been granted the job.
+struct JobOutline {
+    JobId id;
+    JobState state;
+    std::string topic;
+    crypto::NodeId publisher;
+    std::uint64_t created_ms = 0;
+    std::uint64_t line = 0;  // see line_hash(); it travels in JobPage::lines
+
+    static void fields(auto& io, auto& self) {
+        io(self.id, self.state, self.topic, self.publisher, self.created_ms);
+    }
 };
 
 // What has changed in a database, but for new batches. Changes merge in any order, and twice.
@@ -142,6 +178,8 @@ struct StoreStatus {
     std::uint64_t open_bytes = 0;
     std::uint64_t last_undecided = 0;  // no batch with a higher number has an undecided job
     std::uint64_t last_choice = 0;     // the revision at which this host has last chosen a job
+    bool is_keyed = false;             // it has stored a keyed job, or make_keyed() was called
+    std::uint64_t highest_stamp = 0;   // no open job has a higher one
 };
 
 // A job with a key is undecided while its state has version 0. See Arbitration.
@@ -172,6 +210,8 @@ public:
     struct ReadyJobs {
         std::vector<JobBatch> batches;
         std::uint64_t end = 0;  // the place up to which it has looked
+        // Keyed jobs that share their batch. They become due one by one, and would each bring it.
+        std::vector<JobOutline> outlines{};
     };
 
     // Of the newest delayed jobs, those that have failed.
@@ -190,6 +230,8 @@ public:
     // The first call of each piece of work.
     virtual void set_time(WallTime now) = 0;
     virtual void set_twin_role(TwinRole role) = 0;
+    // From now on releases that know no keys leave the database unopened.
+    virtual void make_keyed() = 0;
 
     // Leaves out the jobs that are here or done, and those whose key has been used.
     virtual Added add(const JobBatch& batch) = 0;
@@ -218,7 +260,8 @@ public:
     virtual JobChanges changes(std::uint64_t after) = 0;
     virtual void merge(const JobChanges& changes) = 0;
 
-    // A page of the due jobs on wanted topics, from behind that place.
+    // A page of the due jobs on wanted topics, from behind that place. Of the jobs of one key only
+    // the first is among them.
     virtual ReadyJobs read(std::uint64_t after,
                            const std::function<bool(std::string_view topic)>& wants) = 0;
     // What has become of jobs that read() may have yielded, since the last call.
@@ -229,6 +272,7 @@ public:
     virtual Bytes bytes_of(const JobId& id) = 0;
     virtual api::Entries<std::uint64_t> causes() = 0;
     virtual Retries retries() = 0;
+    virtual std::optional<BlockedLines> blocked_lines() = 0;
     virtual JobEnd end_of(const JobId& id) = 0;
 
     // A bounded step: makes delayed jobs due, fails expired ones, forgets, and frees disk space.

@@ -61,19 +61,6 @@ struct JobRead {
     }
 };
 
-// A due job without its batch, which a host fetches once it has been granted the job.
-struct JobOutline {
-    JobId id;
-    JobState state;
-    std::string topic;
-    crypto::NodeId publisher;
-    std::uint64_t created_ms = 0;
-
-    static void fields(auto& io, auto& self) {
-        io(self.id, self.state, self.topic, self.publisher, self.created_ms);
-    }
-};
-
 struct JobPage {
     std::uint64_t reader = 0;
     std::uint64_t session = 0;

@@ -205,7 +205,7 @@ TEST_CASE("the database of a newer release is reported, and left as it is") {
     StoreFolder disk;
     disk.run([](JobStore& store) { store.add(batch_of(1, 1)); });
     disk.close();
-    Sqlite(disk.path()).run_script("PRAGMA user_version = 2");
+    Sqlite(disk.path()).run_script("PRAGMA user_version = 3");
     const QueueDisk::Outcome outcome = disk.run([](JobStore&) {});
     CHECK_THAT(outcome.problem, Catch::Contains("newer"));
     CHECK_FALSE(outcome.is_reset);

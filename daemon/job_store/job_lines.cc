@@ -1,0 +1,119 @@
+#include "daemon/job_store/job_lines.h"
+
+#include <set>
+
+namespace hearsay::host {
+namespace {
+
+// The column `standing`. A job with a lifetime steps aside when it fails, until it is retried.
+enum class LineStanding : std::uint8_t { open, blocking, aside };
+
+// `line` is the key's text, since `key` means the job id in this database. The first index repeats
+// what decides the order, so SQLite notices a damaged row when the job is deleted.
+constexpr const char* kLinesTable = R"(
+    CREATE TABLE lines(batch INTEGER, idx, line, stamp, stream, addressed, standing,
+                       PRIMARY KEY(batch, idx)) WITHOUT ROWID;
+    CREATE INDEX lines_in_order ON lines(line, stamp, stream) WHERE standing < 2;
+    CREATE INDEX lines_blocked ON lines(line, stamp, stream) WHERE standing = 1;
+    PRAGMA user_version = 2;
+)";
+
+std::uint64_t standing_of(const JobState& state, bool has_lifetime) {
+    using enum LineStanding;
+    const bool steps_aside = has_lifetime && !state.is_retried;
+    return static_cast<std::uint64_t>(!state.is_set_aside() ? open
+                                      : steps_aside         ? aside
+                                                            : blocking);
+}
+
+}  // namespace
+
+// The last statement fails if the table is missing, or its definition is damaged.
+void JobLines::open() {
+    exist_ = database_.number("PRAGMA user_version") == 2U ||
+             database_.number("SELECT 1 FROM sqlite_master WHERE name = 'lines'");
+    if (!exist_) return;
+    highest_stamp_ = database_.number("SELECT max(stamp) FROM lines").value_or(0);
+    database_.run(
+        "SELECT batch, idx, line, stream, addressed FROM lines INDEXED BY lines_in_order "
+        "WHERE standing < 2 LIMIT 0");
+}
+
+void JobLines::create() {
+    if (!std::exchange(exist_, true)) database_.run_script(kLinesTable);
+}
+
+void JobLines::add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
+    const JobLine& line = *job.line;
+    create();
+    database_.run("INSERT INTO lines VALUES (?, ?, ?, ?, ?, ?, ?)", batch, job.index,
+                  std::string_view(line.key), line.stamp, stream, line.is_addressed,
+                  standing_of(job.state, job.expires_ms != 0));
+    highest_stamp_ = std::max(highest_stamp_, line.stamp);
+    reorder(line.key);
+}
+
+std::optional<JobLine> JobLines::find(std::uint64_t batch, std::uint64_t index) {
+    if (!exist_) return std::nullopt;
+    SqliteRows row = database_.query(
+        "SELECT line, stamp, addressed FROM lines WHERE batch = ? AND idx = ?", batch, index);
+    if (!row.next()) return std::nullopt;
+    return JobLine{std::string(row.text(0)), row.number(1), row.number(2) != 0};
+}
+
+void JobLines::follow_state(std::uint64_t batch, std::uint64_t index, const JobLine& line,
+                            const JobState& state, bool has_lifetime) {
+    database_.run("UPDATE lines SET standing = ?3 WHERE batch = ?1 AND idx = ?2 AND standing != ?3",
+                  batch, index, standing_of(state, has_lifetime));
+    reorder(line.key);
+}
+
+void JobLines::erase(std::uint64_t batch, std::uint32_t first, std::uint32_t last) {
+    if (!exist_) return;
+    std::vector<std::string> keys;  // in the order of their jobs, which they keep in their turns
+    std::set<std::string, std::less<>> seen;
+    for (SqliteRows row = database_.query(
+             "SELECT line FROM lines WHERE batch = ? AND idx BETWEEN ? AND ?", batch, first, last);
+         row.next();)
+        if (seen.emplace(row.text(0)).second) keys.emplace_back(row.text(0));
+    database_.run("DELETE FROM lines WHERE batch = ? AND idx BETWEEN ? AND ?", batch, first, last);
+    for (const std::string& key : keys) reorder(key);
+}
+
+void JobLines::renumber(std::uint64_t batch, std::uint64_t new_number) {
+    if (exist_) database_.run("UPDATE lines SET batch = ? WHERE batch = ?", new_number, batch);
+}
+
+// A job that has just come to the front has pushed the former first one to the second position.
+void JobLines::reorder(std::string_view key) {
+    std::vector<std::array<std::uint64_t, 3>> moves;  // batch, index and the new place
+    bool is_first = true;
+    for (SqliteRows job = database_.query(
+             "SELECT batch, idx, place, jobs.batch FROM lines INDEXED BY lines_in_order LEFT JOIN "
+             "jobs USING (batch, idx) WHERE line = ? AND standing < 2 ORDER BY stamp, stream "
+             "LIMIT 2",
+             key);
+         job.next(); is_first = false) {
+        if (job.is_null(3)) throw SqliteError::damage("a key leads to no job");
+        if (job.is_null(2) || is_first == (job.number(2) != kFollowerPlace)) continue;
+        moves.push_back({job.number(0), job.number(1), is_first ? ++last_place_ : kFollowerPlace});
+    }
+    for (const auto& [batch, index, place] : moves)
+        database_.run("UPDATE jobs SET place = ? WHERE batch = ? AND idx = ?", place, batch, index);
+}
+
+// A failed job behind the first one, as after a partition, is going to block its key as well.
+std::optional<BlockedLines> JobLines::find_blocked() {
+    if (!exist_) return std::nullopt;
+    SqliteRows first = database_.query(
+        "SELECT line, uid, idx, (SELECT count(*) FROM (SELECT DISTINCT line FROM lines INDEXED BY "
+        "lines_blocked WHERE standing = 1 LIMIT ?)) FROM lines INDEXED BY lines_blocked CROSS JOIN "
+        "batches ON number = batch WHERE standing = 1 ORDER BY line, stamp, lines.stream LIMIT 1",
+        kBlockedCountMax);
+    if (!first.next()) return std::nullopt;
+    return BlockedLines{first.number(3),
+                        std::string(first.text(0)),
+                        {first.fixed<crypto::Uid>(1), static_cast<std::uint32_t>(first.number(2))}};
+}
+
+}  // namespace hearsay::host
