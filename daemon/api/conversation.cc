@@ -325,7 +325,8 @@ void Conversation::handle_request() {
     is_out_of_turn_ = --turns_left_ <= 0;
     has_only_called_ &= leaves_no_state(*request.op);
     Output& output = current_->output();
-    output.set_warning(request.warning);
+    output.warn(request.pattern_warning);
+    output.warn(request.warning);
     output.set_cost(cost_until_reply(request));
     if (only_lists(request) && !output.memory().admits(SIZE_MAX))
         list_without_memory(request);
@@ -333,7 +334,7 @@ void Conversation::handle_request() {
         serve_if_allowed(request);
     else
         reply_when_saved(request, output.divert([&] { serve_if_allowed(request); }));
-    output.set_warning("");
+    output.drop_warnings();
     output.set_cost(0);
     if (!has_patterns(request) && request.op->name != "unsubscribe") return;
     current_ == &own_ ? recount_own_patterns() : channels_.recount_patterns(*channel_of(request));

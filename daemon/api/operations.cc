@@ -109,9 +109,7 @@ void warn_of_duplicate_work(ApiChannel& from, const SubscribeRequest& request) {
                                           from.hub().groups().list(false));
     else if (DurableQueues& queues = from.hub().queues(); !queues.exists(*request.queue))
         warning = warn_of_duplicate_queue(*request.queue, request.topics, queues.list().queues);
-    if (warning.empty()) return;
-    const std::string& earlier = static_cast<const ApiRequest&>(request).warning;
-    from.output().set_warning(earlier.empty() ? warning : earlier + "; " + warning);
+    from.output().warn(warning);
 }
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.

@@ -189,10 +189,8 @@ void warn_of_patterns(ApiRequest& request) {
     if (op == "clients" || op == "network.allow" || op == "network.plan")
         patterns.push_back(request.value_or("topic", std::string()));
     for (const std::string& pattern : patterns) {
-        const std::string warning = config::pattern_warning(pattern);
-        if (warning.empty()) continue;
-        request.warning += (request.warning.empty() ? "" : "; ") + warning;
-        return;
+        request.pattern_warning = config::pattern_warning(pattern);
+        if (!request.pattern_warning.empty()) return;
     }
 }
 

@@ -9,8 +9,8 @@ namespace {
 // What any deferred request holds: its id, its callbacks and a short reply.
 constexpr std::size_t kDeferredBytes = 512;
 
-std::string with_warning(std::string reply, const std::string& warning) {
-    if (!warning.empty()) add_warning(reply, warning);
+std::string with_warnings(std::string reply, const std::vector<std::string>& warnings) {
+    for (const std::string& warning : warnings) add_warning(reply, warning);
     return reply;
 }
 
@@ -48,7 +48,7 @@ bool Output::is_full(std::size_t more_room) const {
 }
 
 void Output::reply(const std::string& line) {
-    if (!warning_.empty()) return reply(with_warning(line, std::exchange(warning_, {})));
+    if (!warnings_.empty()) return reply(with_warnings(line, std::exchange(warnings_, {})));
     if (diverted_) return void(*diverted_ += line);
     backlog_.add_reply(line);
     wake();
@@ -76,12 +76,12 @@ Output::Later Output::defer() {
     deferred_charge_.set(deferred_charge_.size() + size);
     connection().reserved_ += size;
     return [this, size, alive = lifetime(),
-            warning = std::exchange(warning_, {})](const std::string& line) {
+            warnings = std::exchange(warnings_, {})](const std::string& line) {
         if (alive.expired()) return;
         deferred_charge_.set(deferred_charge_.size() - size);
         connection().reserved_ -= size;
         end_pending();
-        backlog_.add_reply(with_warning(line, warning));  // never diverted
+        backlog_.add_reply(with_warnings(line, warnings));  // never diverted
         wake();
     };
 }

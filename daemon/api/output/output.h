@@ -58,7 +58,11 @@ public:
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 
     // For the reply to the request that is being served, whether that is sent at once or deferred.
-    void set_warning(const std::string& warning) { warning_ = warning; }
+    // An empty text is no warning.
+    void warn(const std::string& text) {
+        if (!text.empty()) warnings_.push_back(text);
+    }
+    void drop_warnings() { warnings_.clear(); }
     // The most memory that the request which is being served needs until its reply is sent.
     void set_cost(std::size_t bytes) { cost_ = bytes; }
     void reply(const std::string& line);
@@ -113,7 +117,7 @@ private:
     std::size_t reserved_ = 0;  // of a connection: its deferred_charge_ and those of its channels
     std::size_t cost_ = 0;
     std::optional<std::string> diverted_;
-    std::string warning_;
+    std::vector<std::string> warnings_;
     std::size_t pending_ = 0;
     bool wants_batches_ = false;
     bool wants_runs_ = false;
