@@ -104,6 +104,10 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
 void LocalQueue::count_done() {
     std::map<crypto::NodeId, std::optional<std::uint64_t>> counts;
     for (const Holders::Holder& holder : holders_.all) {
+        // While a holder fills, it also ends jobs that were done long ago.
+        if (holder.is_self ? replicator_.is_filling() || replicator_.is_catching_up()
+                           : holder.state && holder.state->is_filling)
+            continue;
         std::optional<std::uint64_t>& count = counts[holder.id];
         if (holder.is_self && database_.is_known() && !database_.has_failed())
             count = database_.status().counts.done;
