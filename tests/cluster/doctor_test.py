@@ -341,11 +341,15 @@ def test_own_clock(ground):
 # ---- buffers
 
 def test_small_buffer(ground):
-    """Without the right to exceed the kernel's limit, as the service runs."""
+    """Without the right to exceed the kernel's limit, as the service runs. It is a note while nothing is dropped."""
     host = ground.make("a", listen={"receive_buffer": "256MiB"})
     start_under(host, "setpriv", "--bounding-set=-net_admin")
-    require(host, "receive_buffer", "bursts may be lost", "net.core.rmem_max",
-            command="sysctl -w net.core.rmem_max=268435456")
+    notes = json.loads(host.command("doctor", "--json").stdout)["notes"]
+    note, = (each for each in notes if each["code"] == "receive_buffer")
+    assert "net.core.rmem_max limits: bursts may be lost" in note["text"], note
+    assert "sysctl -w net.core.rmem_max=268435456" in note["commands"][0], note
+    assert note["text"] in host.command("doctor").stdout
+    assert not find(host, "receive_buffer")
 
 
 TESTS = (test_healthy, test_not_running, test_no_network, test_missing_interface, test_interface_down,
