@@ -37,8 +37,16 @@ struct QueueRecord {
     std::uint64_t pauses = 0;   // counts pauses and resumptions
     std::uint64_t cancelled = 0;
 
+    // Hosts that run 0.5.0 drop the rest too.
+    std::uint64_t running_version = 0;
+    std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
+    std::uint64_t rate_version = 0;
+    JobRate max_rate{};
+
     bool exists() const { return created > deleted; }
     bool is_paused() const { return pauses % 2 == 1; }
+    // Whether it promises what hosts before 0.6.0 cannot keep: daemon/messaging/queues/old_hosts.h.
+    bool excludes_old_hosts() const { return max_running > 0 || max_rate.per_day > 0; }
     bool operator==(const QueueRecord&) const = default;
 
     static void fields(auto& field, auto& self) {
@@ -62,6 +70,10 @@ struct QueueRecord {
         field.sparse("expired", self.expired);
         field.sparse("pauses", self.pauses);
         field.sparse("cancelled", self.cancelled);
+        field.sparse("runs", self.running_version);
+        field.sparse("max_running", self.max_running);
+        field.sparse("rates", self.rate_version);
+        field.sparse("max_rate", self.max_rate);
     }
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "api/groups.h"
+#include "api/job_rate.h"
 
 // The replies of the operations on durable queues (docs/use/QUEUES.md).
 namespace hearsay::api {
@@ -103,6 +104,10 @@ struct Queue {
     std::string withheld_here = {};
     // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
     std::optional<std::uint64_t> done_total = {};
+    std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
+    JobRate max_rate{};
+    // The labels of holders and of hosts with workers whose release cannot keep these limits.
+    Texts old_hosts = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -129,6 +134,9 @@ struct Queue {
         field.sparse("attempts", self.attempts);
         field.sparse("expires", self.expires);
         field.sparse("withheld_here", self.withheld_here);
+        field.sparse("max_running", self.max_running);
+        field.sparse("max_rate", self.max_rate);
+        field.sparse("old_hosts", self.old_hosts);
         field.sparse("done_total", self.done_total);
         field.source(self.json);
     }

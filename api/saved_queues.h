@@ -22,12 +22,14 @@ struct SavedQueues {
         std::uint64_t last_stop_ms = 0;             // if this host was the last holder to stop
         Entries<std::uint64_t> outages{};           // see host::Outages
         std::optional<std::uint64_t> kept_after{};  // see host::QueueFile
+        std::uint64_t last_grant_ms = 0;            // if its rate did not yet allow the next grant
 
         static void fields(auto& field, auto& self) {
             QueueRecord::fields(field, self.record);
             field.sparse("last", self.last_stop_ms);
             field.sparse("outages", self.outages);
             field.sparse("kept_after", self.kept_after);
+            field.sparse("last_grant", self.last_grant_ms);
         }
     };
 

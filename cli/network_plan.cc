@@ -57,10 +57,10 @@ std::string table_of_queue(const api::Queue& queue) {
         text += "# " + advice;
     }
     const auto expires = std::chrono::ceil<std::chrono::seconds>(queue.expires).count();
-    return text +
-           config::to_text(config::NetworkPlan::Queue{
-               queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
-               static_cast<std::uint64_t>(expires), queue.has_fixed_topics, queue.is_paused});
+    return text + config::to_text(config::NetworkPlan::Queue{
+                      queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
+                      static_cast<std::uint64_t>(expires), queue.has_fixed_topics, queue.is_paused,
+                      queue.max_running, queue.max_rate.per_day});
 }
 
 void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
@@ -70,6 +70,9 @@ void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
     if (queue.max_jobs != 0) created["max_jobs"] = queue.max_jobs;
     if (queue.max_bytes != 0) created["max_bytes"] = queue.max_bytes;
     if (queue.expires_seconds != 0) created["expires"] = queue.expires_seconds;
+    if (queue.max_running != 0) created["max_running"] = queue.max_running;
+    if (queue.max_rate_per_day != 0)
+        created["max_rate"] = api::JobRate{queue.max_rate_per_day}.per_second();
     visit.ask("queue.create", created);
     Json fixed = name;
     if (queue.has_fixed_topics) fixed["topics"] = queue.topics;

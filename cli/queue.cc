@@ -26,6 +26,8 @@ struct QueueOptions : QueueView {
     std::uint64_t max_jobs = 0;
     std::optional<std::string> max_bytes;
     std::optional<std::uint64_t> attempts;
+    std::optional<std::uint64_t> max_running;
+    std::optional<std::string> max_rate;
     std::string expires;
     std::string publisher;
     bool is_now = false;
@@ -74,6 +76,15 @@ void tell_changed(const QueueOptions& options, const ChangedJobs& changed, const
                " --now` skips it.\n");
 }
 
+api::JobRate rate_argument(const std::string& text) {
+    const auto per_day = config::parse_job_rate(text);
+    if (per_day && api::JobRate{*per_day}.per_second() <= api::JobRate::kPerSecondMax)
+        return {*per_day};
+    throw CLI::ValidationError("--max-rate", printable(text) +
+                                                 " is not a rate from 1/d to 1000000/s, such as "
+                                                 "10/s or 100/min; 0 removes the limit");
+}
+
 Json settings_of(const QueueOptions& options) {
     Json request{{"queue", options.queue}};
     if (!options.topics.empty()) request["topics"] = options.topics;
@@ -90,6 +101,8 @@ Json settings_of(const QueueOptions& options) {
                 "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
         request["max_bytes"] = *bytes;
     }
+    if (options.max_running) request["max_running"] = *options.max_running;
+    if (options.max_rate) request["max_rate"] = rate_argument(*options.max_rate).per_second();
     return request;
 }
 
@@ -106,9 +119,9 @@ void create_queue(const Globals& globals, const QueueOptions& options) {
 void set_queue(const Globals& globals, const QueueOptions& options) {
     const Json request = settings_of(options);
     if (request.size() == 1)
-        throw Stop{
-            kExitUsage,
-            "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes or --expires"};
+        throw Stop{kExitUsage,
+                   "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes, "
+                   "--max-running, --max-rate or --expires"};
     const Json reply = Visit(globals).ask("queue.set", request);
     if (options.is_json) print_json(reply);
 }
@@ -300,6 +313,14 @@ void add_limit_options(const QueueVerb& verb) {
     app.add_option("--max-bytes", options.max_bytes,
                    "Refuse new jobs while the queue's jobs take this much space (default: 10GiB)")
         ->type_name("SIZE");
+    app.add_option("--max-running", options.max_running,
+                   "Run at most N jobs at once, on all hosts together; 0 removes the limit")
+        ->check(CLI::Range(std::uint64_t{0}, (std::uint64_t{1} << 53) - 1))
+        ->type_name("N");
+    app.add_option("--max-rate", options.max_rate,
+                   "Start jobs no faster than RATE, such as 10/s or 100/min, on all hosts "
+                   "together; 0 removes the limit")
+        ->type_name("RATE");
     add_duration(
         app, "--expires", options.expires,
         "Delete the queue once it has had no jobs and no workers for this long (default: never)");

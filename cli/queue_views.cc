@@ -39,6 +39,14 @@ std::string workers_text(const api::Queue& queue) {
     return hosts.empty() ? "none" : some_of(hosts);
 }
 
+std::string limits_text(const api::Queue& queue) {
+    std::string text;
+    if (queue.max_running > 0) text = std::to_string(queue.max_running) + " at once";
+    if (queue.max_rate.per_day > 0)
+        text += (text.empty() ? "" : ", ") + config::format_job_rate(queue.max_rate.per_day);
+    return text;
+}
+
 std::string job_state_text(const api::QueueJob& job) {
     return job.lease ? "running" : printable(job.state);
 }
@@ -73,6 +81,7 @@ void print_queue(const api::Queue& queue) {
                  all_of(queue.topics) + (queue.has_fixed_topics ? "; workers add none" : ""));
     if (queue.is_paused) print_detail("Paused", "until `hearsay queue resume`");
     if (queue.attempts > 0) print_detail("Attempts", std::to_string(queue.attempts));
+    print_detail("Limits", limits_text(queue));
     if (queue.expires > Duration{})
         print_detail("Expires", "when empty and unused for " + age_text(queue.expires));
     print_detail("Withheld", printable(queue.withheld_here));
@@ -81,6 +90,9 @@ void print_queue(const api::Queue& queue) {
                  holders_text(queue) + (queue.has_named_holders ? "; chosen by name" : ""));
     if (queue.counts) print_queue_counts(queue, *queue.counts);
     if (queue.is_full) print_detail("Problem", "it is full, so publishers are refused");
+    if (!queue.old_hosts.empty())
+        print_detail("Problem",
+                     "its settings need hearsay 0.6.0 or later on " + all_of(queue.old_hosts));
     for (const api::QueueHolder& holder : queue.holders)
         if (!holder.problem.empty())
             print_detail("Problem", printable(holder.label + ": " + holder.problem));
@@ -175,9 +187,13 @@ void list_queues(const Globals& globals, bool is_json) {
     std::vector<std::string> heads{"QUEUE",   "TOPICS", "WORKERS", "WAITING",
                                    "DELAYED", "FAILED", "OLDEST",  "HOLDERS"};
     // Scripts count the columns from the left.
-    if (std::ranges::any_of(reply.queues,
-                            [](const api::Queue& one) { return one.running + one.cancelled > 0; }))
+    const bool has_limits = std::ranges::any_of(
+        reply.queues, [](const api::Queue& one) { return !limits_text(one).empty(); });
+    if (has_limits || std::ranges::any_of(reply.queues, [](const api::Queue& one) {
+            return one.running + one.cancelled > 0;
+        }))
         heads.insert(heads.end(), {"RUNNING", "CANCELLED"});
+    if (has_limits) heads.emplace_back("LIMITS");
     Table table(heads);
     for (std::size_t column = 2; column < 7; ++column) table.right_align(column);
     for (const api::Queue& queue : reply.queues) {
@@ -194,7 +210,8 @@ void list_queues(const Globals& globals, bool is_json) {
                                        queue.oldest_age ? age_text(*queue.oldest_age) : "-",
                                        holders_text(queue),
                                        std::to_string(queue.running),
-                                       std::to_string(queue.cancelled)};
+                                       std::to_string(queue.cancelled),
+                                       limits_text(queue).empty() ? "-" : limits_text(queue)};
         cells.resize(heads.size());
         table.row(std::move(cells));
     }

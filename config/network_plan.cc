@@ -4,6 +4,7 @@
 #include <set>
 
 #include "config/parse.h"
+#include "config/text/duration.h"
 #include "config/text/encoding.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
@@ -100,9 +101,17 @@ private:
         plan_.acls.push_back(std::move(acl));
     }
 
+    std::uint64_t rate_at(const Value& table, const std::string& key) {
+        const auto found = std::ranges::find(table.items, key, &Value::name);
+        if (found == table.items.end()) return 0;
+        const auto per_day = parse_job_rate(found->text);
+        if (!per_day) report(*found, R"(is a rate, such as "10/s")");
+        return per_day ? *per_day : 0;
+    }
+
     void read_queue(const Value& table) {
         check_keys(table, {"name", "topics", "max_jobs", "max_bytes", "attempts", "expires_seconds",
-                           "fixed_topics", "paused"});
+                           "fixed_topics", "paused", "max_running", "max_rate"});
         const auto number = [&](const char* key) {
             return static_cast<std::uint64_t>(value_at(table, key, ValueType::integer).integer);
         };
@@ -113,7 +122,9 @@ private:
                                  number("attempts"),
                                  number("expires_seconds"),
                                  value_at(table, "fixed_topics", ValueType::boolean).flag,
-                                 value_at(table, "paused", ValueType::boolean).flag};
+                                 value_at(table, "paused", ValueType::boolean).flag,
+                                 number("max_running"),
+                                 rate_at(table, "max_rate")};
         if (queue.name.empty() || queue.topics.empty())
             report(table, "a [[queue]] needs a name and topics");
         require_once(table, "queue", queue.name);
@@ -167,7 +178,10 @@ std::string to_text(const NetworkPlan::Queue& queue) {
     return "[[queue]]\nname = " + toml_string(queue.name) + "\n" +
            list_line("topics", queue.topics) + line("max_jobs", queue.max_jobs) +
            line("max_bytes", queue.max_bytes) + line("attempts", queue.attempts) +
-           line("expires_seconds", queue.expires_seconds) +
+           line("expires_seconds", queue.expires_seconds) + line("max_running", queue.max_running) +
+           (queue.max_rate_per_day == 0
+                ? ""
+                : "max_rate = " + toml_string(format_job_rate(queue.max_rate_per_day)) + "\n") +
            (queue.has_fixed_topics ? "fixed_topics = true\n" : "") +
            (queue.is_paused ? "paused = true\n" : "");
 }

@@ -32,6 +32,8 @@ struct NetworkPlan {
         std::uint64_t expires_seconds = 0;
         bool has_fixed_topics = false;
         bool is_paused = false;
+        std::uint64_t max_running = 0;
+        std::uint64_t max_rate_per_day = 0;
     };
 
     std::vector<Host> hosts;

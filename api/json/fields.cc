@@ -46,6 +46,13 @@ FieldResult read_field(std::string_view json, Duration& value) {
     return std::nullopt;
 }
 
+FieldResult read_field(std::string_view json, JobRate& value) {
+    double jobs = 0;
+    if (FieldResult problem = read_field(json, jobs)) return problem;
+    value = JobRate::from_per_second(std::clamp<double>(jobs, 0, JobRate::kPerSecondMax));
+    return std::nullopt;
+}
+
 FieldReader::FieldReader(std::string_view object) : object_(object) {
     ObjectScanner scanner(object);
     for (std::string_view key, value; scanner.next(key, value);) members_.emplace_back(key, value);
@@ -70,6 +77,11 @@ void FieldReader::keep_first(FieldResult& first, const std::string& step, FieldR
 void FieldWriter::write(double value) {
     const double thousandths = std::clamp(value, -kSecondsMax, kSecondsMax) * 1e3;
     json_.seconds(std::chrono::milliseconds(static_cast<std::int64_t>(thousandths)));
+}
+
+// Seconds are written to six places too.
+void FieldWriter::write(JobRate value) {
+    json_.seconds(std::chrono::microseconds(std::llround(value.per_second() * 1e6)));
 }
 
 }  // namespace hearsay::api

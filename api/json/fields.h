@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/job_rate.h"
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "api/words.h"
@@ -30,6 +31,7 @@ FieldResult read_field(std::string_view json, bool& value);
 FieldResult read_field(std::string_view json, std::uint64_t& value);
 FieldResult read_field(std::string_view json, double& value);
 FieldResult read_field(std::string_view json, Duration& value);
+FieldResult read_field(std::string_view json, JobRate& value);
 
 // Goes on after a problem, so that a record from another host yields all that can be read.
 class FieldReader {
@@ -132,6 +134,7 @@ private:
     void write(std::uint64_t value) { json_.number(value); }
     void write(Duration value) { json_.seconds(value); }
     void write(double value);
+    void write(JobRate value);
 
     template <typename T>
     void write(const T& value) {

@@ -231,6 +231,8 @@ hearsay queue create resize 'images/*' --max-jobs 10000 --since 1min)"},
     {"queue set", R"(
 # Mark a job as failed after three attempts, whatever its worker asks for
 hearsay queue set mail --attempts 3
+# On all hosts together, run at most 4 jobs at once, and start at most 10 a second
+hearsay queue set mail --max-running 4 --max-rate 10/s
 # Fix the queue's topics, so that no worker can add others by mistake
 hearsay queue set mail 'mail/*')"},
     {"queue pause", R"(

@@ -305,6 +305,9 @@ export interface Queue {
   paused?: boolean;
   /** Jobs that workers are doing. */
   running?: number;
+  /** The limits `maxRunning` and `maxRate`, if they are set. */
+  max_running?: number;
+  max_rate?: number;
   /** Up to two seconds old; null if no host that stores the queue is alive. Running jobs count as waiting. */
   counts: { waiting: number; delayed: number; failed: number; done: number; bytes: number } | null;
 }
@@ -315,6 +318,10 @@ export interface QueueOptions extends Abortable {
   maxJobs?: number;
   /** The default is 10 GiB. */
   maxBytes?: number;
+  /** At most so many jobs run at once, on all hosts together. 0 removes the limit. */
+  maxRunning?: number;
+  /** At most so many jobs start in a second, on all hosts together. 0 removes the limit. */
+  maxRate?: number;
   /** The hosts that store it. An empty list makes the choice automatic. */
   holders?: string[];
   /** A new queue begins with the messages of that time. */
@@ -322,11 +329,11 @@ export interface QueueOptions extends Abortable {
 }
 
 /** What is left out stays as it is. */
-export interface QueueSettings extends Pick<QueueOptions, "maxJobs" | "maxBytes" | "signal"> {
-  /** They replace those that the queue has. */
-  topics?: string | string[];
-  /** It takes the place of the workers' own; 0 lets them decide again. */
-  attempts?: number;
+export interface QueueSettings extends Omit<QueueOptions, 'holders'|'sinceMs'> {
+    /** They replace those that the queue has. */
+    topics?: string|string[];
+    /** It takes the place of the workers' own; 0 lets them decide again. */
+    attempts?: number;
 }
 
 export interface Enqueued {

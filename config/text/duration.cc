@@ -203,6 +203,35 @@ Result<std::uint64_t, UnitError> parse_rate(std::string_view text) {
     return bytes;
 }
 
+Result<std::uint64_t, UnitError> parse_job_rate(std::string_view text) {
+    constexpr std::array<Unit, 1> kThousandths{{{"jobs", 1000}}};
+    constexpr std::uint64_t kCountMax = 1'000'000'000'000;  // a double has it to a ten-thousandth
+    const std::string typed = as_typed(text);
+    const std::size_t slash = std::min(typed.find('/'), typed.size());
+    const auto count = parse(typed.substr(0, slash) + "jobs", kThousandths, {}, 1000 * kCountMax);
+    if (!count) return count.error();
+    std::string time(slash == typed.size() ? "s"
+                                           : trimmed(std::string_view(typed).substr(slash + 1)));
+    if (time.find_first_of(".0123456789") != 0) time.insert(0, "1");
+    const auto period = parse_duration(time);
+    if (!period) return period.error();
+    if (*count == 0) return std::uint64_t{0};
+    // The addend makes up for rounding, where the result is a whole number.
+    const double per_day = static_cast<double>(*count) * 86'400e6 /
+                               static_cast<double>(std::max<Duration::rep>(period->count(), 1)) +
+                           1e-4;
+    if (per_day < 1) return UnitError::too_fine;
+    if (per_day > static_cast<double>(kCountMax)) return UnitError::too_large;
+    return static_cast<std::uint64_t>(per_day);
+}
+
+std::string format_job_rate(std::uint64_t per_day) {
+    for (const Unit unit : {Unit{"s", 86'400}, Unit{"min", 1440}, Unit{"h", 24}})
+        if (per_day % unit.factor == 0)
+            return std::to_string(per_day / unit.factor) + "/" + std::string(unit.name);
+    return std::to_string(per_day) + "/d";
+}
+
 std::string rate_doubt(std::string_view text) {
     const std::string typed(trimmed(as_typed(text)));
     const std::size_t unit_at = typed.find_last_of(" 0123456789") + 1;

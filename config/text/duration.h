@@ -32,6 +32,11 @@ std::string format_duration(Duration duration);
 Result<std::uint64_t, UnitError> parse_size(std::string_view text);
 // Bytes a second: a size, also as "10MB/s"; or bits, as "80Mbit", "80Mbit/s", "80Mb/s", "80Mbps".
 Result<std::uint64_t, UnitError> parse_rate(std::string_view text);
+// Jobs a day, from "10/s", "600/min", "0.5/s" or "100/15min". A number alone counts a second. A
+// fraction of a job a day is dropped, and less than one is `too_fine`.
+Result<std::uint64_t, UnitError> parse_job_rate(std::string_view text);
+// For the shortest time in which it is a whole number of jobs: "10/s", "90/min".
+std::string format_job_rate(std::uint64_t per_day);
 // The largest power of 1024 of which it is a whole number, else plain bytes: "64MiB", "1500B".
 std::string format_size(std::uint64_t bytes);
 

@@ -291,6 +291,16 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
           &api::Queue::max_jobs);
     gauge("queue_limit_bytes", "Maximum size of all jobs that the queue may hold, in bytes.",
           &api::Queue::max_bytes);
+    page.gauge("queue_limit_running_jobs",
+               "Maximum number of jobs of the queue that may run at once, on all hosts together.");
+    for (const api::Queue& queue : queues)
+        if (queue.max_running > 0) page.sample(queue.max_running, {{"queue", queue.name}});
+    page.gauge("queue_limit_jobs_per_second",
+               "Maximum number of jobs of the queue that may start in a second, on all hosts "
+               "together.");
+    for (const api::Queue& queue : queues)
+        if (queue.max_rate.per_day > 0)
+            page.sample(queue.max_rate.per_second(), {{"queue", queue.name}});
     gauge("queue_holders", "Number of hosts that are chosen to store the queue's jobs.",
           [](const api::Queue& queue) { return queue.holders.size(); });
     gauge("queue_copies", "Number of hosts with a complete, healthy copy of the queue.",

@@ -124,6 +124,14 @@ class Leases(unittest.IsolatedAsyncioTestCase):
         failed = eventually(lambda: self.client.queue_jobs("q", state="failed"), "it to fail")
         self.assertEqual([(job["attempts"], job["error"]) for job in failed], [(1, "PermanentFailure: no such photo")])
 
+    def test_the_limits_of_a_queue_are_set_and_removed(self):
+        def limits():
+            return [self.client.queues()[0].get(key) for key in ("max_running", "max_rate")]
+        self.client.create_queue("q", max_running=4, max_rate=0.5)
+        self.assertEqual(limits(), [4, 0.5])
+        self.client.set_queue("q", max_running=0, max_rate=20)
+        self.assertEqual(limits(), [None, 20])
+
     def test_a_queue_is_set_paused_and_named(self):
         self.client.set_queue("q", "u", attempts=3)
         self.client.pause_queue("q")

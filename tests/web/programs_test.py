@@ -167,6 +167,12 @@ class Programs(Console):
         self.soon(lambda: self.rows("retrying").get(job, "").endswith("|no server|when a worker is free"), "the job")
         self.look("due")
 
+    def test_the_page_of_a_queue_has_its_limits(self):
+        a, = self.network_of("alpha")
+        a.call("queue.create", queue="mail", topics=["mail/*"], max_running=4, max_rate=100 / 60)
+        self.browser.open(self.web(a).url + "#queue?name=mail", 1280)
+        self.soon(lambda: self.rows("queue").get("mail", "").endswith("|4 at once, 100/min"), "the limits")
+
     def test_the_network_is_asked_only_while_somebody_looks_and_once_for_all(self):
         a, = self.network_of("alpha")
         a.call("queue.create", queue="mail", topics=["mail/*"])

@@ -341,6 +341,19 @@ func TestAFailedJobIsShownAndRetriedAndAFullQueueRefuses(t *testing.T) {
 	equal(t, must(client.PurgeQueue(ctx, "q", "failed")), 0)
 }
 
+func TestTheLimitsOfAQueueAreSetAndRemoved(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	limits := func() []any {
+		queue := must(client.Queues(ctx))[0]
+		return []any{queue.MaxRunning, queue.MaxRate}
+	}
+	equal(t, client.CreateQueue(ctx, "q", []string{"t"}, &hearsay.QueueOptions{MaxRunning: 4, MaxRate: 0.5}), nil)
+	equal(t, limits(), []any{4, 0.5})
+	equal(t, client.SetQueue(ctx, "q", hearsay.QueueSettings{MaxRunning: -1, MaxRate: 20}), nil)
+	equal(t, limits(), []any{0, 20.0})
+}
+
 func TestSealedMessagesAndQuestions(t *testing.T) {
 	ctx, hosts := begin(t, 2)
 	client, other := hosts[0].Client(), hosts[1].Client()

@@ -14,6 +14,9 @@ type Queue struct {
 	Paused  bool
 	Running int          // jobs that workers are doing
 	Counts  *QueueCounts // up to two seconds old; nil if no host that stores the queue is alive
+	// MaxRunning and MaxRate are the limits that QueueSettings describes. Zero means none.
+	MaxRunning int     `json:"max_running"`
+	MaxRate    float64 `json:"max_rate"`
 }
 
 // QueueCounts counts the jobs of a queue. Those that workers are doing count as waiting.
@@ -34,6 +37,9 @@ type QueueOptions struct {
 	Holders []string
 	// Since makes a new queue begin with the messages of that time.
 	Since time.Duration
+	// MaxRunning and MaxRate are the limits that QueueSettings describes.
+	MaxRunning int
+	MaxRate    float64
 }
 
 // CreateQueue creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics.
@@ -43,6 +49,8 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 	setNonZero(r, "max_jobs", o.MaxJobs)
 	setNonZero(r, "max_bytes", o.MaxBytes)
 	r.setSeconds("since", o.Since)
+	setLimit(r, "max_running", o.MaxRunning)
+	setLimit(r, "max_rate", o.MaxRate)
 	return c.Call(ctx, "queue.create", r, nil)
 }
 
@@ -52,17 +60,28 @@ type QueueSettings struct {
 	// Attempts takes the place of the workers' own. A negative number lets them decide again.
 	Attempts          int
 	MaxJobs, MaxBytes int64
+	// MaxRunning limits the jobs that run at once, and MaxRate the jobs that start in a second, on all hosts
+	// together. A negative number removes the limit.
+	MaxRunning int
+	MaxRate    float64
 }
 
 // SetQueue changes a queue. No worker changes what was set so.
 func (c *Client) SetQueue(ctx context.Context, queue string, settings QueueSettings) error {
 	r := request{"queue": queue, "topics": settings.Topics}
-	if setNonZero(r, "attempts", settings.Attempts); settings.Attempts < 0 {
-		r["attempts"] = 0
-	}
+	setLimit(r, "attempts", settings.Attempts)
 	setNonZero(r, "max_jobs", settings.MaxJobs)
 	setNonZero(r, "max_bytes", settings.MaxBytes)
+	setLimit(r, "max_running", settings.MaxRunning)
+	setLimit(r, "max_rate", settings.MaxRate)
 	return c.Call(ctx, "queue.set", r, nil)
+}
+
+// setLimit leaves zero out, and turns a negative number into the zero that removes the limit.
+func setLimit[T int | float64](r request, key string, limit T) {
+	if setNonZero(r, key, limit); limit < 0 {
+		r[key] = 0
+	}
 }
 
 // PauseQueue keeps further jobs from starting, also over restarts. Publishing goes on.

@@ -240,18 +240,22 @@ class _Operations:
 
     async def create_queue(self, queue: str, *topics: str, since: Duration | None = None, max_jobs: int | None = None,
                            max_bytes: int | None = None, holders: str | Iterable[str] | None = None,
-                           expires: Duration | None = None) -> None:
+                           expires: Duration | None = None, max_running: int | None = None,
+                           max_rate: float | None = None) -> None:
         """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
         hosts that store it, and an empty list makes that choice automatic again. With `expires` it is deleted once it
-        has been empty and unused for so many seconds."""
+        has been empty and unused for so many seconds. `max_running` and `max_rate` are those of set_queue()."""
         await self._call("queue.create", queue=queue, topics=_words(topics) or None, since=since, max_jobs=max_jobs,
-                         max_bytes=max_bytes, holders=None if holders is None else _words(holders), expires=expires)
+                         max_bytes=max_bytes, holders=None if holders is None else _words(holders), expires=expires,
+                         max_running=max_running, max_rate=max_rate)
 
     async def set_queue(self, queue: str, *topics: str, attempts: int | None = None, max_jobs: int | None = None,
-                        max_bytes: int | None = None) -> None:
-        """Replaces what is given. From then on no worker changes that."""
+                        max_bytes: int | None = None, max_running: int | None = None,
+                        max_rate: float | None = None) -> None:
+        """Replaces what is given. From then on no worker changes that. On all hosts together, at most `max_running`
+        jobs run at once, and at most `max_rate` start in a second; 0 removes such a limit."""
         await self._call("queue.set", queue=queue, topics=_words(topics) or None, attempts=attempts, max_jobs=max_jobs,
-                         max_bytes=max_bytes)
+                         max_bytes=max_bytes, max_running=max_running, max_rate=max_rate)
 
     async def pause_queue(self, queue: str) -> None:
         """No job starts until resume_queue(), also over restarts. Publishing goes on."""

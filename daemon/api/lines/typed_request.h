@@ -31,11 +31,17 @@ protected:
     using List = std::optional<Texts>;
     using Time = std::optional<Duration>;
     using Number = std::optional<std::uint64_t>;
+    using Decimal = std::optional<double>;
 
     Text text(std::string_view key) const { return given<std::string>(key); }
     List list(std::string_view key) const { return given<Texts>(key); }
     Time time(std::string_view key) const { return given<Duration>(key); }
     Number number(std::string_view key) const { return given<std::uint64_t>(key); }
+    // The parser reads every number that may have a fraction as seconds, to nine places.
+    Decimal decimal(std::string_view key) const {
+        const Time read = time(key);
+        return read ? Decimal(std::chrono::duration<double>(*read).count()) : std::nullopt;
+    }
     bool flag(std::string_view key, bool fallback = false) const {
         if (listed_ != nullptr) listed_->push_back({key, fallback});
         return request_.value_or(key, fallback);

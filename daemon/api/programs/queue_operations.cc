@@ -73,6 +73,14 @@ std::optional<ApiError> refuse_settings(const QueueSettings& request, const Call
     for (const auto& limit : {request.max_jobs, request.max_bytes})
         if (limit && (*limit == 0 || *limit >= kQueueLimitMax))
             return ApiError{"bad_request", R"("max_jobs" and "max_bytes" are from 1 to 2^53)"};
+    if (request.max_running >= kQueueLimitMax)
+        return ApiError{"bad_request", R"("max_running" is less than 2^53, or 0 for no limit)"};
+    if (const double rate = request.max_rate.value_or(0);
+        rate < 0 || rate > api::JobRate::kPerSecondMax ||
+        (rate > 0 && api::JobRate::from_per_second(rate).per_day == 0))
+        return ApiError{"bad_request",
+                        R"("max_rate" counts jobs a second, from one a day to 1000000 a second, )"
+                        "or is 0 for no limit"};
     // A queue holds up the publishers of its topics, and stores what they say.
     for (const std::string& pattern : request.topics.value_or(api::Texts()))
         if (auto why = caller.refuse(request, ApiRight::read, pattern))
@@ -89,6 +97,8 @@ QueueOrder order_from(const QueueSettings& settings) {
     // All hosts have to read the same duration from the record's text.
     if (settings.expires)
         order.expires = std::chrono::ceil<std::chrono::milliseconds>(*settings.expires);
+    order.max_running = settings.max_running;
+    if (settings.max_rate) order.max_rate = api::JobRate::from_per_second(*settings.max_rate);
     return order;
 }
 
@@ -200,11 +210,10 @@ void QueueOperations::set(const SetQueueRequest& request, Output& output) {
     order.attempts = request.attempts;
     order.replaces_topics = request.settings.topics.has_value();
     if (!order.replaces_topics && !order.attempts && !order.max_jobs && !order.max_bytes &&
-        !order.expires)
+        !order.expires && !order.max_running && !order.max_rate)
         return output.reply_error(
-            request,
-            {"bad_request",
-             R"(queue.set needs "topics", "attempts", "max_jobs", "max_bytes" or "expires")"});
+            request, {"bad_request", R"(queue.set needs "topics", "attempts", "max_jobs", )"
+                                     R"("max_bytes", "max_running", "max_rate" or "expires")"});
     if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
     std::string ignored = order.attempts > 0U ? queues_.old_workers(order.name) : "";
     if (!ignored.empty())

@@ -15,6 +15,8 @@ struct QueueSettings : TypedRequest {
     Number max_jobs = number("max_jobs");
     Number max_bytes = number("max_bytes");
     Time expires = time("expires");
+    Number max_running = number("max_running");
+    Decimal max_rate = decimal("max_rate");
 };
 struct CreateQueueRequest : TypedRequest {
     QueueSettings settings{*this};

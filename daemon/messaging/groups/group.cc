@@ -8,6 +8,8 @@ namespace {
 
 constexpr Duration kSendAgainAfter = std::chrono::milliseconds(20);
 constexpr std::uint64_t kSpareMax = 8192;
+// Under a limit most claims fall short, however many candidates they have.
+constexpr std::uint64_t kLimitedSpareMax = 256;
 constexpr std::size_t kClaimsMax = 255;  // the count of an update has one byte
 // Of a claim that gets nothing, so many candidates are told again, in case it has missed their
 // state.
@@ -44,6 +46,8 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
             may_have_orphans_ |= told.state.holder != 0 && !view_.contains(told.state.holder);
         }
         for (const JobRange& jobs : update->stopped) workers_.stop(jobs);
+        if (const auto ms = update->granted_ago_ms)
+            limits_.note_earlier_grant(now.monotonic - std::chrono::milliseconds(*ms));
     }
     if (std::ranges::count(update->echo_from, view_.self()) > 0 && view_.contains(update->sender))
         next_.answers.push_back({update->sender, update->serial});
@@ -58,7 +62,7 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     if (!update->claims.empty() &&
         pending_.size() < view_.members().size() + GroupView::kUnlistedMax &&
         update->serial > pending_[update->sender].serial)
-        pending_[update->sender] = {update->serial, std::move(update->claims)};
+        pending_[update->sender] = {update->serial, std::move(update->claims), now.monotonic};
 }
 
 void Group::serve(Now now, bool awaits_farewells) {
@@ -74,9 +78,12 @@ void Group::serve(Now now, bool awaits_farewells) {
         const bool is_informed = view_.is_agreed() && !awaits_farewells;
         if (is_informed) jobs_.handle_timeout(now);
         if (view_.may_grant()) free_orphans(now);
-        if (view_.may_grant()) answer_claims(now);
+        // Under a limit the coordinator's own claims take turns with those of the others.
+        if (view_.may_grant()) answer_claims(limits_.turn_of(view_.self()).last, now);
         workers_.hand_out(doubt_until_, now);
         if (!awaits_farewells) claim_jobs(now);
+        if (view_.may_grant()) answer_claims(UINT64_MAX, now);
+        if (view_.may_grant()) wake_at(limits_.next_grant(now.monotonic));
         tell(now);
         wake_at(workers_.next_deadline(now.monotonic));
         if (is_informed) wake_at(jobs_.next_deadline(now));
@@ -115,6 +122,7 @@ bool Group::follow_view(Now now) {
                 take_from_failed_host(job, now);
     echo_.reset();
     is_marker_due_ = may_have_orphans_ = true;
+    limits_.forget_turns();
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
     claim_serial_ = 0;
     claim_at_ = {};
@@ -210,33 +218,69 @@ void Group::free_orphans(Now now) {
     }
 }
 
-void Group::answer_claims(Now now) {
-    for (auto& [member, pending] : std::exchange(pending_, {})) {
-        if (!view_.contains(member)) {
-            pending_[member] = std::move(pending);
+// Answers the members that have had no turn since `last_turn`.
+void Group::answer_claims(std::uint64_t last_turn, Now now) {
+    std::vector<std::pair<std::uint64_t, MemberId>> turns;
+    for (const auto& [member, pending] : pending_)
+        if (const std::uint64_t turn = limits_.turn_of(member).last;
+            turn <= last_turn && view_.contains(member))
+            turns.emplace_back(turn, member);
+    std::ranges::sort(turns);
+    for (const auto& [turn, member] : turns) {
+        const PendingClaims& pending = pending_.at(member);
+        if (const Instant until = pending.since + kClaimHeldMax;
+            now.monotonic < until && room_for(member, now) == 0) {
+            wake_at(until);
             continue;
         }
         next_.answers.push_back({member, pending.serial});
-        for (const JobClaim& claim : pending.claims) {
-            if (grant(claim, member, now) > 0) continue;
-            for (std::size_t i = 0; i < std::min(claim.candidates.size(), kRetoldMax); ++i) {
-                const JobRange& first = claim.candidates[i];
-                const Job* const job = jobs_.find(first.first);
-                if (job != nullptr)
-                    jobs_.untold.push_back(job->range());
-                else if (jobs_.is_finished(first.first))
-                    jobs_.untold.push_back(
-                        {first.first, 1, first.ends_ms, {.status = JobStatus::finished}});
-            }
-        }
+        grant_claims(pending.claims, member, now);
+        pending_.erase(member);
+    }
+}
+
+std::uint64_t Group::room_for(MemberId member, Now now) const {
+    if (is_excluded(member)) return 0;
+    if (!limits_.has_limit()) return UINT64_MAX;
+    return limits_.room(jobs_.held_count() + jobs_.parked_count(), now.monotonic);
+}
+
+bool Group::is_excluded(MemberId member) const {
+    return !limits_.excluded.empty() && limits_.excluded.contains(view_.host_of(member));
+}
+
+// The first claim could take all the room each time, so the claims of one member take turns too.
+void Group::grant_claims(const std::vector<JobClaim>& claims, MemberId member, Now now) {
+    const std::uint64_t first = limits_.turn_of(member).count;
+    const std::uint64_t room = room_for(member, now);
+    std::uint64_t count = 0;
+    for (std::size_t i = 0; i < claims.size() && count < room; ++i) {
+        const JobClaim& claim = claims[static_cast<std::size_t>((first + i) % claims.size())];
+        const std::uint32_t granted =
+            grant(claim, std::min<std::uint64_t>(claim.wanted, room - count), member, now);
+        if (granted == 0 && member != view_.self()) retell(claim);
+        count += granted;
+    }
+    limits_.note_grants(member, count, now.monotonic);
+}
+
+void Group::retell(const JobClaim& claim) {
+    for (std::size_t i = 0; i < std::min(claim.candidates.size(), kRetoldMax); ++i) {
+        const JobRange& first = claim.candidates[i];
+        const Job* const job = jobs_.find(first.first);
+        if (job != nullptr)
+            jobs_.untold.push_back(job->range());
+        else if (jobs_.is_finished(first.first))
+            jobs_.untold.push_back(
+                {first.first, 1, first.ends_ms, {.status = JobStatus::finished}});
     }
 }
 
 // Returns how many jobs it has granted.
-std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
+std::uint32_t Group::grant(const JobClaim& claim, std::uint64_t wanted, MemberId member, Now now) {
     std::uint32_t count = 0;
     for (const JobRange& range : claim.candidates)
-        for (std::uint32_t i = 0; i < range.count && count < claim.wanted; ++i) {
+        for (std::uint32_t i = 0; i < range.count && count < wanted; ++i) {
             // A claim may be from long before this host became the coordinator, and name a job
             // that has been finished and forgotten since.
             if (range.ends_ms + FinishedJobs::kMarginMs <= now.wall.ms &&
@@ -269,14 +313,16 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
 
 void Group::claim_jobs(Now now) {
     if (view_.coordinator() == view_.self()) {
-        if (!view_.may_grant() || !jobs_.granted.empty()) return;
+        if (!view_.may_grant() || !jobs_.granted.empty() || room_for(view_.self(), now) == 0)
+            return;
         const std::vector<JobClaim> claims = make_claims(0, now);
         if (awaits_echo(!claims.empty(), now)) return;
-        for (const JobClaim& claim : claims) grant(claim, view_.self(), now);
+        grant_claims(claims, view_.self(), now);
         // What could not be handed out has gone back, and makes room for the next.
         if (!jobs_.granted.empty()) wake_at(now.monotonic);
         return workers_.hand_out(doubt_until_, now);
     }
+    if (is_excluded(view_.coordinator())) return unanswered_since_.reset();
     if (now.monotonic >= claim_at_ && jobs_.granted.empty()) {
         next_.claims = make_claims(spare_, now);
         if (next_.claims.empty()) return unanswered_since_.reset();
@@ -373,7 +419,8 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
 // the number of spare candidates doubles when a claim falls short, and shrinks slowly otherwise.
 void Group::handle_answer(Now now) {
     const bool fell_short = jobs_.granted.size() < claimed_;
-    spare_ = fell_short ? std::min(2 * spare_ + claimed_, kSpareMax) : spare_ - spare_ / 16;
+    const std::uint64_t spare_max = limits_.has_limit() ? kLimitedSpareMax : kSpareMax;
+    spare_ = fell_short ? std::min(2 * spare_ + claimed_, spare_max) : spare_ - spare_ / 16;
     claim_serial_ = 0;
     claim_at_ = now.monotonic + (jobs_.granted.empty() ? kTellAfter : Duration{});
 }
@@ -441,6 +488,10 @@ void Group::queue_update(const std::vector<crypto::NodeId>& to, Now now) {
         update.failures = part_of(failures, from);
         update.leases = part_of(leases, from);
         update.stopped = part_of(stopped, from);
+        // Each retelling makes it later by the time on the way, so members do not echo it.
+        if (const auto since = limits_.since_last_grant(now.monotonic);
+            since && (view_.may_grant() || update.marker || has_left_))
+            update.granted_ago_ms = static_cast<std::uint32_t>(whole_ms(*since));
         unsent_.push_back({to, encode_update(update)});
     }
     if (has_claims) claim_serial_ = serial_;

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "daemon/messaging/groups/cut_off.h"
+#include "daemon/messaging/groups/grant_limits.h"
 #include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/workers.h"
 
@@ -25,6 +26,9 @@ public:
     // Decisions that nobody waits for are collected for so long, to share a signature.
     static constexpr Duration kTellAfter = std::chrono::milliseconds(5);
     static constexpr Duration kClaimAgainAfter = std::chrono::seconds(1);
+    // A claim that meets a limit waits so long for room. If it were refused at once, its host would
+    // ask again every kTellAfter.
+    static constexpr Duration kClaimHeldMax = kClaimAgainAfter / 2;
     // A coordinator that lives and does not answer, as with a wrong clock, is then passed over.
     static constexpr Duration kSilenceMax = std::chrono::seconds(15);
     // Among other hosts, serve() is due every kTick. If it comes after kPausedAfter, this process
@@ -93,6 +97,8 @@ public:
     const GroupView& view() const { return view_; }
     CutOff& cut_off() { return cut_off_; }
     const CutOff& cut_off() const { return cut_off_; }
+    GrantLimits& limits() { return limits_; }
+    const GrantLimits& limits() const { return limits_; }
 
     // It is known by other means than their values that the group has more hosts.
     bool expects_others = false;
@@ -102,6 +108,7 @@ private:
     struct PendingClaims {
         std::uint64_t serial = 0;
         std::vector<JobClaim> claims;
+        Instant since{};
     };
     struct Unsent {
         std::vector<crypto::NodeId> to;
@@ -111,8 +118,12 @@ private:
     void resume_after_restart(Now now);
     void take_from_failed_host(Job& job, Now now);
     void free_orphans(Now now);
-    void answer_claims(Now now);
-    std::uint32_t grant(const JobClaim& claim, MemberId member, Now now);
+    void answer_claims(std::uint64_t last_turn, Now now);
+    std::uint64_t room_for(MemberId member, Now now) const;
+    bool is_excluded(MemberId member) const;
+    void grant_claims(const std::vector<JobClaim>& claims, MemberId member, Now now);
+    std::uint32_t grant(const JobClaim& claim, std::uint64_t wanted, MemberId member, Now now);
+    void retell(const JobClaim& claim);
     void claim_jobs(Now now);
     std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
     Instant claimable_at(const Job& job, bool is_preferred, Now now) const;
@@ -129,6 +140,7 @@ private:
     JobTable jobs_;
     Workers workers_{jobs_};
     CutOff cut_off_;
+    GrantLimits limits_;
     WallTime doubt_until_;  // jobs that are older may have been started without this host knowing
     std::optional<Stop> last_stop_;  // until the first view after a restart
     Stop stop_ = Stop::crash;        // what save() says

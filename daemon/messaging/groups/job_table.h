@@ -198,6 +198,7 @@ public:
     // With `more` room for a second reader.
     bool is_full(bool more = false) const;
     std::size_t held_count() const;
+    std::size_t parked_count() const { return parked_.size(); }
     std::size_t held_by(MemberId member) const;
     // When a worker of any host has last confirmed a job.
     Instant confirmed_at() const { return confirmed_at_; }

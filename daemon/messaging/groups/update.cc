@@ -223,7 +223,7 @@ Bytes encode_update(const GroupUpdate& update) {
     }
     write_jobs(writer, update.jobs);
     const bool has_tail = !update.echo_from.empty() || !update.leases.empty() ||
-                          !update.stopped.empty() || !update.cut.empty();
+                          !update.stopped.empty() || !update.cut.empty() || update.granted_ago_ms;
     if (has_tail || !update.failures.empty())
         writer.u16(static_cast<std::uint16_t>(update.failures.size()));
     for (const auto& [id, failure] : update.failures) {
@@ -238,9 +238,10 @@ Bytes encode_update(const GroupUpdate& update) {
     writer.u16(static_cast<std::uint16_t>(update.leases.size()));
     for (const ToldLease& lease : update.leases) write_lease(writer, lease);
     write_jobs(writer, update.stopped);
-    if (update.cut.empty()) return bytes;
+    if (update.cut.empty() && !update.granted_ago_ms) return bytes;
     writer.u16(static_cast<std::uint16_t>(update.cut.size()));
     writer.bytes(update.cut);
+    if (update.granted_ago_ms) writer.u32(*update.granted_ago_ms);
     return bytes;
 }
 
@@ -281,6 +282,7 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
     if (!read_jobs(reader, update.stopped)) return std::nullopt;
     const ByteView cut = reader.bytes(reader.u16());
     update.cut.assign(cut.begin(), cut.end());
+    if (const std::uint32_t ms = reader.u32(); reader.ok()) update.granted_ago_ms = ms;
     return update;
 }
 

@@ -173,6 +173,7 @@ struct GroupUpdate {
 
     // 0.5.0 ignores the rest.
     Bytes cut{};  // a GroupCut, in a snapshot or a farewell
+    std::optional<std::uint32_t> granted_ago_ms{};  // see GrantLimits::since_last_grant()
 
     bool operator==(const GroupUpdate&) const = default;
 };

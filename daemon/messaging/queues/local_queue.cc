@@ -58,6 +58,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     replicator_.follow(rosters);
     releases_ = releases_in(rosters, name_);
     imports_ = imports_in(rosters, name_);
+    excluded_ = excluded_hosts(record_, rosters);
 
     has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();
@@ -74,12 +75,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
         state_value_.unset();
     }
     if (!has_stopped_ && services_.dispatch.workers.leases().has_news_for(name_.name)) join();
-    if (seat_ && !has_stopped_) {
-        if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
-        seat_->member.group().expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
-        if (services_.node.sync().values == gossip::SyncStage::current)
-            free_jobs_of_forgotten_hosts(seat_->member.group(), services_.node, rosters, now);
-    }
+    if (seat_ && !has_stopped_) follow_members(rosters, others, now);
     if (const auto told = source_state(); told && told->counts != told_counts_) {
         told_counts_ = told->counts;
         load_ = {told->counts.jobs(), told->open_bytes.value_or(told->counts.bytes)};
@@ -99,6 +95,21 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
             "it again and run `hearsay queue retire`");
     return earliest(earliest(handover_ends, follow_use(rosters, now.monotonic)),
                     choice_.next_deadline(now.monotonic));
+}
+
+// An excluded host gets no jobs from the others, so it can be left out of the view, and cannot stop
+// the queue by coordinating it. But an excluded holder has jobs, and would run them a second time.
+void LocalQueue::follow_members(const Rosters& rosters, Others others, Now now) {
+    Group& group = seat_->member.group();
+    const bool has_old_holder = std::ranges::any_of(
+        holders_.all, [](const Holders::Holder& one) { return one.is_alive && one.is_excluded; });
+    if (!seat_->member.follow(rosters, others, now,
+                              has_old_holder ? std::set<crypto::NodeId>() : excluded_))
+        state_value_.forget();
+    group.limits().excluded = excluded_;
+    group.expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
+    if (services_.node.sync().values == gossip::SyncStage::current)
+        free_jobs_of_forgotten_hosts(group, services_.node, rosters, now);
 }
 
 void LocalQueue::count_done() {
@@ -157,6 +168,7 @@ LocalQueue::Seat& LocalQueue::join() {
     if (seat_) return *seat_;
     seat_.emplace(services_, name_, sender());
     seat_->member.group().note_crash(services_.doubt_until);
+    if (granted_at_) seat_->member.group().limits().note_earlier_grant(*granted_at_);
     seat_->window.is_released = [this](const gossip::Delivery& job) {
         const auto [first, last] = releases_.equal_range(job.publisher);
         return std::any_of(first, last, [&](const auto& release) {
@@ -171,13 +183,23 @@ LocalQueue::Seat& LocalQueue::join() {
 // ---- after a start ------------------------------------------------------------------------------
 
 // Holders that have booted since the last one stopped are still waiting for it.
-void LocalQueue::boot(WallTime last_stop) {
+void LocalQueue::boot(WallTime last_stop, WallTime last_grant) {
     const Now now = services_.now();
+    if (last_grant.ms != 0)
+        granted_at_ = now.monotonic -
+                      std::chrono::milliseconds(now.wall.ms - std::min(now.wall, last_grant).ms);
     if (last_stop <= now.wall &&
         std::chrono::milliseconds(now.wall.ms - last_stop.ms) < kBootWaitMax)
         return;
     boot_ = now;
     replicator_.is_booting = true;
+}
+
+WallTime LocalQueue::last_grant() const {
+    const Now now = services_.now();
+    const auto since =
+        seat_ ? seat_->member.group().limits().since_last_grant(now.monotonic) : std::nullopt;
+    return {since ? now.wall.ms - whole_ms(*since) : 0};
 }
 
 void LocalQueue::serve_boot(Now now, Alarm& alarm) {
@@ -225,8 +247,9 @@ std::optional<crypto::NodeId> LocalQueue::choose_source(bool needs_leases) const
             holder.is_self ? is_disk_stalled_ || database_.has_failed()
                            : holder.state && (holder.state->is_stalled || holder.state->is_broken);
         // Holders with full disks have stopped at different jobs.
-        return std::tuple(is_unreadable, needs_leases && holder.is_old, is_failing,
-                          is_failing ? ~waiting_at(holder) : 0, is_filling, !holder.is_self,
+        return std::tuple(holder.is_excluded, is_unreadable, needs_leases && holder.is_old,
+                          is_failing, is_failing ? ~waiting_at(holder) : 0, is_filling,
+                          !holder.is_self,
                           gossip::first_bytes_of(holder.id) ^ gossip::first_bytes_of(self));
     };
     const Holders::Holder* best = nullptr;
@@ -379,6 +402,9 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
     listed.has_fixed_topics = record_.topics_version > 0;
     listed.attempts = record_.attempts;
     listed.expires = record_.expires;
+    listed.max_running = record_.max_running;
+    listed.max_rate = record_.max_rate;
+    listed.old_hosts = old_hosts_in(name_, record_, rosters);
     listed.is_paused = record_.is_paused();
     listed.cancelled = record_.cancelled;
     listed.done_total = done_.total();
@@ -472,7 +498,8 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
         if (sender == choose_source()) load_ = {ack->jobs, ack->bytes};
         replicator_.handle_ack(sender, *ack);
     }
-    if (auto* const read = std::get_if<JobRead>(&body); read != nullptr && may_work())
+    if (auto* const read = std::get_if<JobRead>(&body);
+        read != nullptr && may_work() && !excluded_.contains(sender))
         server_.handle_read(sender, std::move(*read), now.monotonic);
     if (auto* const page = std::get_if<JobPage>(&body); page != nullptr && seat_)
         seat_->window.handle_page(sender, std::move(*page), now);
@@ -561,12 +588,16 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
     group.jobs().has_database = has_database();
     group.workers().set_paused(record_.is_paused() || services_.dispatch.is_draining);
     group.workers().set_attempts(record_.attempts);
+    group.limits().set(record_.max_running, record_.max_rate);
     group.workers().withhold_backlog(boot_ ? std::optional(boot_->wall) : std::nullopt);
     if (group.workers().count() > 0) unused_since_.reset();
     watch_absent_workers(now, alarm);
     group.serve(now);
-    if (group.view().contains(group.view().self()) && !services_.seems_stopped)
-        seat_->window.serve(choose_source(), now, alarm);
+    if (group.view().contains(group.view().self()) && !services_.seems_stopped) {
+        const auto source = choose_source();
+        seat_->window.serve(source && excluded_.contains(*source) ? std::nullopt : source, now,
+                            alarm);
+    }
     save_changes();
     if (!group.jobs().failed.empty())
         services_.dispatch.workers.on_report(name_, "job_failed",

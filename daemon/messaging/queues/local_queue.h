@@ -60,7 +60,10 @@ public:
     LocalQueue& operator=(const LocalQueue&) = delete;
 
     // The daemon has just started. `last_stop`: when it stopped, if it was the last holder to.
-    void boot(WallTime last_stop);
+    // `last_grant`: as last_grant() has returned it before.
+    void boot(WallTime last_stop, WallTime last_grant);
+    // When a job was last granted, as long as the queue's rate holds back the next; otherwise zero.
+    WallTime last_grant() const;
     // An operator wants the backlog to run, whatever other holders may have done.
     void stop_withholding();
 
@@ -113,6 +116,7 @@ private:
     };
 
     SendToHost sender();
+    void follow_members(const Rosters& rosters, Others others, Now now);
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
     // `needs_leases`: it is for a command that 0.4.0 does not know.
     std::optional<crypto::NodeId> choose_source(bool needs_leases = false) const;
@@ -148,6 +152,7 @@ private:
     Holders holders_;
     bool has_company_ = false;
     bool has_old_hosts_ = false;
+    std::set<crypto::NodeId> excluded_;  // see old_hosts.h
 
     QueueDatabase database_;
     Replicator replicator_;
@@ -162,6 +167,7 @@ private:
     Instant watch_workers_at_{};
     bool has_stopped_ = false;
     std::optional<Now> boot_;  // while the backlog is withheld
+    std::optional<Instant> granted_at_;  // as far as the last run of the daemon knew
     bool is_disk_stalled_ = false;
     std::multimap<crypto::NodeId, crypto::NodeId> releases_;  // see releases_in()
     JobImports imports_;

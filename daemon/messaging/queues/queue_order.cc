@@ -4,6 +4,7 @@
 
 #include "config/text/glob.h"
 #include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/hosts/labels.h"
 
 namespace hearsay::host {
 namespace {
@@ -17,6 +18,18 @@ bool fits_value(api::QueueRecord record) {
     record.stranded.clear();
     record.cancelled = record.pauses = 0;
     return api::to_json(record).size() <= kQueueRecordSizeMax;
+}
+
+ApiError too_many_topics() {
+    return {"too_many_topics",
+            "the patterns of a queue take about 400 bytes at most: use a wildcard"};
+}
+
+ApiError old_hosts_error(const std::string& queue, const api::Texts& hosts) {
+    return {"old_hosts", "the settings of the queue " + queue +
+                             " need hearsay 0.6.0 or later on its holders and on the hosts of its "
+                             "workers, so nothing was changed: first upgrade " +
+                             some_of(hosts)};
 }
 
 // A pattern counts from `since_ms` on, unless the queue has had its topics before.
@@ -43,9 +56,7 @@ std::optional<ApiError> change_topics(api::QueueRecord& record, const QueueOrder
     for (const auto& [pattern, since] : before) former.insert(former.begin(), pattern);
     std::erase_if(former, [&](const std::string& one) { return covers_pattern(record, one); });
     while (!former.empty() && !fits_value(record)) former.pop_back();
-    if (fits_value(record)) return std::nullopt;
-    return ApiError{"too_many_topics",
-                    "the patterns of a queue take about 400 bytes at most: use a wildcard"};
+    return fits_value(record) ? std::nullopt : std::optional(too_many_topics());
 }
 
 std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& queue,
@@ -57,6 +68,8 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
         const std::string label = member == nullptr ? crypto::short_text(host) : member->name;
         if (member != nullptr && !member->is_gone() && !member->knows_queues)
             return ApiError{"bad_request", label + " has a hearsay before 0.4.0, without queues"};
+        if (excluded_hosts(record, rosters).contains(host))
+            return old_hosts_error(queue.name, {label});
         if (rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue))
             return ApiError{"no_role", label + " is retired, or has no role for " + queue.key()};
         if (std::ranges::count(names, holder_name(host)) == 0) names.push_back(holder_name(host));
@@ -97,9 +110,21 @@ std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& r
     // Also if it stays the same, as that counts as a use.
     if (order.expires) ++record.expiry_version;
     record.expires = order.expires.value_or(record.expires);
+    if (order.max_running) ++record.running_version;
+    record.max_running = order.max_running.value_or(record.max_running);
+    if (order.max_rate) ++record.rate_version;
+    record.max_rate = order.max_rate.value_or(record.max_rate);
     if (auto error = change_topics(record, order, since_ms)) return error;
-    if (!order.holders) return std::nullopt;
-    return name_holders(record, {order.name, true}, *order.holders, rosters);
+    const GroupName queue{order.name, true};
+    if (order.holders)
+        if (auto error = name_holders(record, queue, *order.holders, rosters)) return error;
+    if (!order.excludes_old_hosts()) return std::nullopt;
+    if (const api::Texts hosts = old_hosts_in(queue, record, rosters); !hosts.empty())
+        return old_hosts_error(order.name, hosts);
+    // The settings share a value with the patterns, of which former ones are left out if need be.
+    api::QueueRecord shown = record;
+    shown.former_topics.clear();
+    return fits_value(shown) ? std::nullopt : std::optional(too_many_topics());
 }
 
 }  // namespace hearsay::host

@@ -17,6 +17,11 @@ struct QueueOrder {
     std::optional<Duration> expires{};                     // 0: never
     bool replaces_topics = false;                          // otherwise they are added
     bool is_privileged = false;  // it comes from root or the daemon's user
+    std::optional<std::uint64_t> max_running{};  // 0 removes the limit
+    std::optional<api::JobRate> max_rate{};      // likewise
+
+    // See QueueRecord::excludes_old_hosts().
+    bool excludes_old_hosts() const { return max_running > 0U || max_rate > api::JobRate{}; }
 };
 
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);

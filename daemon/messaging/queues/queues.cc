@@ -384,7 +384,8 @@ Bytes DurableQueues::begin_saving() {
     for (const auto& [name, entry] : entries_) {
         const bool is_last = has_stopped_ && entry.queue && entry.queue->is_last_holder();
         saved.queues.push_back({id_of(network_), name, entry.record, is_last ? now().wall.ms : 0,
-                                entry.outages.saved(), entry.kept_after});
+                                entry.outages.saved(), entry.kept_after,
+                                entry.queue ? entry.queue->last_grant().ms : 0});
     }
     for (const auto& [network, records] : other_networks_)
         for (const auto& [name, record] : records)
@@ -414,7 +415,9 @@ bool DurableQueues::decode(ByteView content) {
     for (const Saved& queue : saved->queues) {
         if (crypto::NetworkId::from(queue.network) != network_ || !exists(queue.name)) continue;
         Entry& entry = entries_.at(queue.name);
-        entry.queue->boot({queue.last_stop_ms});
+        // A grant is not worth a write, so after a crash there may just have been one.
+        entry.queue->boot({queue.last_stop_ms},
+                          saved->has_stopped ? WallTime{queue.last_grant_ms} : now().wall);
         entry.outages.restore(queue.outages);
         keep_after(entry, queue.kept_after);
     }

@@ -58,6 +58,8 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
     take_greater(&Of::limits_version, &Of::max_jobs, &Of::max_bytes);
     take_greater(&Of::attempts_version, &Of::attempts);
     take_greater(&Of::expiry_version, &Of::expires);
+    take_greater(&Of::running_version, &Of::max_running);
+    take_greater(&Of::rate_version, &Of::max_rate);
     take_greater(&Of::pauses);
     take_greater(&Of::cancelled);
     take_greater(&Of::choice, &Of::term, &Of::is_named, &Of::holders, &Of::stranded);
@@ -95,10 +97,6 @@ bool was_job_topic(const api::QueueRecord& record, std::string_view topic) {
            });
 }
 
-bool runs_first_queues(const gossip::MemberSnapshot& host) {
-    return host.software.starts_with("hearsay 0.4.");
-}
-
 std::string holder_name(const crypto::NodeId& host) {
     return gossip::key_prefix_text(gossip::first_bytes_of(host));
 }
@@ -123,7 +121,8 @@ bool Holders::has_living_other() const { return std::ranges::any_of(all, &Holder
 
 bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
     const auto* const decided = decided_on(rosters, host);
-    return rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue_) ||
+    return rosters.retired.contains(host) || excluded_.contains(host) ||
+           !may_join(rosters.keeping, host, queue_) ||
            (decided != nullptr && decided->standing != gossip::Standing::in);
 }
 
@@ -157,7 +156,8 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
         holder.is_old = runs_first_queues(*member);
-        holder.can_arbitrate = !holder.is_old && !member->software.starts_with("hearsay 0.5.");
+        holder.can_arbitrate = !predates_limits(*member);
+        holder.is_excluded = excluded_.contains(holder.id);
         holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
                                               may_join(rosters.keeping, member->id, queue_));
         if (const auto state = states.find(holder.id); state != states.end())
@@ -172,6 +172,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
 
 Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, bool are_known,
                              const OwnCopy& own, Instant now) {
+    excluded_ = excluded_hosts(record, rosters);
     Holders holders = resolve(record, rosters);
     std::map<std::string, Instant> away;
     for (const Holders::Holder& holder : holders.all)

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/messaging/groups/roster.h"
+#include "daemon/messaging/queues/old_hosts.h"
 
 // A queue's record, and who holds its jobs.
 namespace hearsay::host {
@@ -19,9 +19,6 @@ std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::str
 // Whether a publisher that has not heard of a `queue set` takes such a message for a job.
 bool was_job_topic(const api::QueueRecord& record, std::string_view topic);
 
-// Whether the host runs 0.4.0, which has queues but knows no settings, pauses or leases.
-bool runs_first_queues(const gossip::MemberSnapshot& host);
-
 // How the record names a holder.
 std::string holder_name(const crypto::NodeId& host);
 bool is_stranded(const api::QueueRecord& record, const crypto::NodeId& host);
@@ -38,6 +35,7 @@ struct Holders {
         std::optional<api::HolderState> state{};
         bool is_old = false;         // see runs_first_queues()
         bool can_arbitrate = false;  // between twins, which releases before 0.6.0 cannot
+        bool is_excluded = false;    // see old_hosts.h; it is replaced unless it was named
 
         bool is_other() const { return is_alive && !is_self; }
         bool is_able() const { return is_alive && !(state && state->is_failing); }
@@ -109,6 +107,7 @@ private:
                 Instant now);
 
     GroupName queue_;
+    std::set<crypto::NodeId> excluded_;  // as of the last update()
     std::map<std::string, Instant> away_since_;
     std::optional<Instant> add_at_;
 };

@@ -69,7 +69,7 @@ void LeaseWorkers::connect(Worker& worker, Daemon& daemon) {
     };
     worker.connection = std::make_unique<Connection>(daemon, 256, [](std::size_t) {});
     if (daemon.messaging().queues().subscribe({.group = {QueueHosts::kQueue, true},
-                                               .topics = {},
+                                               .topics = worker.topics,
                                                .limit = worker.limit,
                                                .timeout = worker.blocks_for,
                                                .attempts = worker.attempts,
@@ -129,8 +129,10 @@ void LeaseWorkers::take_turn(Worker& worker, Daemon& daemon) {
     if (!worker.connection && !daemon.is_stopping()) connect(worker, daemon);
     if (!worker.connection) return;
     Connection& connection = *worker.connection;
-    for (const Connection::Item& item : std::exchange(connection.inbox, {}))
+    for (const Connection::Item& item : std::exchange(connection.inbox, {})) {
         worker.prefetched.push_back(item);
+        if (on_job) on_job();
+    }
     serve_prefetched(worker, daemon);
     if (daemon.is_stopping()) return;  // it reads no more requests
     host::WorkerConnections& api = daemon.messaging().workers();

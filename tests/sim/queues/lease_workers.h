@@ -20,6 +20,7 @@ public:
         bool is_broken = false;
         bool is_draining = false;
         bool is_dead = false;
+        std::vector<std::string> topics{};  // none: all of the queue
 
         struct Running {
             std::size_t number = 0;
@@ -46,6 +47,7 @@ public:
     std::size_t count_done() const;
 
     std::list<Worker> all;
+    std::function<void()> on_job;  // a worker has just got one, which it may only prefetch
 
 private:
     void take_turn(Worker& worker, Daemon& daemon);

@@ -1,5 +1,8 @@
 // A random ordinary week of one durable queue, all from one seed. Nothing fails in it, so each job
-// starts exactly once. No rule has an exemption.
+// starts exactly once. No rule has an exemption. A queue with limits has two more rules:
+//
+//   running  The workers of all hosts never have more jobs than `max_running`.
+//   rate     In no span of time do they get more jobs than `max_rate` allows.
 #include <iostream>
 
 #include "tests/catch.h"
@@ -17,6 +20,17 @@ public:
           random_(plan_random("routine", seed)),
           hosts_(ethernet(1 + random_.below(5), seed)) {}
 
+    // A partition is no part of such a story, as each of its sides has the limits for itself.
+    void tell_with_limits() {
+        const std::uint64_t which = random_.below(3);
+        order_.max_running = which == 0 ? 0 : 1 + random_.below(6);
+        order_.max_rate = api::JobRate::from_per_second(
+            which == 1 ? 0 : static_cast<double>(2 + random_.below(4)));
+        job_time_max_ = 2s;
+        workers_.on_job = [this] { judge_limits(); };
+        tell();
+    }
+
     void tell() {
         static constexpr std::array kEpisodes{&RoutineStory::restart_in_turn,
                                               &RoutineStory::restart_all,
@@ -24,9 +38,11 @@ public:
                                               &RoutineStory::deploy,
                                               &RoutineStory::scale,
                                               &RoutineStory::pause};
-        for (const std::size_t host : network_.running())
+        for (const std::size_t host : network_.running()) {
             hosts_.disk(host).sync_time = random_.between(100us, one_in(4) ? 80ms : 5ms);
-        hosts_.create(any_host());
+            sync_time_max_ = std::max(sync_time_max_, hosts_.disk(host).sync_time);
+        }
+        hosts_.create(any_host(), order_);
         network_.run_for(1s);
         for (const std::size_t host : hosts_.holders(0)) trace(host, "is a holder");
         for (std::uint64_t left = 2 + random_.below(3); left > 0; --left) add_worker(any_host());
@@ -36,7 +52,7 @@ public:
             (this->*kEpisodes.at((turn == 0 ? seed_ : random_.next()) % kEpisodes.size()))();
         }
         workers_.add({.host = any_host(), .limit = 256});
-        CHECK(network_.run_until([&] { return is_through(); }, 2min));
+        CHECK(network_.run_until([&] { return is_through(); }, order_.max_running ? 10min : 2min));
         CHECK(workers_.count_done() > 0);
         std::map<std::string, std::size_t> starts_by_key;
         for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
@@ -62,6 +78,21 @@ private:
         if (is_verbose())
             std::cout << network_.elapsed() / 1ms << " ms: host " << host << ' ' << what << '\n';
     }
+    void judge_limits() {
+        std::uint64_t running = 0;
+        for (const LeaseWorkers::Worker& worker : workers_.all)
+            running += worker.jobs.size() + worker.prefetched.size();
+        if (order_.max_running > 0U && running > order_.max_running)
+            FAIL_CHECK("running: " << running << " jobs at " << network_.elapsed() / 1ms << " ms");
+        if (order_.max_rate->per_day == 0) return;
+        // The rate counts grants. A large job is fetched only then, behind a holder's transaction.
+        const Duration early_max = host::GrantLimits::kBurst + 10ms + 2 * sync_time_max_;
+        if (network_.time() + early_max < next_job_at_)
+            FAIL_CHECK("rate: a job is " << (next_job_at_ - network_.time()) / 1ms
+                                         << " ms early at " << network_.elapsed() / 1ms << " ms");
+        next_job_at_ = std::max(next_job_at_, network_.time()) +
+                       Duration(24h) / static_cast<Duration::rep>(order_.max_rate->per_day);
+    }
     bool is_through() {
         network_.run_for(500ms);
         return std::ranges::all_of(
@@ -81,14 +112,14 @@ private:
         const std::size_t host = any_host();
         trace(host, "publishes");
         for (std::uint64_t left = 1 + random_.below(3); left > 0; --left)
-            workers_.publish(host, random_.between(1ms, one_in(2) ? 15s : 50ms),
+            workers_.publish(host, random_.between(1ms, one_in(2) ? job_time_max_ : 50ms),
                              {one_in(5) ? 4000U : 0U});
     }
     // As a cron line on every host does. Hosts that do not reach each other may each run their own.
     void publish_twins() {
         if (!network_.members_agree() || is_split_) return;
         const std::string key = "job " + std::to_string(hosts_.jobs.size());
-        const Duration time = random_.between(1ms, one_in(2) ? 15s : 50ms);
+        const Duration time = random_.between(1ms, one_in(2) ? job_time_max_ : 50ms);
         for (const std::size_t host : network_.running()) {
             trace(host, "publishes a twin");
             workers_.publish(host, time, {.key = key});
@@ -147,6 +178,7 @@ private:
         }
     }
     void boot_before_network() {
+        if (order_.excludes_old_hosts()) return restart_in_turn();
         const std::size_t host = any_host();
         stop(host);
         network_.partition({{host}, network_.running()});
@@ -209,6 +241,10 @@ private:
     Network& network_ = hosts_.network();
     LeaseWorkers workers_{hosts_};
     bool is_split_ = false;
+    host::QueueOrder order_{QueueHosts::kQueue, {"jobs/*"}};
+    Duration job_time_max_ = 15s;
+    Duration sync_time_max_ = 5ms;
+    Instant next_job_at_{};  // as the rate allows
 };
 
 TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {
@@ -217,6 +253,15 @@ TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {
         INFO("replay with HEARSAY_SIM_SEED=" << seed
                                              << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         RoutineStory(seed).tell();
+    }
+}
+
+TEST_CASE("routine operation keeps the limits of a queue", "[sim][story][routine][limits]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 6);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO("replay with HEARSAY_SIM_SEED=" << seed
+                                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+        RoutineStory(seed).tell_with_limits();
     }
 }
 
