@@ -19,7 +19,8 @@ FAILED = b'{"status":"failed","exit":3}\n'
 # Where the kinds of record are declared: as reserved names in api/, and in these enumerations.
 RESERVED = r'\b(k\w+) = "(?:hearsay/|service|duty/|/stop)'
 ENUMS = {"wire/frame.h": "Kind", "daemon/gossip/types/letter.h": "Kind",
-         "daemon/gossip/statements/durable/kept_statement.h": "Kind", "daemon/gossip/statements/access/decision.h": "About"}
+         "daemon/gossip/statements/durable/kept_statement.h": "Kind",
+         "daemon/gossip/statements/access/decision.h": "About"}
 PATTERNS = {"kOwnTopics", "kServiceKeys", "kDutyKeys"}  # of other names
 UNIT = "unit/daemon/"
 GUARDS = {
