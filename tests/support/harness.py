@@ -3,6 +3,7 @@
 Each listens on 127.0.0.1 and sends no beacons, so nothing leaves this machine. It gets a new port at every start,
 unless the test reserves one.
 """
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -15,6 +16,7 @@ from support.ports import reserve_port
 from support.waiting import PATIENCE, eventually
 
 HEARSAYD, HEARSAY = str(DAEMON), str(COMMAND)  # tests/compat puts the programs of a release here
+BUFFER_LIMIT = pathlib.Path("/proc/sys/net/core/rmem_max")
 
 
 class Daemon(Host):
@@ -26,11 +28,16 @@ class Daemon(Host):
         self.state.rmdir()  # the daemon is to make it
         self.write_config(config)
 
+    def receive_buffer(self):
+        """A small buffer makes a host set receive windows. Beta sets none, so that most tests run with and without."""
+        may_be_large = BUFFER_LIMIT.exists() and int(BUFFER_LIMIT.read_text()) >= 2 << 20
+        return "2MiB" if self.name == "beta" and may_be_large else "128KiB"
+
     def write_config(self, more="", listen=None):
         listen = listen or f'addresses = ["127.0.0.1"]\nport = {self.listen_port}\n'
         self.config_file.write_text(
             f'[node]\nname = "{self.name}"\nstate_dir = "{self.state}"\n'
-            f"[listen]\n{listen}receive_buffer = \"128KiB\"\nsend_buffer = \"128KiB\"\n"
+            f"[listen]\n{listen}receive_buffer = \"{self.receive_buffer()}\"\nsend_buffer = \"128KiB\"\n"
             f'[api]\nsocket = "{self.socket}"\ngroup = ""\n' + (
                 more if "[discovery]" in more else "[discovery]\nbeacon = false\n" + more))
 

@@ -14,6 +14,9 @@ LARGE = 500_000
 
 
 class StockDaemon(Daemon):
+    def receive_buffer(self):
+        return "208KiB"
+
     def write_config(self, more="", listen=None):
         super().write_config(more, listen)
         self.config_file.write_text(self.config_file.read_text().replace("128KiB", "208KiB"))
