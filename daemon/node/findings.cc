@@ -220,6 +220,7 @@ private:
         if (last && *last <= silence_max()) return false;
         for (const gossip::NeighbourSnapshot& link : facts_.discovery.neighbours) {
             if (link.interface != interface.index || link.age <= silence_max()) continue;
+            if (link.has_moved) continue;  // nobody needs to be discovered on that path
             const std::string address = config::to_text(link.at);
             warn("multicast_blocked",
                  "the link to " + address + " runs over " + interface.name +

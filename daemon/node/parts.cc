@@ -47,6 +47,8 @@ constexpr int kRoundsMax = 2;
 // then need not be parked, and no worker has to be woken for a flood. It adds at most a third to
 // the time that those datagrams take.
 constexpr std::size_t kDatagramsPerCheck = 8;
+// What has waited for a link's move arrives in a burst, which worker threads would reorder.
+constexpr Duration kBurstAfterMove = 1s;
 
 // The engine has left by then (gossip::Departure), unless the loop is starved.
 constexpr Duration kLeaveTime = 2s;
@@ -717,6 +719,7 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info(cause, "linked with " + crypto::short_text(event.member) + " at " +
                                        config::to_text(event.at));
         case EventKind::link_moved:
+            pool->keep_order_until(Loop::now() + kBurstAfterMove);
             return log.info(cause, "the link with " + crypto::short_text(event.member) +
                                        " has moved to " + config::to_text(event.at));
         case EventKind::offload_failed:

@@ -20,16 +20,15 @@ std::string neighbour_text(const gossip::LinkSnapshot& link) {
            config::to_text(link.at);
 }
 
-Finding narrow_path_finding(const gossip::LinkSnapshot& link, const std::string& interface,
-                            std::size_t size) {
+Finding narrow_path_finding(const gossip::LinkSnapshot& link, std::size_t size) {
+    const std::string over = link.interface.empty() ? "" : " over " + link.interface;
     const std::size_t headers = (link.at.is_ipv4() ? 20 : 40) + 8;
     return path_advice(
         "path_mtu",
-        "the path to " + neighbour_text(link) + (interface.empty() ? "" : " over " + interface) +
-            " has an MTU of " + std::to_string(size + headers) +
-            " bytes: it carries datagrams of up to " + std::to_string(size) +
-            " bytes, but hearsay needs " + std::to_string(wire::kDatagramSizeDefault) +
-            ", so messages on it are lost",
+        "the path to " + neighbour_text(link) + over + " has an MTU of " +
+            std::to_string(size + headers) + " bytes: it carries datagrams of up to " +
+            std::to_string(size) + " bytes, but hearsay needs " +
+            std::to_string(wire::kDatagramSizeDefault) + ", so messages on it are lost",
         {"ip link   # on both hosts and on each router or tunnel between them: the MTU must be " +
          std::to_string(wire::kDatagramSizeDefault + headers) + " or more"});
 }
@@ -77,11 +76,8 @@ void find_seed_dependence(const NodeFacts& facts, const config::Config& config,
 
 void find_path_problems(const NodeFacts& facts, const config::Config& config,
                         std::vector<Finding>& findings) {
-    for (const gossip::NeighbourSnapshot& neighbour : facts.discovery.neighbours)
-        for (const gossip::LinkSnapshot& link : facts.snapshot.links)
-            if (neighbour.size_limit && link.id == neighbour.id)
-                findings.push_back(
-                    narrow_path_finding(link, neighbour.local_interface, *neighbour.size_limit));
+    for (const gossip::LinkSnapshot& link : facts.snapshot.links)
+        if (link.size_limit) findings.push_back(narrow_path_finding(link, *link.size_limit));
     if (facts.offload_lost_to) findings.push_back(offload_finding(*facts.offload_lost_to));
     find_seed_dependence(facts, config, findings);
 }

@@ -36,7 +36,7 @@ VerifyPool::~VerifyPool() {
 std::span<const Verdict> VerifyPool::submit(std::vector<gossip::VerifyJob>& jobs) {
     told_.clear();
     if (jobs.empty()) return told_;
-    if (threads_.empty() || jobs.size() <= kInlineMax) {
+    if (threads_.empty() || jobs.size() <= kInlineMax || Loop::now() < in_order_until_) {
         for (const auto& job : jobs) told_.push_back(check(job));
         jobs.clear();
         return told_;

@@ -42,6 +42,8 @@ public:
     // Takes all of `jobs`, which keeps its memory. What is returned was checked at once, and is
     // good until the next call; the others' verdicts follow.
     std::span<const Verdict> submit(std::vector<gossip::VerifyJob>& jobs);
+    // Until then all jobs are checked at once, and so in their order.
+    void keep_order_until(Instant until) { in_order_until_ = until; }
     // Submitted and not yet told.
     std::size_t pending() const { return pending_; }
     std::size_t workers() const { return threads_.size(); }
@@ -57,6 +59,7 @@ private:
     const crypto::Verifier& verifier_;
     std::function<void(std::span<const Verdict>)> on_verdicts_;
     std::size_t pending_ = 0;
+    Instant in_order_until_{};
     std::vector<Verdict> told_;  // scratch
     Wakeup wakeup_;
 

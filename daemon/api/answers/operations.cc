@@ -76,7 +76,7 @@ void answer_members(const ApiCall& to) {
     to.send(reply);
 }
 
-void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.facts())); }
+void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.snapshot())); }
 
 void answer_config(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {

@@ -238,8 +238,7 @@ api::Members members_of(const gossip::Snapshot& snapshot) {
     return reply;
 }
 
-api::Links links_of(const NodeFacts& facts) {
-    const gossip::Snapshot& snapshot = facts.snapshot;
+api::Links links_of(const gossip::Snapshot& snapshot) {
     const Labels labels = labels_of(snapshot);
     api::Links reply;
     for (const gossip::LinkSnapshot& link : snapshot.links)
@@ -263,16 +262,11 @@ api::Links links_of(const NodeFacts& facts) {
                                .chunks_queued = link.chunks_queued,
                                .packets_in_flight = link.packets_in_flight,
                                .is_slow = link.is_slow,
-                               .is_behind_nat = link.is_behind_nat});
-    for (const gossip::NeighbourSnapshot& neighbour : facts.discovery.neighbours) {
-        const auto link =
-            std::ranges::find(reply.links, crypto::to_text(neighbour.id), &api::Link::id);
-        if (link == reply.links.end()) continue;
-        link->interface = neighbour.local_interface;
-        if (neighbour.local != Endpoint{})
-            link->local_address = config::address_text(neighbour.local);
-        link->moves = neighbour.moves;
-    }
+                               .is_behind_nat = link.is_behind_nat,
+                               .interface = link.interface,
+                               .local_address =
+                                   link.local == Endpoint{} ? "" : config::address_text(link.local),
+                               .moves = link.moves});
     for (const gossip::CandidateSnapshot& candidate : snapshot.candidates)
         reply.candidates.push_back({config::to_text(candidate.at), candidate.learnt_from,
                                     candidate.failures, candidate.next_try});

@@ -38,7 +38,7 @@ api::Finding listed_finding(const Finding& finding);
 // hosts that start from finding each other is no reason to wake anybody.
 api::Health health_of(const std::vector<Finding>& findings);
 api::Members members_of(const gossip::Snapshot& snapshot);
-api::Links links_of(const NodeFacts& facts);
+api::Links links_of(const gossip::Snapshot& snapshot);
 api::MemberState state_of(const gossip::MemberSnapshot& member);
 api::Entries<std::string> entries_of(const std::vector<config::Tag>& tags);
 

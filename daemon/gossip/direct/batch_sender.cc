@@ -162,6 +162,19 @@ void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
         lanes_[segments[i].is_bulk ? kLong : kShort].segments.push_front(segments[i]);
 }
 
+// The receiver recognises a routed batch that comes on both links.
+void BatchSender::pass_routed_to(BatchSender& next) {
+    const auto pass_from = [&](std::list<DirectLetter>& letters) {
+        for (DirectLetter& one : std::exchange(letters, {})) {
+            if (one.routed) bytes_ -= one.size();
+            one.routed ? next.push(std::move(one)) : letters.push_back(std::move(one));
+        }
+    };
+    for (auto& [number, batch] : open_) pass_from(batch.letters);
+    for (Lane& lane : lanes_) pass_from(lane.letters);
+    backlog_ = 0;
+}
+
 std::vector<DirectLetter> BatchSender::take_urgent(Duration stall, const Established& link) {
     std::vector<DirectLetter> urgent;
     stall_max_ = Duration::max();

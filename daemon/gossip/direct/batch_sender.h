@@ -85,6 +85,8 @@ public:
     // Gives up the letters that may not have arrived, and do not wait longer than `stall`. A batch
     // that has begun is still sent whole. A question says how it was sent.
     std::vector<DirectLetter> take_urgent(Duration stall, const Established& link);
+    // Passes the routed batches that may not have arrived to another link, in their order.
+    void pass_routed_to(BatchSender& next);
     // When the link ends.
     std::vector<DirectLetter> take_all(const Established& link) {
         return take_urgent(Duration::max(), link);

@@ -24,16 +24,17 @@ bool DirectLinks::reach(const crypto::NodeId& id, std::uint64_t epoch, const Add
     const Duration renew_after = is_linked && link->facts().is_initiator
                                      ? DirectLink::kRenewAfter
                                      : (DirectLink::kRenewAfter + DirectLink::kRetireAfter) / 2;
-    if (!is_linked || host.has_moved || link->age(now) >= renew_after)
-        dial(id, host, addresses, now);
+    if (std::exchange(host.may_have_moved, false) && is_linked) {
+        const std::vector<Endpoint> best = addresses();
+        if (!best.empty() && best.front() != link->facts().at)
+            dials_.emplace_back(best.front(), id);
+    }
+    if (!is_linked || link->age(now) >= renew_after) dial(id, host, addresses, now);
     return is_linked;
 }
 
-void DirectLinks::note_moved(const crypto::NodeId& id) {
-    if (const auto found = hosts_.find(id); found != hosts_.end()) {
-        found->second.has_moved = true;
-        found->second.dialled_at.reset();
-    }
+void DirectLinks::note_moved() {
+    for (auto& [id, host] : hosts_) host.may_have_moved = true;
 }
 
 void DirectLinks::dial(const crypto::NodeId& id, Host& host, const Addresses& addresses,
@@ -68,12 +69,18 @@ void DirectLinks::establish(Established established, Instant now) {
     update(added->second);
 }
 
-void DirectLinks::note_confirmed(const DirectLink& link) {
+void DirectLinks::note_confirmed(DirectLink& link) {
     const Established& facts = link.facts();
     Host& host = host_of(facts.peer);
+    // The old path may be dead or slow, and later messages must not overtake those that wait there.
+    const auto old = links_.find(host.session);
+    if (old != links_.end() && old->second.link.facts().at != facts.at &&
+        old->second.link.facts().peer_epoch == facts.peer_epoch) {
+        old->second.link.sender().pass_routed_to(link.sender());
+        update(old->second);
+    }
     host.session = facts.our_session;
     host.epoch = std::max(host.epoch, facts.peer_epoch);
-    host.has_moved = false;
     if (facts.is_initiator) host.is_unanswered = false;
     has_news_ = true;
 }

@@ -52,8 +52,9 @@ public:
     // one is old, the host is dialled when that is due.
     bool reach(const crypto::NodeId& host, std::uint64_t epoch, const Addresses& addresses,
                Instant now);
-    // The link to this neighbour has moved to another path, so its direct link is renewed there.
-    void note_moved(const crypto::NodeId& host);
+    // A link to a neighbour has moved. At its next use, each direct link is renewed if its host's
+    // best address has changed.
+    void note_moved();
     // When the dial began that may yet lead to a link; nullopt if the one before it has failed.
     std::optional<Instant> hopeful_since(const crypto::NodeId& host) const;
     bool has_room(const crypto::NodeId& host, std::size_t size) const;
@@ -104,7 +105,7 @@ private:
         Duration pause{};
         bool is_unanswered = false;   // its last dial, so far
         bool was_unanswered = false;  // the one before
-        bool has_moved = false;       // since that link came
+        bool may_have_moved = false;  // see note_moved()
     };
     struct Ended {
         crypto::NodeId host;
@@ -115,7 +116,7 @@ private:
     void dial(const crypto::NodeId& id, Host& host, const Addresses& addresses, Instant now);
     bool check_batch(Entry& entry, wire::Extra kind, std::uint32_t number, Bytes& batch,
                      Instant now);
-    void note_confirmed(const DirectLink& link);
+    void note_confirmed(DirectLink& link);
     // After every change of a link.
     void update(Entry& entry);
     void end(wire::SessionId session, wire::CloseReason reason, Instant now);

@@ -444,6 +444,8 @@ Snapshot Engine::snapshot(Now now) const {
         if (parts.core.is_leaf() && link.can_be_hub()) result.delivery.hubs.push_back(link.id());
         LinkSnapshot snapshot = link.snapshot(now.monotonic);
         snapshot.is_behind_nat = parts.overlay.is_behind_nat(link);
+        if (const Interface* interface = parts.paths.interface_with(snapshot.local))
+            snapshot.interface = interface->name;
         if (const Member* member = parts.membership.find(link.id()))
             snapshot.name = member->presence().name;
         result.links.push_back(std::move(snapshot));
@@ -470,14 +472,9 @@ DiscoverySnapshot Engine::discovery(Now now) const {
         result.heard.push_back(heard);
     }
     parts.links.for_each([&](const Link& link) {
-        // Beacons need not arrive on a path that the link has only moved to.
-        const Interface* interface =
-            link.at() == link.origin() ? parts.beacons.interface_of(link.at()) : nullptr;
-        const Interface* const local = parts.paths.interface_with(link.path().local);
+        const Interface* interface = parts.beacons.interface_of(link.at());
         result.neighbours.push_back({link.at(), interface == nullptr ? 0 : interface->index,
-                                     now.monotonic - link.opened_at, link.id(), link.path().local,
-                                     local == nullptr ? "" : local->name, link.moves(),
-                                     link.size_limit()});
+                                     now.monotonic - link.opened_at, link.at() != link.origin()});
     });
     result.wrong_network = turned_away(parts.core.sightings.wrong_network, now.monotonic);
     result.wrong_secret = turned_away(parts.core.sightings.wrong_secret, now.monotonic);

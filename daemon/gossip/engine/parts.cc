@@ -77,6 +77,11 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
         const Member* const member = membership.find(key.publisher);
         return member != nullptr && !member->is_gone() && member->epoch == run;
     };
+    handshakes.is_linked_elsewhere = std::bind_front(&Parts::is_linked_elsewhere, this);
+    paths.is_direct_link_stalled = [this](const Link& link, Instant at) {
+        const DirectLink* const beside = direct_links.find(link.id());
+        return beside != nullptr && beside->facts().at == link.at() && beside->is_stalled(at);
+    };
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_unsigned = std::bind_front(&DirectLetters::take_unsigned, &direct);
     direct_links.take_routed = std::bind_front(&RouteCarrier::handle_batch, &route_carrier);
@@ -649,7 +654,7 @@ void Engine::Parts::open_link(Established established, Now now) {
         return refuse_link(std::move(established), now);
     const Link* const known = links.find(id);
     if (known == nullptr && !is_out) overlay.make_room(now);
-    if (known != nullptr && known->at() != at) direct_links.note_moved(id);
+    if (known != nullptr && known->at() != at) direct_links.note_moved();
     bool is_new = false;
     Link* link = links.establish(std::move(established), now.monotonic, is_new);
     handle_closed(now.monotonic);  // a restarted neighbour's old link, before its slot is used
@@ -672,12 +677,14 @@ void Engine::Parts::open_direct_link(Established established, Instant now) {
 std::vector<Endpoint> Engine::Parts::direct_addresses(const Member& member, Instant now) const {
     if (overlay.is_refused(member.id, now)) return {};
     if (const Link* const link = links.find(member.id)) return {link->at()};
-    return Ways(membership).to(member);
+    std::vector<Endpoint> addresses = Ways(membership).to(member);
+    paths.rank(addresses);
+    return addresses;
 }
 
 void Engine::Parts::introduce(Link& link, Now now) {
     const crypto::NodeId& id = link.id();
-    membership.handle_link_up(id, link.slot(), link.at(), now.monotonic);
+    list_as_linked(link, now.monotonic);
     if (const Record* record = records.find(id))
         link.set_known_record(record->epoch(), record->version());
     keeping.handle_link_up(link, now);  // first: it may not be told of messages
@@ -706,16 +713,33 @@ void Engine::Parts::refuse_link(Established established, Now now) {
     links.take_closed();  // nobody has heard of it
 }
 
+bool Engine::Parts::is_linked_elsewhere(const Identity& answer, std::uint64_t epoch, Instant now) {
+    const Link* const link = links.find(answer.id);
+    if (link == nullptr || link->peer_epoch() != epoch || link->at() == answer.at ||
+        !link->is_heard(now))
+        return false;
+    overlay.handle_link_up(answer.id, answer.at);  // or it would dial that address again
+    return true;
+}
+
+// A member is listed where its link has opened, whatever path that takes later, until it withdraws
+// that address. It never announces its address on a NAT, which only another such address replaces.
+void Engine::Parts::list_as_linked(Link& link, Instant now) {
+    const Member* const member = membership.find(link.id());
+    if (member == nullptr) return;
+    const auto announces = [&](const Endpoint& at) {
+        return std::ranges::count(member->presence().addresses, at) > 0;
+    };
+    const Endpoint& origin = link.origin();
+    link.was_origin_announced |= announces(origin);
+    const bool has_origin = link.was_origin_announced
+                                ? announces(origin)
+                                : origin.is_link_local() || announces(link.at());
+    membership.handle_link_up(link.id(), link.slot(), has_origin ? origin : link.at(), now);
+}
+
 void Engine::Parts::learn_addresses(const crypto::NodeId& id, Instant now) {
-    const Member* const member = membership.find(id);
-    if (const Link* const link = links.find(id); link != nullptr && member != nullptr) {
-        // A member is listed where its link has opened, whatever path that takes later, for as
-        // long as it has that address.
-        const Endpoint& origin = link->origin();
-        const bool has_origin =
-            origin.is_link_local() || std::ranges::count(member->presence().addresses, origin) > 0;
-        membership.handle_link_up(id, link->slot(), has_origin ? origin : link->at(), now);
-    }
+    if (Link* const link = links.find(id)) list_as_linked(*link, now);
     overlay.add_member(id, now);
 }
 

@@ -87,6 +87,8 @@ struct Engine::Parts {
     std::vector<Endpoint> direct_addresses(const Member& member, Instant now) const;
     void refuse_link(Established established, Now now);
     void introduce(Link& link, Now now);
+    bool is_linked_elsewhere(const Identity& answer, std::uint64_t epoch, Instant now);
+    void list_as_linked(Link& link, Instant now);
     void learn_addresses(const crypto::NodeId& id, Instant now);
     void announce_addresses(Instant now);
 

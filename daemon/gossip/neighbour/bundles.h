@@ -34,6 +34,9 @@ public:
                          const StoredBatch& batch, LinkMask to, wire::Codec& codec);
     // Adds as much as fits. True: the last fragment is in.
     bool fill(OutgoingBundle& bundle, wire::PlaintextWriter& writer);
+    void abandon_all() {
+        for (OutgoingBundle& bundle : slots_) bundle.chunks.clear();
+    }
 
 private:
     OutgoingBundle* free_slot(const SendQueue& queue);

@@ -18,6 +18,11 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     return true;
 }
 
+void Handshakes::dial_to_move(const Endpoint& at, Instant now) {
+    dial(at, kHellosToSeed, now);
+    if (is_dialling(at)) dials_.at(dial_of_.at(at)).may_move = true;
+}
+
 void Handshakes::dial_direct(const Endpoint& at, const crypto::NodeId& host, Instant now) {
     if (dials_.size() - dial_of_.size() >= kDirectDialsMax) return;
     Dial& dial = begin_dial(at, 4, now);
@@ -262,6 +267,10 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
         core_.count(Counter::refused_self);
         return fail(dial, FailedDial::Why::self);
     }
+    const wire::AuthPayload& peer = dial.peer.payload;
+    if (!is_direct && !dial.may_move && is_linked_elsewhere &&
+        is_linked_elsewhere({dial.at, peer.node}, peer.epoch, dial.peer.read_at))
+        return;
     Established facts = facts_of(dial.peer, dial.at, dial.secret_place);
     facts.our_session = session;
     facts.their_session = dial.their_session;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "daemon/gossip/core/verify_desk.h"
@@ -52,11 +53,17 @@ public:
     // On a LAN: most answers come within milliseconds, a lost HELLO's after kRetryFirst.
     static constexpr Duration kAnswerExpected = std::chrono::milliseconds(350);
 
+    // Returns whether this run of the host has a working link at another address. A new session
+    // would move that link, so the dial ends without one, unless it is a dial_to_move().
+    std::function<bool(const Identity&, std::uint64_t epoch, Instant now)> is_linked_elsewhere;
+
     Handshakes(Core& core, VerifyDesk& desk);
 
     // `hello_max` 1 sends a single HELLO whatever happens: for places only hinted at. False when
     // that place is being dialled already or kDialsMax are.
     bool dial(const Endpoint& at, unsigned hello_max, Instant now);
+    // The same, but if a neighbour answers there, its link moves to that address.
+    void dial_to_move(const Endpoint& at, Instant now);
     // One HELLO, for which nothing is kept: whoever answers it is told by take_answers() and can
     // then be dialled. All knocks are one packet, so any of the places may answer for any other.
     void knock(const Endpoint& at, std::size_t secret_place);
@@ -106,6 +113,7 @@ private:
         crypto::Nonce nonce;
         wire::SessionId session = 0;
         bool makes_link = true;  // with a neighbour
+        bool may_move = false;
         std::optional<crypto::NodeId> direct_to;
         unsigned hello_max = 0;
         unsigned hello_count = 0;

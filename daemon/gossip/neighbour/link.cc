@@ -109,6 +109,7 @@ void Link::follow_move(Instant now) {
 // The old path may be dead or slow, so what is in flight there is sent again, ahead of later
 // messages. Probe timeouts have shuffled it, so the order of publication is restored.
 void Link::requeue_from_old_path(ChunkStore& store) {
+    bundles_sent_.abandon_all();  // their first fragments took the old path
     for (auto& channel : channels_) {
         if (channel.get() == &preferred()) continue;
         lost_.clear();
@@ -513,6 +514,9 @@ LinkSnapshot Link::snapshot(Instant now) const {
     }
     result.chunks_queued = chunks_.size();
     result.is_slow = is_slow_;
+    result.local = path().local;
+    result.moves = moves_;
+    result.size_limit = size_limit();
     return result;
 }
 

@@ -273,6 +273,7 @@ public:
     Instant widened_at{};
     // The neighbour gets messages without this host: see Detours.
     bool has_detour = false;
+    bool was_origin_announced = false;  // in the neighbour's presence
 
 private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again

@@ -299,7 +299,8 @@ void Overlay::note_reached(const crypto::NodeId& id, const Endpoint& at) {
 }
 
 bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Instant now) const {
-    if (links_.is_linked_at(at) || handshakes_.is_dialling(at)) return true;
+    if (links_.is_linked_at(at) || (handshakes_.is_dialling(at) && !candidate.is_urged))
+        return true;
     if (!candidate.id) return false;
     const Member* const member = membership_.find(*candidate.id);
     if (links_.find(*candidate.id) != nullptr) return !candidate.is_urged;
@@ -378,10 +379,8 @@ void Overlay::dial_due(Instant now) {
             give_up(at);
             continue;
         }
-        const bool is_spared =
-            is_pointless(at, candidate, now) || !is_wanted(candidate, now) || links_.is_full();
-        candidate.is_urged &= !is_spared && !core_.outbox.has_room();
-        if (is_spared) {
+        if (is_pointless(at, candidate, now) || !is_wanted(candidate, now) || links_.is_full()) {
+            candidate.is_urged = false;
             schedule(at, candidate, now + core_.random.between(4s, 6s));
             continue;
         }
@@ -391,7 +390,10 @@ void Overlay::dial_due(Instant now) {
         }
         if (!core_.outbox.has_room()) return;
         candidate.tried_at = now;
-        handshakes_.dial(at, hellos_for(candidate), now);
+        if (std::exchange(candidate.is_urged, false))
+            handshakes_.dial_to_move(at, now);
+        else
+            handshakes_.dial(at, hellos_for(candidate), now);
         // The result of the dial reschedules it; this only outlasts the dial.
         schedule(at, candidate, now + kBackoffMax);
     }

@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace hearsay::gossip {
+namespace {
+
+bool is_in_trouble(const Link& link, Instant now) {
+    return link.drain().is_narrow(now) || link.size_limit();
+}
+
+}  // namespace
 
 void PathSelector::set_interfaces(std::span<const Interface> interfaces) {
     interfaces_.assign(interfaces.begin(), interfaces.end());
@@ -31,9 +38,30 @@ bool PathSelector::is_allowed(const Interface& interface) const {
 // Several retransmissions, or one request for a heartbeat, have gone unanswered.
 bool PathSelector::is_failing(const Link& link, Instant now) const {
     const Duration silence = link.silence(now);
-    return silence >= core_.config.link.probe_after + Link::kAskInterval ||
-           (silence >= kBusySilence && link.unacknowledged_for(now) >= kBusySilence &&
-            link.is_stalled(now));
+    if (silence >= core_.config.link.probe_after + Link::kAskInterval) return true;
+    return silence >= kBusySilence &&
+           ((link.unacknowledged_for(now) >= kBusySilence && link.is_stalled(now)) ||
+            is_direct_link_stalled(link, now - kBusySilence));
+}
+
+bool PathSelector::may_compare(const Neighbour& neighbour, const Link& link, Instant now) {
+    const bool is_held_up =
+        is_in_trouble(link, now) || link.queueing_delay() > PathComparison::kQueueTime;
+    return link.current().facts().is_initiator || (is_held_up && now >= neighbour.yields_until);
+}
+
+void PathSelector::rank(std::vector<Endpoint>& addresses) const {
+    std::vector<const Interface*> used;
+    bool has_moved = false;
+    links_.for_each([&](const Link& link) {
+        has_moved |= link.moves() > 0;
+        const Interface* const interface = interface_with(link.path().local);
+        if (interface != nullptr && is_allowed(*interface)) used.push_back(interface);
+    });
+    if (!is_on() || !has_moved) return;
+    std::ranges::stable_sort(addresses, std::greater(), [&](const Endpoint& at) {
+        return std::ranges::count_if(used, [&](const auto* each) { return each->contains(at); });
+    });
 }
 
 // ---- probes that arrive -------------------------------------------------------------------------
@@ -73,7 +101,9 @@ void PathSelector::handle_response(Link& link, const NetworkPath& path, std::uin
     alternative->retry = kRetryMin;
     if (is_failing(link, now)) {
         failovers_.try_emplace(link.id(), Failover{path.remote, now + kFailoverDelay});
-    } else if (!comparison_ && link.current().facts().is_initiator) {
+    } else if (comparison_) {
+        alternative->challenge_at = now;  // once that comparison has ended
+    } else if (may_compare(neighbour, link, now)) {
         const std::optional<Hold>& hold = neighbour.hold;
         const bool is_held = hold && now < hold->until && hold->moved_to == link.at() &&
                              hold->interface == index_of(path.local);
@@ -108,8 +138,7 @@ void PathSelector::review(Instant now) {
         if (!link.probes_paths() || link.service() == Link::Service::nothing) return;
         Neighbour& neighbour = neighbours_[link.id()];
         follow(neighbour, link, now);
-        if (!comparison_ && link.current().facts().is_initiator)
-            challenge_due(neighbour, link, now);
+        if (!comparison_ && may_compare(neighbour, link, now)) challenge_due(neighbour, link, now);
     });
     // A link that has died may open again on a worse path, so its former one is kept.
     while (neighbours_.size() > 2 * kLinksMax)
@@ -169,9 +198,9 @@ void PathSelector::challenge(Link& link, Alternative& alternative) {
 }
 
 void PathSelector::challenge_due(Neighbour& neighbour, Link& link, Instant now) {
-    const bool is_in_trouble = link.drain().is_narrow(now) || link.size_limit();
     for (Alternative& alternative : neighbour.alternatives) {
-        const bool is_urgent = is_in_trouble && alternative.compared_at <= now - kRestCongested;
+        const bool is_urgent =
+            is_in_trouble(link, now) && alternative.compared_at <= now - kRestCongested;
         if (alternative.challenge_at > now && !is_urgent) continue;
         challenge(link, alternative);
         alternative.compared_at = Instant::max();
@@ -191,7 +220,8 @@ void PathSelector::compare(Instant now) {
     if (verdict == PathComparison::Verdict::move) {
         neighbour.hold = Hold{index_of(link->path().local), other.remote,
                               comparison_->other_quality(), now + kHoldTime};
-        handshakes_.dial(other.remote, Handshakes::kHellosToSeed, now);
+        neighbour.yields_until = now + kHoldTime;
+        handshakes_.dial_to_move(other.remote, now);
         review_at_ = now + kReviewInterval;  // nothing else is compared with the old path
     }
     comparison_.reset();
@@ -207,15 +237,18 @@ void PathSelector::fail_over(Instant now) {
         if (entry.second.at > now) return false;
         const Link* const link = links_.find(entry.first);
         if (link != nullptr && is_failing(*link, now))
-            handshakes_.dial(entry.second.to, Handshakes::kHellosToSeed, now);
+            handshakes_.dial_to_move(entry.second.to, now);
         return true;
     });
     links_.for_each([&](Link& link) {
-        if (!is_failing(link, now)) return;
+        if (link.silence(now) < Link::kAskInterval) return;
+        if (!is_failing(link, now) && !is_direct_link_stalled(link, now)) return;
         const auto found = neighbours_.find(link.id());
         if (found == neighbours_.end() || found->second.failover_challenge_at > now) return;
         Neighbour& neighbour = found->second;
         neighbour.failover_challenge_at = now + Link::kAskInterval / 2;
+        if (!is_failing(link, now)) return link.ask_reply();  // the neighbour may only be full
+        neighbour.yields_until = {};  // the move that follows overrules nobody
         follow(neighbour, link, now);
         const auto is_dialled = [&](const Alternative& each) {
             return handshakes_.is_dialling(each.path.remote);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "daemon/gossip/neighbour/handshakes.h"
@@ -19,7 +20,9 @@ namespace hearsay::gossip {
 // 2. An alternative gets one small challenge at a time, and nothing more until the neighbour has
 //    answered it there. The move itself is a handshake on that path, so nobody can draw a link to
 //    an address at which the neighbour is not.
-// 3. Only the end that began the link's session compares paths, so the two ends cannot disagree.
+// 3. A comparison measures one direction. The end that began the link's session makes it, and the
+//    other end only while its own packets are held up. An end that has moved the link accepts
+//    being overruled, so two ends that disagree cause two moves and no more.
 // 4. Either end challenges all alternatives while the link is silent for too long, and moves to
 //    the first that answers.
 //
@@ -48,12 +51,18 @@ public:
     static constexpr std::size_t kFormerMax = 2;
     static constexpr Duration kFormerTime = std::chrono::hours(24);
 
+    // Requests and routed topics take the same path as the link, which may be idle itself.
+    std::function<bool(const Link&, Instant at)> is_direct_link_stalled;
+
     PathSelector(Core& core, Links& links, const Membership& membership, Handshakes& handshakes)
         : core_(core), links_(links), membership_(membership), handshakes_(handshakes) {}
 
     void set_interfaces(std::span<const Interface> interfaces);
     // Returns the interface that has this address of the host, or null.
     const Interface* interface_with(const Endpoint& local) const;
+    // Orders the addresses of a host that is no neighbour. No path to it is measured, so once a
+    // link has moved, the subnet that most links use comes first.
+    void rank(std::vector<Endpoint>& addresses) const;
 
     // `path`: on which the probe has come.
     void handle_probe(Link& link, const NetworkPath& path, const wire::PathProbe& probe,
@@ -88,6 +97,7 @@ private:
         std::optional<Hold> hold;
         Instant reviewed_at;
         Instant failover_challenge_at;
+        Instant yields_until;  // see rule 3
     };
     struct Failover {
         Endpoint to;
@@ -99,6 +109,7 @@ private:
     std::uint32_t index_of(const Endpoint& local) const;
     bool may_answer(const Link& link, const NetworkPath& path) const;
     bool is_failing(const Link& link, Instant now) const;
+    static bool may_compare(const Neighbour& neighbour, const Link& link, Instant now);
 
     void review(Instant now);
     void follow(Neighbour& neighbour, const Link& link, Instant now);

@@ -34,11 +34,7 @@ struct NeighbourSnapshot {
     Endpoint at;
     std::uint32_t interface = 0;  // whose range it is in; 0: none
     Duration age{};
-    crypto::NodeId id{};
-    Endpoint local{};               // this host's address on the link's path; unspecified: unknown
-    std::string local_interface{};  // the name of the interface that has it
-    std::uint64_t moves = 0;        // to another path
-    std::optional<std::size_t> size_limit{};  // of datagrams, if the path carries too little
+    bool has_moved = false;  // `at` is not where the link has opened
 };
 
 // Who was last turned away for a reason.

@@ -79,6 +79,10 @@ struct LinkSnapshot {
     bool is_slow = false;
     bool is_behind_nat = false;  // the other host does not know `at` as its own
     std::optional<Duration> rtt_min{};
+    Endpoint local{};         // this host's address on the link's path; unspecified: unknown
+    std::string interface{};  // that has this address
+    std::uint64_t moves = 0;  // to another path
+    std::optional<std::size_t> size_limit{};  // of datagrams, if the path carries too little
 };
 
 struct CandidateSnapshot {

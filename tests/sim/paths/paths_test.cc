@@ -43,11 +43,10 @@ bool all_use(const Network& network, std::size_t segment) {
     });
 }
 
-bool all_have_limit(Network& network, std::optional<std::size_t> limit) {
+bool all_have_limit(const Network& network, std::optional<std::size_t> limit) {
     for (const std::size_t node : network.running())
-        for (const gossip::NeighbourSnapshot& neighbour :
-             network.engine(node).discovery(network.now_of(network.node(node))).neighbours)
-            if (neighbour.size_limit != limit) return false;
+        for (const gossip::LinkSnapshot& link : network.snapshot(node).links)
+            if (link.size_limit != limit) return false;
     return true;
 }
 
@@ -195,6 +194,19 @@ TEST_CASE("links follow the best of the paths that come and go, and lose nothing
         CHECK(events_of(network, gossip::EventKind::link_lost) == 0);
         CHECK(events_of(network, gossip::EventKind::member_suspected) == 0);
         CHECK(listed_addresses(network) == listed);
+    }
+}
+
+TEST_CASE("all links of a full mesh return to the cable soon after a long outage", "[paths]") {
+    Network network(on_segments(9, 2));
+    join(network);
+    for (const Duration outage : {1s, 18s}) {
+        network.segments().cut(kCable);
+        network.run_for(outage);
+        REQUIRE(all_use(network, kWifi));
+        network.segments().set(kCable, kFast);
+        REQUIRE(network.run_until([&] { return all_use(network, kCable); }, 30s));
+        network.run_for(2s);
     }
 }
 
