@@ -6,7 +6,7 @@ import time
 
 from support.discovery import ALONE, are_linked
 from support.lab import named_cases, run, run_cases, start_hosts
-from support.multihomed import counters, in_lab, link_of, start
+from support.multihomed import counters, in_lab, link_of, pair, start
 from support.traffic import Publisher, Reader, account, is_exactly_once
 from support.waiting import eventually, time_until
 
@@ -198,6 +198,18 @@ def test_a_busy_link_does_not_move_to_an_equal_path(lab):
             lab.limit_bandwidth(host.namespace, "eth1", 10)
         eventually(lambda: counters(a)["path_probes_sent"] + counters(b)["path_probes_sent"] > 700, "comparisons", 30)
         assert uses(a, b, "10.1.") and "moves" not in link_of(a, "b")
+
+
+def test_ends_that_disagree_do_not_flap(lab):
+    """Each path is slow in one direction, and both ends fill theirs."""
+    a, b = pair(lab)
+    lab.limit_bandwidth(a.namespace, "eth0", 3)
+    add_cable(lab, (a, b))
+    lab.limit_bandwidth(b.namespace, "eth1", 3)
+    with Publisher(a, "there", rate=40, size=16_000), Publisher(b, "back", rate=40, size=16_000):
+        eventually(lambda: link_of(a, "b").get("moves", 0) >= 2, "a move by each end", 30)
+        time.sleep(15)
+        assert link_of(a, "b")["moves"] == 2
 
 
 if __name__ == "__main__":
