@@ -329,11 +329,11 @@ export interface QueueOptions extends Abortable {
 }
 
 /** What is left out stays as it is. */
-export interface QueueSettings extends Omit<QueueOptions, 'holders'|'sinceMs'> {
-    /** They replace those that the queue has. */
-    topics?: string|string[];
-    /** It takes the place of the workers' own; 0 lets them decide again. */
-    attempts?: number;
+export interface QueueSettings extends Omit<QueueOptions, "holders" | "sinceMs"> {
+  /** They replace those that the queue has. */
+  topics?: string | string[];
+  /** It takes the place of the workers' own; 0 lets them decide again. */
+  attempts?: number;
 }
 
 export interface Enqueued {

@@ -11,18 +11,13 @@ const { Worker } = require("./worker");
  */
 
 /** Both create() and set() take these. */
-const SHARED_SETTINGS = ['maxJobs', 'maxBytes', 'maxRunning', 'maxRate'];
+const SHARED_SETTINGS = ["maxJobs", "maxBytes", "maxRunning", "maxRate"];
 
 /** @param {import("./index").QueueOptions} settings */
-function sharedKeysOf({maxJobs, maxBytes, maxRunning, maxRate}) {
-    // JSON would turn Infinity into null, which leaves the limit as it is.
-    const limit = (/** @type {number | undefined} */ value) => (value === Infinity ? 0 : value);
-    return {
-        max_jobs: maxJobs,
-        max_bytes: maxBytes,
-        max_running: limit(maxRunning),
-        max_rate: limit(maxRate)
-    };
+function sharedKeysOf({ maxJobs, maxBytes, maxRunning, maxRate }) {
+  // JSON would turn Infinity into null, which leaves the limit as it is.
+  const limit = (/** @type {number | undefined} */ value) => (value === Infinity ? 0 : value);
+  return { max_jobs: maxJobs, max_bytes: maxBytes, max_running: limit(maxRunning), max_rate: limit(maxRate) };
 }
 
 /**
@@ -34,65 +29,53 @@ function queuesOf(client, context, publish) {
   /** @param {string} op @param {Line} keys @param {import("./index").Abortable} [options] */
   const count = async (op, keys, options) => (await client.call(op, keys, options)).count;
   return {
-      /** @param {string} queue @param {any[]} rest */
-      async work(queue, ...rest) {
-          const [topics, handler, options = {}] =
-              typeof rest[0] === 'function' ? [[], ...rest] : rest;
-          return new Worker(context, 'queue', queue, [topics].flat(), handler, options).start();
-      },
-      async enqueue(queue, topic, payload, options = {}) {
-          // Without a name, the daemon would take it for a plain publish.
-          if (typeof queue !== 'string')
-              throw new TypeError('enqueue() takes a queue\'s name, a topic and a payload');
-          const {message, copies, duplicate = false} =
-              await publish({topic, to_queue: queue}, payload, options);
-          return {id: message, copies, duplicate};
-      },
-      list: async (options) => (await client.call('queues', {}, options)).queues,
-      async create(queue, topics, options = {}) {
-          checkOptions(options, ...SHARED_SETTINGS, 'holders', 'sinceMs', 'signal');
-          const {holders, sinceMs, signal} = options;
-          const keys = {...sharedKeysOf(options), holders, since: seconds(sinceMs)};
-          await client.call(
-              'queue.create', {queue, topics: topics && [topics].flat(), ...keys}, {signal});
-      },
-      async set(queue, settings) {
-          checkOptions(settings, 'topics', 'attempts', ...SHARED_SETTINGS, 'signal');
-          const {topics, attempts, signal} = settings;
-          const keys = {topics: topics && [topics].flat(), attempts, ...sharedKeysOf(settings)};
-          await client.call('queue.set', {queue, ...keys}, {signal});
-      },
-      pause: async (queue, options) => void await client.call('queue.pause', {queue}, options),
-      resume: async (queue, options) => void await client.call('queue.resume', {queue}, options),
-      delete: async (queue, options) => void await client.call('queue.delete', {queue}, options),
-      async jobs(queue, options = {}) {
-          checkOptions(options, 'state', 'limit', 'after', 'signal');
-          const {signal, ...keys} = options;
-          const {jobs, next} = await client.call('queue.jobs', {queue, ...keys}, {signal});
-          return {jobs, next};
-      },
-      async job(queue, message, options) {
-          const {jobs} = await client.call('queue.jobs', {queue, message}, options);
-          const {payload_base64: base64, ...job} = jobs[0];
-          return {
-              headers: {},
-              ...job,
-              payload: typeof base64 === 'string' ? Buffer.from(base64, 'base64') : null
-          };
-      },
-      async retry(queue, messages, options = {}) {
-          checkOptions(options, 'now', 'signal');
-          return count(
-              'queue.retry', {queue, messages, now: options.now || undefined},
-              {signal: options.signal});
-      },
-      async cancel(queue, messages, options = {}) {
-          checkOptions(options, 'stop', 'signal');
-          return count(
-              'queue.cancel', {queue, messages, stop: options.stop || undefined},
-              {signal: options.signal});
-      },
-      purge: (queue, state, options) => count('queue.purge', {queue, state}, options),
+    /** @param {string} queue @param {any[]} rest */
+    async work(queue, ...rest) {
+      const [topics, handler, options = {}] = typeof rest[0] === "function" ? [[], ...rest] : rest;
+      return new Worker(context, "queue", queue, [topics].flat(), handler, options).start();
+    },
+    async enqueue(queue, topic, payload, options = {}) {
+      // Without a name, the daemon would take it for a plain publish.
+      if (typeof queue !== "string") throw new TypeError("enqueue() takes a queue's name, a topic and a payload");
+      const { message, copies, duplicate = false } = await publish({ topic, to_queue: queue }, payload, options);
+      return { id: message, copies, duplicate };
+    },
+    list: async (options) => (await client.call("queues", {}, options)).queues,
+    async create(queue, topics, options = {}) {
+      checkOptions(options, ...SHARED_SETTINGS, "holders", "sinceMs", "signal");
+      const { holders, sinceMs, signal } = options;
+      const keys = { ...sharedKeysOf(options), holders, since: seconds(sinceMs) };
+      await client.call("queue.create", { queue, topics: topics && [topics].flat(), ...keys }, { signal });
+    },
+    async set(queue, settings) {
+      checkOptions(settings, "topics", "attempts", ...SHARED_SETTINGS, "signal");
+      const { topics, attempts, signal } = settings;
+      const keys = { topics: topics && [topics].flat(), attempts, ...sharedKeysOf(settings) };
+      await client.call("queue.set", { queue, ...keys }, { signal });
+    },
+    pause: async (queue, options) => void await client.call("queue.pause", { queue }, options),
+    resume: async (queue, options) => void await client.call("queue.resume", { queue }, options),
+    delete: async (queue, options) => void await client.call("queue.delete", { queue }, options),
+    async jobs(queue, options = {}) {
+      checkOptions(options, "state", "limit", "after", "signal");
+      const { signal, ...keys } = options;
+      const { jobs, next } = await client.call("queue.jobs", { queue, ...keys }, { signal });
+      return { jobs, next };
+    },
+    async job(queue, message, options) {
+      const { jobs } = await client.call("queue.jobs", { queue, message }, options);
+      const { payload_base64: base64, ...job } = jobs[0];
+      return { headers: {}, ...job, payload: typeof base64 === "string" ? Buffer.from(base64, "base64") : null };
+    },
+    async retry(queue, messages, options = {}) {
+      checkOptions(options, "now", "signal");
+      return count("queue.retry", { queue, messages, now: options.now || undefined }, { signal: options.signal });
+    },
+    async cancel(queue, messages, options = {}) {
+      checkOptions(options, "stop", "signal");
+      return count("queue.cancel", { queue, messages, stop: options.stop || undefined }, { signal: options.signal });
+    },
+    purge: (queue, state, options) => count("queue.purge", { queue, state }, options),
   };
 }
 

@@ -220,12 +220,12 @@ withHosts("a failed job is shown and retried, and a full queue refuses", 1, asyn
   assert.deepEqual([await queues.retry("q"), await queues.purge("q", "failed")], [1, 0]);
 });
 
-withHosts('the limits of a queue are set and removed', 1, async ({queues}) => {
-    const limits = () => queues.list().then(([queue]) => [queue.max_running, queue.max_rate]);
-    await queues.create('q', 't', {maxRunning: 4, maxRate: 0.5});
-    assert.deepEqual(await limits(), [4, 0.5]);
-    await queues.set('q', {maxRunning: Infinity, maxRate: 20});
-    assert.deepEqual(await limits(), [undefined, 20]);
+withHosts("the limits of a queue are set and removed", 1, async ({ queues }) => {
+  const limits = () => queues.list().then(([queue]) => [queue.max_running, queue.max_rate]);
+  await queues.create("q", "t", { maxRunning: 4, maxRate: 0.5 });
+  assert.deepEqual(await limits(), [4, 0.5]);
+  await queues.set("q", { maxRunning: Infinity, maxRate: 20 });
+  assert.deepEqual(await limits(), [undefined, 20]);
 });
 
 withHosts("bad input sends nothing", 1, async (client) => {

@@ -155,10 +155,8 @@ export const queues = {
       return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
     if (state.findings.some(codedFor("queue " + subject, "queue_failing")))
       return trouble("error", "failing", "queue_failing", "Queues whose jobs fail again and again");
-    if (state.findings.some(codedFor('queue ' + subject, 'queue_old_hosts')))
-        return trouble(
-            'warning', 'old hosts', 'queue_old_hosts',
-            'Queues whose settings some hosts cannot keep');
+    if (state.findings.some(codedFor("queue " + subject, "queue_old_hosts")))
+      return trouble("warning", "old hosts", "queue_old_hosts", "Queues whose settings some hosts cannot keep");
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
     if (counts.failed > 0) return trouble("warning", "failed jobs", "queue_failed", "Queues with failed jobs");

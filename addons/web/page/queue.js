@@ -62,42 +62,27 @@ const jobListings = [
  * @type {(perSecond: number) => string}
  */
 function rateText(perSecond) {
-    const perDay = Math.round(perSecond * 86400);
-    const [unit, times] =
-        Object.entries({s: 86400, min: 1440, h: 24}).find(([, n]) => perDay % n === 0) ?? ['d', 1];
-    return `${perDay / times}/${unit}`;
+  const perDay = Math.round(perSecond * 86400);
+  const [unit, times] = Object.entries({ s: 86400, min: 1440, h: 24 }).find(([, n]) => perDay % n === 0) ?? ["d", 1];
+  return `${perDay / times}/${unit}`;
 }
 
 /** @type {Column<Queue>} */
 const limits = {
-    name: 'Limits',
-    value: (q) => [q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate)]
-                      .filter(Boolean)
-                      .join(', '),
+  name: "Limits",
+  value: (q) => [q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate)]
+    .filter(Boolean).join(", "),
 };
 
 /** @type {Listing<any>[]} */
 export const kQueueListings = [
-    {
-        ...queues,
-        id: 'queue',
-        view: 'queue',
-        title: 'Durable queue',
-        note: undefined,
-        columns: [...queues.columns, limits],
-        empty: () => 'There is no such queue.'
-    },
-    ...jobListings,
-    {
-        ...programs,
-        id: 'workers',
-        view: 'queue',
-        title: 'Workers',
-        note: undefined,
-        columns: programs.columns.filter(({name}) => name !== 'Role' && name !== 'Dropped'),
-        empty: (state) =>
-            (state.queues[0]?.workers ? 'Its workers are not listed.' : 'This queue has no worker.')
-    },
+  { ...queues, id: "queue", view: "queue", title: "Durable queue", note: undefined,
+    columns: [...queues.columns, limits],
+    empty: () => "There is no such queue." },
+  ...jobListings,
+  { ...programs, id: "workers", view: "queue", title: "Workers", note: undefined,
+    columns: programs.columns.filter(({ name }) => name !== "Role" && name !== "Dropped"),
+    empty: (state) => (state.queues[0]?.workers ? "Its workers are not listed." : "This queue has no worker.") },
 ];
 
 /**
