@@ -34,6 +34,7 @@ inline constexpr const char* kRetiredKey = "hearsay/queue/!retired";
 inline constexpr const char* kDelayHeader = "hearsay-delay";
 inline constexpr const char* kExpiresHeader = "hearsay-expires";
 inline constexpr const char* kJobIdHeader = "hearsay-job-id";
+inline constexpr std::size_t kJobIdSizeMax = 200;
 // Jobs with the same key run one at a time, in the order of their stamps.
 inline constexpr const char* kJobKeyHeader = "hearsay-job-key";
 inline constexpr const char* kJobStampHeader = "hearsay-job-stamp";

@@ -122,7 +122,8 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
         if (!options.is_json)
             advise(
                 "hearsay: dropped as a duplicate: a job with this id is open, has failed or was "
-                "done lately\n");
+                "done lately\n"
+                "`hearsay queue show NAME --job-id ID --topic TOPIC` finds that job.\n");
     }
     const bool is_kept = is_to_be_kept(options) && !is_job;
     if (options.to.empty() && !is_kept) return;

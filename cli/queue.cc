@@ -178,6 +178,7 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
     std::ranges::sort(ids);
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     Visit visit(globals);
+    if (options.job_id) ids = {find_job(visit, options)};
     Json request{{"queue", options.queue}};
     if (options.is_now) request["now"] = true;
     if (options.stops) request["stop"] = true;
@@ -204,6 +205,7 @@ void retry_jobs(const Globals& globals, const QueueOptions& options) {
 }
 
 void cancel_jobs(const Globals& globals, const QueueOptions& options) {
+    if (options.jobs.empty() && !options.job_id) throw CLI::RequiredError("ID");
     change_jobs(globals, options, "queue.cancel", "Cancelled");
 }
 
@@ -249,7 +251,9 @@ void retire_host(const Globals& globals, const QueueOptions& options) {
 }
 
 void show_queue_or_job(const Globals& globals, const QueueOptions& options) {
-    options.job.empty() ? show_queue(globals, options) : show_job(globals, options);
+    if (!options.job.empty() || options.job_id) return show_job(globals, options);
+    if (options.is_raw) throw CLI::RequiresError("--raw", "ID");
+    show_queue(globals, options);
 }
 
 void list_all_queues(const Globals& globals, const QueueOptions& options) {
@@ -276,6 +280,20 @@ struct QueueVerb {
             return id.empty() ? "it is empty; give an id that `hearsay queue show` lists" : "";
         });
     }
+    CLI::Option* add_job_id(CLI::Option* ids, const char* help) const {
+        CLI::Option* const job_id =
+            app.add_option("--job-id", options.job_id, help)
+                ->check([](const std::string& id) { return id.empty() ? "it is empty" : ""; })
+                ->type_name("ID")
+                ->transform(typed_text)
+                ->excludes(ids);
+        app.add_option("--topic", options.topic,
+                       "Topic of the job with that --job-id; needed if the queue's topics have a *")
+            ->type_name("TOPIC")
+            ->transform(typed_text)
+            ->needs(job_id);
+        return job_id;
+    }
 };
 
 QueueVerb add_queue_verb(CLI::App& verb, Globals& globals,
@@ -289,17 +307,18 @@ QueueVerb add_queue_verb(CLI::App& verb, Globals& globals,
 void add_show_options(const QueueVerb& verb) {
     CLI::Option* const id = verb.add_ids(
         verb.options.job, "Show only the job with this id, with its last error and its payload");
+    CLI::Option* const job_id =
+        verb.add_job_id(id, "Show only the job that was published with this --job-id");
     verb.add_state(
             "List only the jobs in this state. A job that has failed is delayed until its next "
             "attempt, and counts as failed only after its last one. Waiting jobs include the "
             "running ones")
-        ->excludes(id);
+        ->excludes(id, job_id);
     verb.app.add_option("--limit", verb.options.limit, "List at most N jobs (default: 20)")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 53))
         ->type_name("N")
-        ->excludes(id);
+        ->excludes(id, job_id);
     verb.app.add_flag("--raw", verb.options.is_raw, "Print only the job's payload, unchanged")
-        ->needs(id)
         ->excludes("--json");
 }
 
@@ -384,9 +403,11 @@ void add_queue(CLI::App& app, Globals& globals) {
     deleting.app.add_flag("--yes", deleting.options.is_sure,
                           "Confirm that the queue is deleted even if it has jobs");
     const QueueVerb retrying = add("retry", "Run failed jobs again", retry_jobs).named();
-    retrying.add_ids(retrying.options.jobs,
-                     "Ids of the jobs to run again, as `hearsay queue show` lists them (default: "
-                     "all failed jobs)");
+    retrying.add_job_id(
+        retrying.add_ids(retrying.options.jobs,
+                         "Ids of the jobs to run again, as `hearsay queue show` lists them "
+                         "(default: all failed jobs)"),
+        "Run the job again that was published with this --job-id");
     retrying.app.add_flag(
         "--now", retrying.options.is_now,
         "Also run the delayed jobs that wait for their next attempt, without that wait");
@@ -396,10 +417,10 @@ void add_queue(CLI::App& app, Globals& globals) {
         .add_option("HOST", releasing.options.publisher, "Banned host that has published the jobs")
         ->required();
     const QueueVerb cancelling = add("cancel", "Delete jobs by id", cancel_jobs).named();
-    cancelling
-        .add_ids(cancelling.options.jobs,
-                 "Ids of the jobs to delete, as `hearsay queue show` lists them")
-        ->required();
+    cancelling.add_job_id(
+        cancelling.add_ids(cancelling.options.jobs,
+                           "Ids of the jobs to delete, as `hearsay queue show` lists them"),
+        "Delete the job that was published with this --job-id");
     cancelling.app.add_flag("--stop", cancelling.options.stops,
                             "Also end the command or handler of a cancelled job that is running");
     const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();

@@ -249,10 +249,20 @@ std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue)
     return ids;
 }
 
+std::string find_job(Visit& visit, const QueueView& view) try {
+    Json request{{"queue", view.queue}, {"job_id", view.job_id.value_or("")}};
+    if (view.topic) request["topic"] = *view.topic;
+    return visit.ask("queue.find", request).at("message").get<std::string>();
+} catch (Stop& stop) {
+    if (visit.client().last_code() == "needs_topic") stop.text += " with --topic";
+    throw;
+}
+
 void show_job(const Globals& globals, const QueueView& view) {
-    const auto found =
-        Visit(globals).ask<api::QueueJobs>({{"queue", view.queue}, {"message", view.job}}).jobs;
-    if (found.empty()) throw Stop{kExitRefused, "there is no job " + printable(view.job)};
+    Visit visit(globals);
+    const std::string id = view.job_id ? find_job(visit, view) : view.job;
+    const auto found = visit.ask<api::QueueJobs>({{"queue", view.queue}, {"message", id}}).jobs;
+    if (found.empty()) throw Stop{kExitRefused, "there is no job " + printable(id)};
     const api::QueueJob& job = found.front();
     const bool is_readable = job.payload_base64 && *job.payload_base64;
     const std::string payload = api::decoded(job.payload_base64);

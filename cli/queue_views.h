@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "cli/shared/visit.h"
@@ -12,6 +13,9 @@ struct QueueView {
     std::string job;    // its id; empty: all
     std::string state;  // of the jobs to list; empty: any
     std::uint64_t limit = 20;
+    // Instead of `job`: the id that its publisher has given it.
+    std::optional<std::string> job_id;
+    std::optional<std::string> topic;
     bool is_json = false;
     bool is_raw = false;
 };
@@ -19,6 +23,9 @@ struct QueueView {
 void list_queues(const Globals& globals, bool is_json);
 void show_queue(const Globals& globals, const QueueView& view);
 void show_job(const Globals& globals, const QueueView& view);
+
+// The id of the message of the job with `view.job_id`. Throws Stop if the queue has no such job.
+std::string find_job(Visit& visit, const QueueView& view);
 
 // The jobs that `queue show --state running` lists.
 std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue);

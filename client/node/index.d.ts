@@ -340,7 +340,7 @@ export interface Enqueued {
   id: string;
   /** Disks that have it. */
   copies: number;
-  /** Its `jobId` had been used, so it was dropped. */
+  /** Its `jobId` had been used, so it was dropped. findJob() returns the id of the first job. */
   duplicate: boolean;
 }
 
@@ -394,6 +394,11 @@ export interface Queues {
   /** The payload is null if this user may not read it. */
   job(queue: string, id: string,
     options?: Abortable): Promise<StoredJob & { headers: Record<string, string>; payload: Buffer | null }>;
+  /**
+   * The id of the job that was published with this `jobId`, or the error `no_such_message`. `topic` is needed if the
+   * queue's patterns have a wildcard.
+   */
+  findJob(queue: string, jobId: string, options?: Abortable & { topic?: string }): Promise<string>;
   /**
    * Makes 1 to 1,000 jobs due again, or all that have failed; with `now` also those that wait for their next attempt.
    * Like the next two, it returns their number.

@@ -67,6 +67,11 @@ function queuesOf(client, context, publish) {
       const { payload_base64: base64, ...job } = jobs[0];
       return { headers: {}, ...job, payload: typeof base64 === "string" ? Buffer.from(base64, "base64") : null };
     },
+    async findJob(queue, jobId, options = {}) {
+      checkOptions(options, "topic", "signal");
+      const { topic, signal } = options;
+      return (await client.call("queue.find", { queue, job_id: jobId, topic }, { signal })).message;
+    },
     async retry(queue, messages, options = {}) {
       checkOptions(options, "now", "signal");
       return count("queue.retry", { queue, messages, now: options.now || undefined }, { signal: options.signal });

@@ -294,6 +294,7 @@ ApiOperations api_operations() {
         {"queues", inspect, by_queues<&QueueOperations::list>()},
         // It asks for the right to the topic of each job.
         {"queue.jobs", inspect, by_queues<&QueueOperations::list_jobs>()},
+        {"queue.find", inspect, by_queues<&QueueOperations::find>()},
         {"queue.create", manage, by_queues<&QueueOperations::create>()},
         {"queue.set", manage, by_queues<&QueueOperations::set>()},
         {"queue.pause", manage, by_queues<&QueueOperations::pause>()},

@@ -312,12 +312,16 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
     return false;
 }
 
+std::optional<JobId> SqliteJobStore::job_with_key(const crypto::Uid& key) {
+    SqliteRows open = database_.query(
+        "SELECT uid, idx FROM jobs CROSS JOIN batches ON number = batch WHERE key = ?", key.view());
+    if (!open.next()) return std::nullopt;
+    return JobId{open.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(open.number(1))};
+}
+
 bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
     if (!job.key) return false;
-    SqliteRows open = database_.query(
-        "SELECT uid, idx FROM jobs CROSS JOIN batches ON number = batch WHERE key = ?",
-        job.key->view());
-    if (open.next()) return open.fixed<crypto::Uid>(0) != batch.uid || open.number(1) != job.index;
+    if (const auto open = job_with_key(*job.key)) return *open != JobId{batch.uid, job.index};
     const auto used_ms = key_used_at(*job.key);
     return used_ms && *used_ms != batch.created_ms && are_twins(*used_ms, batch.created_ms);
 }

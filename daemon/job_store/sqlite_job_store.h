@@ -80,6 +80,8 @@ public:
     Retries retries() override;
     std::optional<BlockedLines> blocked_lines() override { return lines_.find_blocked(); }
     JobEnd end_of(const JobId& id) override { return ends_.find(id); }
+    std::optional<JobId> job_with_key(const crypto::Uid& key) override;
+    std::optional<std::uint64_t> key_used_at(const crypto::Uid& key) override;
     void do_chores() override;
     StoreStatus status() override;
 
@@ -136,7 +138,6 @@ private:
     void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);
     void merge_done(const JobChanges::Done& done);
     void use_key(const crypto::Uid& key, std::uint64_t at_ms);
-    std::optional<std::uint64_t> key_used_at(const crypto::Uid& key);
     // False also if that is not known cheaply.
     bool was_in_table(const JobChanges::UsedKey& used, const JobChanges& page);
     void forget_oldest();

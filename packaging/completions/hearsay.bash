@@ -22,15 +22,15 @@ _hearsay_table()
         'events') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--once]=flag) ;;
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
         'queue list') options+=([--json]=flag) ;;
-        'queue show') options+=([--json]=flag [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
+        'queue show') options+=([--json]=flag [--job-id]='' [--topic]=topics [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
         'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
         'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d'); arguments=(queues topics); last_repeats=yes ;;
         'queue pause') options+=([--json]=flag); arguments=(queues) ;;
         'queue resume') options+=([--json]=flag); arguments=(queues) ;;
         'queue delete') options+=([--json]=flag [--yes]=flag); arguments=(queues) ;;
-        'queue retry') options+=([--json]=flag [--now]=flag); arguments=(queues ''); last_repeats=yes ;;
+        'queue retry') options+=([--json]=flag [--job-id]='' [--topic]=topics [--now]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue release') options+=([--json]=flag); arguments=(queues hosts) ;;
-        'queue cancel') options+=([--json]=flag [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
+        'queue cancel') options+=([--json]=flag [--job-id]='' [--topic]=topics [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue purge') options+=([--json]=flag [--state]='=waiting running delayed failed' [--yes]=flag); arguments=(queues) ;;
         'queue retire') options+=([--json]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--undo]=flag) ;;
         'queue import') options+=([--json]=flag [--queue]=queues [--yes]=flag); arguments=(files) ;;

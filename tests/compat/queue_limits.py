@@ -1,6 +1,7 @@
-"""A queue with limits beside a release that does not know them."""
+"""The limits of a queue, and the search by a job id, beside a release that knows neither."""
 import tempfile
 
+from durable_queues import take_jobs
 from full_host import FullHost, network
 from queue_settings import require_refusal
 from release import Build
@@ -64,3 +65,21 @@ def limits_beside_release(old: Build, new: Build) -> str:
         eventually(lambda: holders_on(a) == {"a"}, "the downgraded holder to be dropped")
         do_two_at_a_time(a, range(7, 11))
     return "the release was named, held no queue with limits and got none of its jobs, while its publisher fed it"
+
+
+def lookup_beside_release(old: Build, new: Build) -> str:
+    if not old.has_queues:
+        return "nothing to show: the release has no durable queues"
+    with tempfile.TemporaryDirectory() as place, network(place, a=new, b=new, elder=old) as (a, b, elder):
+        a.call("queue.create", queue="work", topics=["jobs/a"], holders=["elder"])
+        eventually(lambda: all(queue_on(host).get("copies") == 1 for host in (a, b, elder)), "the holder")
+        for number in range(2):
+            publish(elder.daemon, [number], job_id=f"order {number}")
+        require_refusal(a, "0.6.0", "queue", "cancel", "work", "--job-id", "order 0")
+        a.call("queue.create", queue="work", holders=["elder", "b"])
+        eventually(lambda: queue_on(a)["copies"] == 2, "the second holder")
+        require_refusal(a, "no job with this id", "queue", "cancel", "work", "--job-id", "order 2")
+        a.run("queue", "cancel", "work", "--job-id", "order 0")
+        eventually(lambda: count_on(elder, "waiting") == 1, "the release to hear of it")
+        take_jobs(elder, range(1, 2))
+    return "one holder of this tree was enough to cancel a job of the release by its id, and no other job went"

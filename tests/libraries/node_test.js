@@ -228,6 +228,13 @@ withHosts("the limits of a queue are set and removed", 1, async ({ queues }) => 
   assert.deepEqual(await limits(), [undefined, 20]);
 });
 
+withHosts("a job is found by its own id", 1, async ({ queues }) => {
+  await queues.create("q", "t/*");
+  const { id } = await queues.enqueue("q", "t/a", "", { jobId: "one" });
+  assert.equal(await queues.findJob("q", "one", { topic: "t/a" }), id);
+  await assert.rejects(queues.findJob("q", "one"), { code: "needs_topic" });
+});
+
 withHosts("bad input sends nothing", 1, async (client) => {
   const payload = '{"op":"set","key":"k","value":"v"}\n';
   await assert.rejects(client.publish("t".repeat(70000), payload), { code: "line_too_long", retryable: false });

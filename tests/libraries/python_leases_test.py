@@ -132,6 +132,11 @@ class Leases(unittest.IsolatedAsyncioTestCase):
         self.client.set_queue("q", max_running=0, max_rate=20)
         self.assertEqual(limits(), [None, 20])
 
+    def test_a_job_is_found_by_its_own_id(self):
+        job = self.client.enqueue("q", "t", "", job_id="one")
+        self.assertEqual([self.client.find_job("q", "one", topic=topic) for topic in ("t", None)], [job.id] * 2)
+        self.assertRaisesRegex(hearsay.Refused, "no job with this id", self.client.find_job, "q", "one", topic="u")
+
     def test_a_queue_is_set_paused_and_named(self):
         self.client.set_queue("q", "u", attempts=3)
         self.client.pause_queue("q")

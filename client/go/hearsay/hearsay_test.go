@@ -354,6 +354,16 @@ func TestTheLimitsOfAQueueAreSetAndRemoved(t *testing.T) {
 	equal(t, limits(), []any{0, 20.0})
 }
 
+func TestAJobIsFoundByItsOwnID(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	equal(t, client.CreateQueue(ctx, "q", []string{"t/*"}, nil), nil)
+	job := must(client.Enqueue(ctx, "q", "t/a", nil, &hearsay.PublishOptions{JobID: "one"}))
+	equal(t, must(client.FindJob(ctx, "q", "one", "t/a")), job.ID)
+	_, err := client.FindJob(ctx, "q", "one", "")
+	equal(t, code(err), "needs_topic")
+}
+
 func TestSealedMessagesAndQuestions(t *testing.T) {
 	ctx, hosts := begin(t, 2)
 	client, other := hosts[0].Client(), hosts[1].Client()

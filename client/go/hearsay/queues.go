@@ -98,7 +98,7 @@ func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 type Enqueued struct {
 	ID        string `json:"message"`
 	Copies    int    // disks that have it
-	Duplicate bool   // its JobID had been used, so it was dropped
+	Duplicate bool   // its JobID had been used, so it was dropped; FindJob returns the id of the first job
 }
 
 // Enqueue is like Publish, but the job is stored in this queue or refused. The queue must have the topic.
@@ -156,6 +156,16 @@ func (c *Client) Job(ctx context.Context, queue, id string) (StoredJob, error) {
 	var reply struct{ Jobs [1]StoredJob }
 	err := c.Call(ctx, "queue.jobs", request{"queue": queue, "message": id}, &reply)
 	return reply.Jobs[0], err
+}
+
+// FindJob returns the id of the job that was published with this JobID, or the error "no_such_message".
+// The topic may be empty unless the queue's patterns have a wildcard.
+func (c *Client) FindJob(ctx context.Context, queue, jobID, topic string) (string, error) {
+	r := request{"queue": queue, "job_id": jobID}
+	setNonZero(r, "topic", topic)
+	var reply struct{ Message string }
+	err := c.Call(ctx, "queue.find", r, &reply)
+	return reply.Message, err
 }
 
 // RetryJobs makes 1 to 1,000 jobs due again, and returns their number. Nil means all that have failed.

@@ -189,6 +189,7 @@ class Client:
     delete_queue = _blocking(_Operations.delete_queue)
     queue_jobs = _blocking(_Operations.queue_jobs)
     queue_job = _blocking(_Operations.queue_job)
+    find_job = _blocking(_Operations.find_job)
     retry_jobs = _blocking(_Operations.retry_jobs)
     cancel_jobs = _blocking(_Operations.cancel_jobs)
     purge_queue = _blocking(_Operations.purge_queue)

@@ -287,6 +287,11 @@ class _Operations:
         payload = found.pop("payload_base64", None)
         return {"headers": {}, **found, "payload": None if payload is None else base64.b64decode(payload)}
 
+    async def find_job(self, queue: str, job_id: str, *, topic: str | None = None) -> str:
+        """The id, for queue_job(), retry_jobs() and cancel_jobs(), of the job that was published with this `job_id`.
+        `topic` is needed if the queue's patterns have a wildcard. Refused (`no_such_message`) if it has no such job."""
+        return str((await self._call("queue.find", queue=queue, job_id=job_id, topic=topic))["message"])
+
     async def retry_jobs(self, queue: str, jobs: str | Iterable[str] | None = None, *, now: bool = False) -> int:
         """Runs the jobs with these ids again, or all that have failed; with `now` also those that wait for their next
         attempt. Returns their number."""

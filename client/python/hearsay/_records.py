@@ -106,7 +106,7 @@ class Enqueued:
 
     id: str
     copies: int      # disks that have it
-    duplicate: bool  # the queue has dropped it, since it had one with its `job_id`
+    duplicate: bool  # the queue has dropped it, since it had one with its `job_id`; find_job() has that one's id
 
 
 def _answer_of(line: dict[str, Any], payloads: list[bytes]) -> Answer:

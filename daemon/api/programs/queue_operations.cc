@@ -7,6 +7,8 @@
 #include "daemon/api/output/reply.h"
 #include "daemon/gossip/types/headers.h"
 #include "daemon/messaging/hosts/known_hosts.h"
+#include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -56,12 +58,49 @@ std::string end_reply(const std::string& request_id, const JobEnd& end) {
 }
 
 template <typename Fill>
-void reply_with(const ApiRequest& request, Output& output, const Fill& fill) {
+std::string success_line(const std::string& request_id, const Fill& fill) {
     std::string line;
-    ApiReply reply(line, request.id, true);
+    ApiReply reply(line, request_id, true);
     fill(reply.json());
     reply.end();
-    output.reply(line);
+    return line;
+}
+
+template <typename Fill>
+void reply_with(const ApiRequest& request, Output& output, const Fill& fill) {
+    output.reply(success_line(request.id, fill));
+}
+
+// `doubt`: why the search may have been a mistake, or nothing.
+std::string found_reply(const std::string& request_id, const CommandResult& result,
+                        const std::string& doubt) {
+    api::Texts topics;
+    for (const ListedJob& job : result.jobs)
+        topics.push_back(error_line(job.topic, wire::kTopicSizeMax));
+    if (topics.size() == 1)
+        return success_line(request_id, [&](JsonWriter& json) {
+            json.key("message").text(message_id_text(result.jobs.front().id));
+            json.key("topic").text(topics.front());
+        });
+    std::string line;
+    ApiReply reply(line, request_id, false);
+    if (!topics.empty()) {
+        reply.error("needs_topic", "jobs on " + some_of(topics) + " have this id: name the topic");
+    } else if (result.end.how == JobEnd::How::done) {
+        reply.json().key("outcome").text("done");
+        reply.json().key("created_ms").number(result.end.at_ms);
+        reply.error("no_such_message", "the job with this id is done; it was published at " +
+                                           utc_text(result.end.at_ms));
+    } else {
+        reply.json().key("outcome").text("unknown");
+        reply.error("no_such_message",
+                    "the queue has no job with this id: " +
+                        (doubt.empty() ? "the id or the topic is wrong, or the job was cancelled, "
+                                         "or it was done too long ago"
+                                       : doubt));
+    }
+    reply.end();
+    return line;
 }
 
 std::optional<ApiError> refuse_settings(const QueueSettings& request, const Caller& caller) {
@@ -151,8 +190,7 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
         }
         (*send)(line);
     };
-    const bool is_for_one = command.verb == JobCommand::Verb::list && !command.query.ids.empty();
-    const auto on_result = [finish, is_for_one, id = request.id, alive = output.lifetime(),
+    const auto on_result = [finish, id = request.id, alive = output.lifetime(),
                             describe = std::move(describe)](std::optional<CommandResult> result) {
         if (alive.expired()) return;
         if (!result || !result->problem.empty())
@@ -160,13 +198,7 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
                                                     ? "a holder has refused: " + result->problem
                                                     : "the holder has not answered; a change may "
                                                       "have been made all the same"});
-        if (is_for_one && result->jobs.empty())
-            return finish(std::nullopt, end_reply(id, result->end));
-        std::string line;
-        ApiReply reply(line, id, true);
-        describe(*result, reply.json());
-        reply.end();
-        finish(std::nullopt, line);
+        finish(std::nullopt, describe(id, *result));
     };
     if (const auto error = queues_.ask(queue, std::move(command), on_result))
         return output.reply_error(request, *error);
@@ -278,11 +310,13 @@ void QueueOperations::change(const ApiRequest& request, const std::string& queue
     const bool retries = command.verb == JobCommand::Verb::retry;
     const std::string_view advice = command.stops ? "" : "; to end such a job, cancel with --stop";
     ask(request, queue, std::move(command), output,
-        [this, queue, retries, advice](CommandResult& result, JsonWriter& json) {
-            json.key("count").number(result.count);
-            json.key(retries ? "delayed" : "running")
-                .number(retries ? result.delayed : result.running);
-            if (result.running > 0) write_warnings(json, warn_of_unrecallable(queue, advice));
+        [this, queue, retries, advice](const std::string& id, CommandResult& result) {
+            return success_line(id, [&](JsonWriter& json) {
+                json.key("count").number(result.count);
+                json.key(retries ? "delayed" : "running")
+                    .number(retries ? result.delayed : result.running);
+                if (result.running > 0) write_warnings(json, warn_of_unrecallable(queue, advice));
+            });
         });
 }
 
@@ -358,7 +392,9 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
         return refuse(R"("after" is the "next" of an earlier reply)");
 
     const auto describe_all = [this, limit, is_one = request.message.has_value(),
-                               &caller = output.caller()](CommandResult& result, JsonWriter& json) {
+                               &caller = output.caller()](const std::string& id,
+                                                          CommandResult& result) {
+        if (is_one && result.jobs.empty()) return end_reply(id, result.end);
         api::QueueJobs listed;
         if (result.jobs.size() > limit) {
             result.jobs.resize(limit);
@@ -369,9 +405,31 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
         if (is_one)
             add_payload(listed.jobs.front(), result.jobs.front().id, std::move(result.batch),
                         caller);
-        api::write_fields(json, listed);
+        return success_line(id, [&](JsonWriter& json) { api::write_fields(json, listed); });
     };
     ask(request, request.queue, {0, JobCommand::Verb::list, *query}, output, describe_all);
+}
+
+// A database knows a job by one hash of its topic and its id, so it cannot search all topics.
+void QueueOperations::find(const FindJobRequest& request, Output& output) {
+    if (request.job_id.empty() || request.job_id.size() > api::kJobIdSizeMax)
+        return output.reply_error(request, {"bad_request", R"("job_id" has 1 to 200 bytes)"});
+    const api::Texts topics =
+        request.topic ? api::Texts{*request.topic} : queues_.topics_of(request.queue);
+    JobCommand command{.verb = JobCommand::Verb::find};
+    for (const std::string& topic : topics) {
+        if (topic.find('*') != topic.npos)
+            return output.reply_error(
+                request, {"needs_topic", "a job id counts for one topic, and " + topic +
+                                             " is a pattern: name the topic of the job"});
+        command.query.ids.push_back({key_of_job_id(topic, request.job_id), 0});
+    }
+    const auto doubt =
+        request.topic ? queues_.refuse_topic(request.queue, *request.topic) : std::nullopt;
+    ask(request, request.queue, std::move(command), output,
+        [why = doubt ? doubt->message : ""](const std::string& id, CommandResult& result) {
+            return found_reply(id, result, why);
+        });
 }
 
 }  // namespace hearsay::host

@@ -38,6 +38,11 @@ struct QueueJobsRequest : TypedRequest {
     Text after = text("after");
     Number limit = number("limit");
 };
+struct FindJobRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    std::string job_id = needed_text("job_id");
+    Text topic = text("topic");
+};
 struct RetryRequest : TypedRequest {
     std::string queue = needed_text("queue");
     List messages = list("messages");
@@ -64,6 +69,7 @@ public:
 
     void list(const TypedRequest& request, Output& output);
     void list_jobs(const QueueJobsRequest& request, Output& output);
+    void find(const FindJobRequest& request, Output& output);
     void create(const CreateQueueRequest& request, Output& output);
     void set(const SetQueueRequest& request, Output& output);
     void pause(const QueueRequest& request, Output& output);
@@ -76,8 +82,8 @@ public:
     void retire(const RetireRequest& request, Output& output);
 
 private:
-    // Writes the keys of a reply.
-    using Describe = std::function<void(CommandResult&, JsonWriter&)>;
+    // Returns the line of the reply to the request with that id.
+    using Describe = std::function<std::string(const std::string& id, CommandResult&)>;
 
     void ask(const ApiRequest& request, const std::string& queue, JobCommand command,
              Output& output, Describe describe);

@@ -7,15 +7,13 @@
 namespace hearsay::host {
 namespace {
 
-constexpr std::size_t kJobIdSizeMax = 200;
-
 std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_queue) {
     const ApiRequest& request = options;
     if (options.copies && (*options.copies < 1 || *options.copies > 2))
         return ApiError{"bad_request", R"("copies" is 1 or 2)"};
     if (options.copies && !has_queue)
         return ApiError{"no_queue", "no queue has this topic: see `hearsay queue create`"};
-    if (options.job_id && (options.job_id->empty() || options.job_id->size() > kJobIdSizeMax ||
+    if (options.job_id && (options.job_id->empty() || options.job_id->size() > api::kJobIdSizeMax ||
                            request.sizes.size() > 1))
         return ApiError{"bad_request", R"("job_id" has 1 to 200 bytes, and is for one payload)"};
     // Releases up to 0.3.0 ignored any delay, and so does a topic without a queue.

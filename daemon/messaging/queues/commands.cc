@@ -88,12 +88,33 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
     return step;
 }
 
+CommandResult list_page(JobStore& store, const JobQuery& query) {
+    CommandResult result{.jobs = store.list(query)};
+    if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
+    if (query.ids.size() == 1 && result.jobs.empty()) result.end = store.end_of(query.ids.front());
+    return result;
+}
+
+// Of a job that is done, a database knows by its key only when it was published.
+CommandResult find_by_keys(JobStore& store, const JobQuery& query) {
+    CommandResult result;
+    JobQuery found;
+    for (const JobId& key : query.ids) {
+        if (const auto job = store.job_with_key(key.uid))
+            found.ids.push_back(*job);
+        else if (const auto published_ms = store.key_used_at(key.uid))
+            result.end = {JobEnd::How::done, std::max(result.end.at_ms, *published_ms)};
+    }
+    if (!found.ids.empty()) result.jobs = store.list(found);
+    return result;
+}
+
 }  // namespace
 
 void JobCommands::ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result,
                       Now now) {
     command.serial = last_serial_ = std::max(last_serial_ + 1, now.wall.ms << 10);
-    const bool is_list = command.verb == JobCommand::Verb::list;
+    const bool is_list = !command.changes_jobs();
     asked_[command.serial] = {holder, command, std::move(on_result),
                               now.monotonic + (is_list ? kListPatience : kChangePatience),
                               is_list ? kListTries - 1 : 0};
@@ -109,14 +130,18 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
 }
 
 // Only the holder that has cancelled a job, or has heard its confirmation, knows how it has ended.
+// And a job that has just been published may not have reached every holder.
 bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
-    if (asked.command.verb != JobCommand::Verb::list || asked.command.query.ids.size() != 1 ||
+    const bool finds = asked.command.verb == JobCommand::Verb::find;
+    if (finds && !result.jobs.empty()) asked.best.reset();
+    if (asked.command.changes_jobs() || (!finds && asked.command.query.ids.size() != 1) ||
         (!asked.best && (!result.jobs.empty() || !result.problem.empty())))
         return false;
     if (!asked.best || result.end.how > asked.best->end.how) asked.best = result;
     asked.answered.insert(asked.holder);
     const auto next = std::ranges::find_if(holders_.all, [&](const Holders::Holder& one) {
-        return one.is_able() && !one.is_old && !asked.answered.contains(one.id);
+        return one.is_able() && (finds ? one.can_find : !one.is_old) &&
+               !asked.answered.contains(one.id);
     });
     if (asked.best->end.how > JobEnd::How::ended || next == holders_.all.end()) return false;
     asked.holder = next->id;
@@ -152,6 +177,8 @@ void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm&
         });
         if (is_gone || (now >= asked.until && asked.tries_left-- == 0)) {
             Asked failed = std::move(asked_.extract(std::prev(entry)).mapped());
+            // The holder that is silent may have the job that the others have not found.
+            if (failed.command.verb == JobCommand::Verb::find && !is_gone) failed.best.reset();
             failed.on_result(std::move(failed.best));
             continue;
         }
@@ -168,8 +195,8 @@ void JobCommands::give_up() {
 }
 
 void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& command, Instant now) {
-    if (command.query.ids.size() > kListMax || command.verb > JobCommand::Verb::cancel) return;
-    if (command.verb != JobCommand::Verb::list) {
+    if (command.query.ids.size() > kListMax || command.verb > JobCommand::Verb::find) return;
+    if (command.changes_jobs()) {
         if (std::ranges::count(recent_, std::pair(sender, command.serial)) > 0) return;
         recent_.emplace_back(sender, command.serial);
         if (recent_.size() > kRecentCommandsMax) recent_.pop_front();
@@ -182,12 +209,9 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
 void JobCommands::list(const Pending& asked) {
     JobQuery query = asked.command.query;
     query.limit = std::min(query.limit, kListMax + 1);
-    const auto read = [query](JobStore& store) {
-        CommandResult result{.jobs = store.list(query)};
-        if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
-        if (query.ids.size() == 1 && result.jobs.empty())
-            result.end = store.end_of(query.ids.front());
-        return result;
+    const auto read = [query,
+                       finds = asked.command.verb == JobCommand::Verb::find](JobStore& store) {
+        return finds ? find_by_keys(store, query) : list_page(store, query);
     };
     database_.reserve(QueueDatabase::kReadBytesMax);
     database_.query(read, [this, asked](auto found) {

@@ -48,8 +48,7 @@ void read_job_headers(const gossip::Delivery& message, StoredJob& job) {
     for (const auto& [name, value] : headers) {
         if (name == api::kDelayHeader) job.state.due_ms = time_after(message, value);
         if (name == api::kExpiresHeader) job.expires_ms = time_after(message, value);
-        if (name == api::kJobIdHeader && !value.empty())
-            job.key = crypto::uid_of(bytes_of(job.topic + '\0' + std::string(value)));
+        if (name == api::kJobIdHeader && !value.empty()) job.key = key_of_job_id(job.topic, value);
     }
 }
 
@@ -78,6 +77,10 @@ std::optional<JobLine> line_of(const gossip::Delivery& message) {
 
 std::uint64_t line_hash(std::string_view key) {
     return JobRange::kLineMin | crypto::short_hash({}, bytes_of(key)) >> 3;
+}
+
+crypto::Uid key_of_job_id(std::string_view topic, std::string_view job_id) {
+    return crypto::uid_of(bytes_of(std::string(topic) + '\0' + std::string(job_id)));
 }
 
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,

@@ -25,4 +25,7 @@ std::uint64_t line_hash(std::string_view key);
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
                                 const std::function<bool(const gossip::Delivery&)>& is_job);
 
+// StoredJob::key of a job that was published on this topic with this `job_id`.
+crypto::Uid key_of_job_id(std::string_view topic, std::string_view job_id);
+
 }  // namespace hearsay::host

@@ -274,6 +274,11 @@ public:
     virtual Retries retries() = 0;
     virtual std::optional<BlockedLines> blocked_lines() = 0;
     virtual JobEnd end_of(const JobId& id) = 0;
+    // The open job with this StoredJob::key.
+    virtual std::optional<JobId> job_with_key(const crypto::Uid& key) = 0;
+    // When a job with this StoredJob::key was published that is done, as long as that is
+    // remembered.
+    virtual std::optional<std::uint64_t> key_used_at(const crypto::Uid& key) = 0;
 
     // A bounded step: makes delayed jobs due, fails expired ones, forgets, and frees disk space.
     virtual void do_chores() = 0;

@@ -323,13 +323,22 @@ std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copie
 }
 
 std::optional<ApiError> LocalQueue::ask(JobCommand command, JobCommands::OnResult on_result) {
-    const auto source = choose_source(true);
+    auto source = choose_source(true);
     if (!source)
         return ApiError{"no_holder", "no holder of the " + name_.text() + " can be reached"};
     const auto holder = std::ranges::find(holders_.all, source, &Holders::Holder::id);
     if ((command.is_now || command.stops) && holder != holders_.all.end() && holder->is_old)
         return ApiError{"old_hosts",
                         "the holders of the " + name_.text() + " run 0.4.0, which cannot do that"};
+    if (command.verb == JobCommand::Verb::find && holder != holders_.all.end() &&
+        !holder->can_find) {
+        const auto other = std::ranges::find_if(
+            holders_.all, [](const Holders::Holder& one) { return one.is_able() && one.can_find; });
+        if (other == holders_.all.end())
+            return ApiError{"old_hosts", "no living holder of the " + name_.text() +
+                                             " runs 0.6.0 or later, so none finds a job by its id"};
+        source = other->id;
+    }
     commands_.ask(*source, std::move(command), std::move(on_result), services_.now());
     return std::nullopt;
 }
@@ -504,7 +513,7 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     if (auto* const page = std::get_if<JobPage>(&body); page != nullptr && seat_)
         seat_->window.handle_page(sender, std::move(*page), now);
     if (const auto* const command = std::get_if<JobCommand>(&body)) {
-        if (has_database() && (command->verb == JobCommand::Verb::list || may_work()))
+        if (has_database() && (!command->changes_jobs() || may_work()))
             commands_.carry_out(sender, *command, now.monotonic);
         else
             this->sender()(sender,

@@ -77,13 +77,16 @@ struct JobPage {
 
 // What an operator wants of a holder.
 struct JobCommand {
-    enum class Verb : std::uint8_t { list, retry, cancel };
+    // With `find`, each uid in `query.ids` is a StoredJob::key. Holders before 0.6.0 ignore it.
+    enum class Verb : std::uint8_t { list, retry, cancel, find };
 
     std::uint64_t serial = 0;
     Verb verb{};
     JobQuery query{};
     bool is_now = false;  // of a retry: also the jobs that wait for their next attempt
     bool stops = false;   // of a cancellation: the workers of running jobs are told
+
+    bool changes_jobs() const { return verb == Verb::retry || verb == Verb::cancel; }
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.verb, self.query);

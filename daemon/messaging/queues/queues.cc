@@ -606,7 +606,7 @@ std::optional<ApiError> DurableQueues::ask(const std::string& name, JobCommand c
                                            JobCommands::OnResult on_result) {
     const Rosters rosters = refresh();
     if (find(name) == nullptr) return no_such_queue(name);
-    if (command.verb != JobCommand::Verb::list)
+    if (command.changes_jobs())
         if (auto error = refuse_change(name, rosters)) return error;
     Entry& entry = entries_.at(name);
     auto count = [this, &entry, cancels = command.verb == JobCommand::Verb::cancel,

@@ -156,7 +156,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
         holder.is_old = runs_first_queues(*member);
-        holder.can_arbitrate = !predates_limits(*member);
+        holder.can_arbitrate = holder.can_find = !predates_limits(*member);
         holder.is_excluded = excluded_.contains(holder.id);
         holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
                                               may_join(rosters.keeping, member->id, queue_));

@@ -35,6 +35,7 @@ struct Holders {
         std::optional<api::HolderState> state{};
         bool is_old = false;         // see runs_first_queues()
         bool can_arbitrate = false;  // between twins, which releases before 0.6.0 cannot
+        bool can_find = false;       // a job by its `job_id`, which they cannot either
         bool is_excluded = false;    // see old_hosts.h; it is replaced unless it was named
 
         bool is_other() const { return is_alive && !is_self; }
