@@ -97,7 +97,7 @@ std::string hint_from_arguments(const CLI::App& command, const std::string& name
         if (!option->get_positional()) continue;
         const std::string argument = option->get_name(true);
         if (config::small_letters(argument) == name || (name == "queue" && argument == "NAME"))
-            return "; give " + argument + " without --" + name;
+            return ("; give " + argument + " without --").append(name);
     }
     return "";
 }

@@ -246,7 +246,7 @@ std::string expanded_pattern(const std::vector<std::string>& operands) {
     for (const std::string& operand : operands) {
         std::error_code ignored;
         if (!std::filesystem::exists(operand, ignored)) continue;
-        const std::string pattern = operand.substr(0, operand.rfind('/') + 1) + "*";
+        std::string pattern = operand.substr(0, operand.rfind('/') + 1) + "*";
         glob_t found{};
         const bool has_found = glob(pattern.c_str(), 0, nullptr, &found) == 0;
         const std::span files(found.gl_pathv, has_found ? found.gl_pathc : 0);
@@ -274,7 +274,7 @@ void check_operands(const TypedLine& line, const CLI::App& verb) {
     for (const std::string& operand : operands)
         if (const std::string name = option_name_in(operand);
             !operand.starts_with('-') && name.starts_with("--") && has_option(verb, name))
-            warn_once(operand + " is no option; write " + name + " with two plain hyphens");
+            warn_once((operand + " is no option; write ").append(name + " with two plain hyphens"));
 }
 
 // Many commands have a --json or --help of their own.

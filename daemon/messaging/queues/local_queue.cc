@@ -377,7 +377,7 @@ std::string LocalQueue::disk_problem() const {
     return is_disk_stalled_ ? "its disk does not answer" : database_.problem();
 }
 
-api::HolderState LocalQueue::own_state(Running running) const {
+api::HolderState LocalQueue::own_state(const Running& running) const {
     api::HolderState state{.counts = database_.status().counts,
                            .is_filling = replicator_.is_filling() || replicator_.is_catching_up(),
                            .is_failing = database_.is_failing() || is_disk_stalled_,

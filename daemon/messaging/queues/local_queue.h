@@ -141,7 +141,7 @@ private:
     void give_up_seat(Now now);
     void survey(Instant now, Alarm& alarm);
     bool misses_topics() const;
-    api::HolderState own_state(Running running) const;
+    api::HolderState own_state(const Running& running) const;
     void warn(const std::string& sentence) const;
     void warn_of_loss(const std::string& sentence) const;
 

@@ -659,6 +659,7 @@ void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
             in_order.erase({mark->epoch, mark->number});
     // A time in the future is from a clock that has been set back since. The next one bounds it.
     std::vector<Instant> times;
+    // NOLINTNEXTLINE(modernize-loop-convert): Clang 14 cannot compile views::reverse here
     for (auto next = in_order.rbegin(); next != in_order.rend(); ++next) {
         const Instant at = instant_of(next->second->delivered_ms, now);
         times.push_back(at <= now.monotonic ? at : times.empty() ? now.monotonic : times.back());

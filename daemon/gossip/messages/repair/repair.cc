@@ -297,13 +297,13 @@ void Repair::ask(Link& link, Peer& peer, Instant now) {
             peer.ask_at = now + kWantPause;
             break;
         }
-        Announced announced = std::move(peer.announced.front());
+        Announced announced = peer.announced.front();
         peer.announced.pop_front();
         const bool is_kept =
             announced.ready_at > now || ask_range(link, peer, announced, asking, now);
         if (is_kept) {
             peer.ask_at = earliest(peer.ask_at, announced.ready_at);
-            kept.push_back(std::move(announced));
+            kept.push_back(announced);
         }
         if (asking.is_full()) {
             send_want(link, asking);
@@ -437,7 +437,8 @@ bool Repair::add_want(const Link& link, const Seq& seq, Asking& asking) {
     core_.count(Counter::chunks_wanted);
 
     if (part != nullptr) {
-        for (std::uint16_t i = 0; i < part->chunks.size(); ++i) {
+        const auto count = static_cast<std::uint16_t>(part->chunks.size());
+        for (std::uint16_t i = 0; i < count; ++i) {
             if (part->chunks[i].is_held) continue;
             auto& chunks = asking.chunks;
             if (!chunks.empty() && chunks.back().uid == part->uid && chunks.back().last + 1 == i)
