@@ -1,4 +1,4 @@
-"""A release that knows no leases takes a parked job for a delayed one, as its coordinator and as its only holder."""
+"""A release keeps a parked job, as its coordinator and as its only holder. 0.4.0 takes it for a delayed one."""
 import os
 import signal
 import subprocess
@@ -54,7 +54,10 @@ def await_held(holder: FullHost, host: FullHost) -> None:
 def park_over_restarts(holder: FullHost, working: FullHost, job: str) -> None:
     """While the worker's host is down, the release is the only member, and so the coordinator."""
     working.stop()
-    eventually(lambda: count_on(holder, "delayed") == 1, "the release to store the parked job")
+    if holder.build.has_leases:  # it counts a parked job as waiting
+        holder.wait_for(working, "left")
+    else:
+        eventually(lambda: count_on(holder, "delayed") == 1, "the release to store the parked job")
     require_still_kept(holder, 1)
     eventually(lambda: count_on(holder, "done") == 1, "the release to store that")
     holder.stop()
