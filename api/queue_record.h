@@ -42,11 +42,12 @@ struct QueueRecord {
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     std::uint64_t rate_version = 0;
     JobRate max_rate{};
+    bool is_keyed = false;  // it never ends
 
     bool exists() const { return created > deleted; }
     bool is_paused() const { return pauses % 2 == 1; }
     // Whether it promises what hosts before 0.6.0 cannot keep: daemon/messaging/queues/old_hosts.h.
-    bool excludes_old_hosts() const { return max_running > 0 || max_rate.per_day > 0; }
+    bool excludes_old_hosts() const { return max_running > 0 || max_rate.per_day > 0 || is_keyed; }
     bool operator==(const QueueRecord&) const = default;
 
     static void fields(auto& field, auto& self) {
@@ -74,6 +75,7 @@ struct QueueRecord {
         field.sparse("max_running", self.max_running);
         field.sparse("rates", self.rate_version);
         field.sparse("max_rate", self.max_rate);
+        field.sparse("keyed", self.is_keyed);
     }
 };
 

@@ -40,6 +40,22 @@ struct StalledJobs {
     }
 };
 
+// Keys whose jobs wait behind one that has failed for good, until it is retried or cancelled.
+struct BlockedKeys {
+    std::uint64_t keys = 0;
+    // One of these keys, and its failed job.
+    std::string key;
+    std::string id;
+
+    bool operator==(const BlockedKeys&) const = default;
+
+    static void fields(auto& field, auto& self) {
+        field.required("keys", self.keys);
+        field.required("key", self.key);
+        field.required("id", self.id);
+    }
+};
+
 // What one host has on its disk. Jobs that workers are doing count as waiting.
 struct QueueCounts {
     std::uint64_t waiting = 0;
@@ -55,6 +71,7 @@ struct QueueCounts {
     std::uint64_t retrying = 0;
     std::uint64_t failed_attempts = 0;
     std::optional<StalledJobs> stalled = {};  // they count as waiting and as running
+    std::optional<BlockedKeys> blocked = {};
 
     std::uint64_t jobs() const { return waiting + delayed + failed; }
     bool operator==(const QueueCounts&) const = default;
@@ -70,6 +87,7 @@ struct QueueCounts {
         field.sparse("retrying", self.retrying);
         field.sparse("failed_attempts", self.failed_attempts);
         field.sparse("stalled", self.stalled);
+        field.sparse("blocked", self.blocked);
     }
 };
 
@@ -106,6 +124,7 @@ struct Queue {
     std::optional<std::uint64_t> done_total = {};
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     JobRate max_rate{};
+    bool is_keyed = false;
     // The labels of holders and of hosts with workers whose release cannot keep these limits.
     Texts old_hosts = {};
     std::string json = {};
@@ -136,6 +155,7 @@ struct Queue {
         field.sparse("withheld_here", self.withheld_here);
         field.sparse("max_running", self.max_running);
         field.sparse("max_rate", self.max_rate);
+        field.sparse("keyed", self.is_keyed);
         field.sparse("old_hosts", self.old_hosts);
         field.sparse("done_total", self.done_total);
         field.source(self.json);

@@ -275,6 +275,10 @@ std::optional<ApiError> StateTransfer::refuse(const Step& step) {
     if (!queues_.exists(step.queue))
         return ApiError{"no_such_queue", "there is no queue " + step.queue +
                                              ": create it first with `hearsay queue create`"};
+    if (std::ranges::any_of(step.page.batches, &JobBatch::has_lines) &&
+        !queues_.is_keyed(step.queue))
+        return ApiError{"not_keyed", "the file has jobs with keys: first run `hearsay queue set " +
+                                         step.queue + " --keyed`"};
     if (!node_.allows(self.id, GroupName{step.queue, true}.key()))
         return ApiError{"no_role", "this host may not hold the queue " + step.queue};
     if (const std::string hosts = step.page.has_former ? queues_.old_hosts() : ""; !hosts.empty())
@@ -286,8 +290,9 @@ std::optional<ApiError> StateTransfer::refuse(const Step& step) {
 // The jobs were accepted once, so the queue's limits do not refuse them. A host that is no holder
 // hands them over like its own.
 void StateTransfer::store(const std::shared_ptr<Step>& step) {
-    const auto finish = [step](const std::optional<ApiError>& error) {
+    const auto finish = [this, step](const std::optional<ApiError>& error) {
         const std::shared_ptr<JobScanner> source = std::move(step->source);
+        if (source && (error || source->jobs_left() == 0)) queues_.note_import(step->queue, false);
         if (error) return step->reply.finish(error);
         if (const auto session = step->session.lock()) session->source = source;
         step->reply.send(step->counts);
@@ -302,6 +307,7 @@ void StateTransfer::store(const std::shared_ptr<Step>& step) {
     step->bar_publishers(node_);
     QueueDatabase* const database = queues_.database_of(step->queue);
     database->create();
+    queues_.note_import(step->queue, true);
     const auto on_value_saved = [finish](const std::string& problem) {
         finish(problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
     };

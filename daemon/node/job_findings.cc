@@ -65,6 +65,7 @@ public:
         judge_copies(queue);
         judge_disks(queue);
         if (!queue.counts) return;
+        if (queue.counts->blocked) note_blocked(queue.name, *queue.counts->blocked);
         if (!queue.is_paused) judge_backlog(queue, *queue.counts);
         judge_failures(queue.name, *queue.counts);
         if (queue.counts->stalled) advise_of_stalled(queue.name, *queue.counts->stalled);
@@ -214,6 +215,15 @@ private:
                 number_of_jobs(counts.retrying) + " failed " +
                     std::to_string(counts.failed_attempts) + " attempts" + causes_text(counts),
                 {"hearsay queue show " + name + " --state delayed", "hearsay clients --problems"});
+    }
+
+    void note_blocked(const std::string& name, const api::BlockedKeys& blocked) {
+        std::string text =
+            "the key \"" + blocked.key + "\" is blocked by its failed job " + blocked.id;
+        if (blocked.keys > 1) text += "; " + std::to_string(blocked.keys) + " keys are blocked";
+        note("queue_blocked_key", text,
+             {"hearsay queue retry " + name + ' ' + blocked.id,
+              "hearsay queue cancel " + name + ' ' + blocked.id + "   # to go on without it"});
     }
 
     void advise_of_stalled(const std::string& name, const api::StalledJobs& stalled) {

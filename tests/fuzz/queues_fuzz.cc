@@ -38,9 +38,14 @@ SyncPage any_page(fuzz::Program& program) {
 
 // Messages with appended fields, cut off anywhere.
 void decode_other_kinds(fuzz::Program& program) {
-    const std::array<QueueMessage::Body, 4> bodies{
-        SyncAck{.is_stopping = true, .duplicates = {any_id(program)}}, JobCommand{.stops = true},
-        CommandResult{.leases = {{any_id(program), {}, "worker"}}}, JobRefused{program.number()}};
+    const std::array<QueueMessage::Body, 7> bodies{
+        SyncAck{.is_stopping = true, .duplicates = {any_id(program)}},
+        JobCommand{.stops = true},
+        CommandResult{.leases = {{any_id(program), {}, "worker"}}},
+        JobRefused{program.number()},
+        SyncAck{.order = AckOrder{program.number(), true, {crypto::NodeId{}}}},
+        JobPage{.lines = std::vector{program.number()}},
+        StampAnswer{program.number()}};
     Bytes bytes = encode_queue_message({"work", 1, 0, bodies.at(program.below(bodies.size()))});
     if (program.coin()) bytes[program.below(bytes.size())] = program.byte();
     if (program.coin()) bytes.resize(program.below(bytes.size()));
@@ -57,6 +62,8 @@ JobBatch any_batch(fuzz::Program& program) {
     for (std::uint32_t index = 0; index < batch.head.count; ++index) {
         batch.jobs.push_back({index, {}, {}, "jobs", program.coin() ? 0 : kNowMs + program.byte()});
         if (program.coin()) batch.jobs.back().key = any_id(program).uid;
+        if (program.coin())
+            batch.jobs.back().line = {std::to_string(program.below(2)), program.below(8)};
     }
     return batch;
 }

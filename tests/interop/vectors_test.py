@@ -10,7 +10,7 @@ require("nacl", "flatbuffers")
 
 import vector_file
 from protocol import batch, checkpoints, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
-from protocol import direct, headers, letters, records, routes, sealed
+from protocol import direct, headers, letters, queue_keys, records, routes, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
 
@@ -238,6 +238,29 @@ class Routes(unittest.TestCase):
     def test_each_is_made_again(self):
         vectors = vector_file.read("routes.txt")
         for name, made in route_vectors().items():
+            self.assertEqual(made, vectors[name], name)
+
+
+def queue_key_vectors():
+    def message(kind, body):
+        return queue_keys.message(kind, b"work", 1700000000000, body)
+
+    job, host = (s(0x10, 16), 3), s(0, 32)
+    return {"stamp": queue_keys.stamp(1700000000000001, host, ["work", "audit"]),
+            "page.plain": message(0, queue_keys.empty_page(5, 6)),
+            "page": message(0, queue_keys.empty_page(5, 6, (7, True))),
+            "ack.plain": message(1, queue_keys.empty_ack(5, 6, 8)),
+            "ack": message(1, queue_keys.empty_ack(5, 6, 8, (7, True, [host]))),
+            "jobs": message(3, queue_keys.outlined_job(5, 6, 9, job, b"jobs/a", host, 1700000000000, b"account 17")),
+            "question": message(7, struct.pack("<Q", 5)),
+            "answer": message(8, struct.pack("<QQQ", 5, 8, 1700000000000001)),
+            "ranges": queue_keys.held_range(job, b"account 17", 4)}
+
+
+class QueueKeys(unittest.TestCase):
+    def test_each_is_made_again(self):
+        vectors = vector_file.read("queue_keys.txt")
+        for name, made in queue_key_vectors().items():
             self.assertEqual(made, vectors[name], name)
 
 

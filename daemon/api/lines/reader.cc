@@ -51,6 +51,7 @@ std::optional<int> depth_change(std::string_view line) {
 
 void ApiReader::feed(ByteView bytes) {
     if (state_ == State::dead) return;
+    ++feeds_;
     if (begin_ > buffer_.size() / 2) {
         buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(begin_));
         begin_ = 0;

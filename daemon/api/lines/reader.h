@@ -42,6 +42,8 @@ public:
     // Over wire::kPayloadSizeMax: payload() is empty and its bytes are skipped as they come.
     bool is_payload_too_large() const { return is_too_large_; }
 
+    // How often feed() has been called.
+    std::uint64_t feeds() const { return feeds_; }
     // Bytes fed and not used up, the current step's payload included.
     std::size_t buffered() const { return buffer_.size() - begin_; }
     std::size_t capacity() const { return buffer_.capacity(); }
@@ -66,6 +68,7 @@ private:
 
     ApiOperations operations_;
     Bytes buffer_;
+    std::uint64_t feeds_ = 0;
     std::size_t begin_ = 0;
     std::size_t scanned_ = 0;     // bytes after begin_ that find_end() has seen
     std::size_t line_begin_ = 0;  // after begin_: of the last line, in a request of several

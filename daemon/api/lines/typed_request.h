@@ -31,6 +31,7 @@ protected:
     using List = std::optional<Texts>;
     using Time = std::optional<Duration>;
     using Number = std::optional<std::uint64_t>;
+    using Choice = std::optional<bool>;
     using Decimal = std::optional<double>;
 
     Text text(std::string_view key) const { return given<std::string>(key); }
@@ -42,6 +43,7 @@ protected:
         const Time read = time(key);
         return read ? Decimal(std::chrono::duration<double>(*read).count()) : std::nullopt;
     }
+    Choice choice(std::string_view key) const { return given<bool>(key); }
     bool flag(std::string_view key, bool fallback = false) const {
         if (listed_ != nullptr) listed_->push_back({key, fallback});
         return request_.value_or(key, fallback);

@@ -136,6 +136,7 @@ QueueOrder order_from(const QueueSettings& settings) {
     // All hosts have to read the same duration from the record's text.
     if (settings.expires)
         order.expires = std::chrono::ceil<std::chrono::milliseconds>(*settings.expires);
+    order.is_keyed = settings.keyed;
     order.max_running = settings.max_running;
     if (settings.max_rate) order.max_rate = api::JobRate::from_per_second(*settings.max_rate);
     return order;
@@ -242,10 +243,11 @@ void QueueOperations::set(const SetQueueRequest& request, Output& output) {
     order.attempts = request.attempts;
     order.replaces_topics = request.settings.topics.has_value();
     if (!order.replaces_topics && !order.attempts && !order.max_jobs && !order.max_bytes &&
-        !order.expires && !order.max_running && !order.max_rate)
+        !order.expires && !order.max_running && !order.max_rate && !order.is_keyed)
         return output.reply_error(
-            request, {"bad_request", R"(queue.set needs "topics", "attempts", "max_jobs", )"
-                                     R"("max_bytes", "max_running", "max_rate" or "expires")"});
+            request,
+            {"bad_request", R"(queue.set needs "topics", "attempts", "max_jobs", )"
+                            R"("max_bytes", "max_running", "max_rate", "keyed" or "expires")"});
     if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
     std::string ignored = order.attempts > 0U ? queues_.old_workers(order.name) : "";
     if (!ignored.empty())

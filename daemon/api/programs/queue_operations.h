@@ -17,6 +17,7 @@ struct QueueSettings : TypedRequest {
     Time expires = time("expires");
     Number max_running = number("max_running");
     Decimal max_rate = decimal("max_rate");
+    Choice keyed = choice("keyed");
 };
 struct CreateQueueRequest : TypedRequest {
     QueueSettings settings{*this};

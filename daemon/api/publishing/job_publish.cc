@@ -2,10 +2,34 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/types/headers.h"
-
 namespace hearsay::host {
 namespace {
+
+constexpr std::size_t kJobKeySizeMax = 200;
+
+bool is_of_queue(const gossip::Headers::value_type& header) {
+    constexpr std::array kNames{api::kDelayHeader, api::kJobIdHeader, api::kExpiresHeader,
+                                api::kJobKeyHeader, api::kJobStampHeader};
+    return std::ranges::count(kNames, header.first) > 0;
+}
+
+std::optional<ApiError> refuse_key(const JobOptions& options, bool has_queue) {
+    const std::string& key = *options.job_key;
+    if (key.empty() || key.size() > kJobKeySizeMax)
+        return ApiError{"bad_request", R"("job_key" has 1 to 200 bytes, and this one has )" +
+                                           std::to_string(key.size())};
+    if (key.find('\t') != std::string::npos || !gossip::encode_headers({{api::kJobKeyHeader, key}}))
+        return ApiError{"bad_request", R"("job_key" is UTF-8 text without control characters)"};
+    if (options.delay.value_or(Duration{}) != Duration{})
+        return ApiError{"bad_request",
+                        R"("job_key" cannot have a "delay", which would hold up the later jobs )"
+                        "of its key"};
+    if (!has_queue)
+        return ApiError{"no_queue",
+                        R"("job_key" needs a keyed queue, and no queue has this topic: )"
+                        "see `hearsay queue create --keyed`"};
+    return std::nullopt;
+}
 
 std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_queue) {
     const ApiRequest& request = options;
@@ -20,7 +44,7 @@ std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_q
     if (has_queue && options.delay &&
         (*options.delay < Duration::zero() || *options.delay > QueueGroups::kJobTimeMax))
         return ApiError{"bad_request", R"("delay" is from 0 seconds to 30 days)"};
-    return std::nullopt;
+    return options.job_key ? refuse_key(options, has_queue) : std::nullopt;
 }
 
 }  // namespace
@@ -37,10 +61,6 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
     copies_wanted = options.copies.value_or(1);
 
     gossip::Headers all = gossip::decode_headers(static_cast<const ApiRequest&>(options).headers);
-    const auto is_of_queue = [](const auto& header) {
-        return header.first == api::kDelayHeader || header.first == api::kJobIdHeader ||
-               header.first == api::kExpiresHeader;
-    };
     // A worker may pass on the headers of its job, and the next one would be taken for a duplicate.
     std::erase_if(all, is_of_queue);
     const auto seconds = [](Duration duration) {
@@ -58,6 +78,21 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
                 "for an hour");
         lifetime = std::min<Duration>(*lifetime, std::chrono::milliseconds(wire::kLifetimeMsMax));
     }
+    if (options.job_key) {
+        all.emplace_back(api::kJobKeyHeader, *options.job_key);
+        all.emplace_back(api::kJobStampHeader, "");
+        keyed_headers = all;
+    }
+    return encode(std::move(all));
+}
+
+std::optional<ApiError> JobPublish::set_stamp(JobStamp stamp) {
+    is_unordered |= !stamp.is_assured;
+    keyed_headers.back().second = std::move(stamp.text);
+    return encode(keyed_headers);
+}
+
+std::optional<ApiError> JobPublish::encode(gossip::Headers all) {
     const auto encoded = gossip::encode_headers(all);
     if (!encoded) return error_of(encoded.error());
     headers = *encoded;
@@ -76,6 +111,7 @@ std::optional<ApiError> JobPublish::note_stored(const StoredJobs& batch) {
                         "only one disk has the job. It may be done all the same: give it a "
                         "\"job_id\" if it is to be published again"};
     if (batch.copies < stored.copies) stored = batch;
+    is_unordered |= has_key() && batch.is_unordered;
     return std::nullopt;
 }
 
@@ -88,6 +124,12 @@ void JobPublish::write(JsonWriter& json, const std::optional<JobId>& first,
             return dropped.second == first && (!queue || dropped.first == queue);
         }))
         json.key("duplicate").flag(true);
+    if (is_unordered) {
+        json.key("unordered").flag(true);
+        warnings.emplace_back(
+            "the job is stored, but its order among the jobs of its key is not assured: the "
+            "queue's holders did not answer in time");
+    }
     if (stored.lacks_copy && stored.has_company)
         warnings.emplace_back(
             "one disk has the only copy of the job, until another holder of the "

@@ -2,6 +2,7 @@
 
 #include "daemon/api/lines/typed_request.h"
 #include "daemon/api/output/reply.h"
+#include "daemon/gossip/types/headers.h"
 #include "daemon/messaging/queues/queues.h"
 
 namespace hearsay::host {
@@ -9,6 +10,7 @@ namespace hearsay::host {
 struct JobOptions : TypedRequest {
     Time delay = time("delay");
     Text job_id = text("job_id");
+    Text job_key = text("job_key");
     Number copies = number("copies");
     Text to_queue = text("to_queue");  // 0.4.0 would ignore "queue" here, and say ok
 };
@@ -20,6 +22,9 @@ struct JobPublish {
     std::optional<std::string> queue;  // that has to store it
     Bytes headers;                     // those of the request, and those that its options stand for
     Bytes open_headers;                // the latter alone: see Letter::job_headers
+    // If it has a key: all its headers. The last is the stamp, which each payload gets anew.
+    gossip::Headers keyed_headers;
+    bool is_unordered = false;
 
     crypto::Uid last_batch;
     std::size_t unstored = 0;  // batches that wait for the disks
@@ -29,11 +34,16 @@ struct JobPublish {
     std::optional<ApiError> begin(const JobOptions& options, bool has_queue,
                                   std::optional<Duration>& lifetime,
                                   std::vector<std::string>& warnings);
+    bool has_key() const { return !keyed_headers.empty(); }
+    std::optional<ApiError> set_stamp(JobStamp stamp);
     // Returns why the jobs of that batch do not count as accepted.
     std::optional<ApiError> note_stored(const StoredJobs& batch);
     // `first`: the id of its first payload, which is the only one if it has a "job_id".
     void write(JsonWriter& json, const std::optional<JobId>& first,
                std::vector<std::string>& warnings) const;
+
+private:
+    std::optional<ApiError> encode(gossip::Headers all);
 };
 
 }  // namespace hearsay::host

@@ -136,15 +136,18 @@ bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string 
 }
 
 void Publisher::finish_head(const ApiRequest& request, std::optional<ApiError> error) {
-    const Bytes& headers = publish_->job.is_job ? publish_->job.headers : request.headers;
-    if (error) {
+    if (error)
         publish_->refusal = std::move(*error);
-    } else if (!headers.empty()) {
-        const bool is_in_letter =
-            publish_->kind != Kind::message || publish_->kept || !publish_->recipients.empty();
-        (is_in_letter ? publish_->letter->headers : publish_->headers) = headers;
-        if (is_in_letter) publish_->letter->job_headers = publish_->job.open_headers;
-    }
+    else
+        set_headers(publish_->job.is_job ? publish_->job.headers : request.headers);
+}
+
+void Publisher::set_headers(const Bytes& headers) {
+    if (headers.empty()) return;
+    const bool is_in_letter =
+        publish_->kind != Kind::message || publish_->kept || !publish_->recipients.empty();
+    (is_in_letter ? publish_->letter->headers : publish_->headers) = headers;
+    if (is_in_letter) publish_->letter->job_headers = publish_->job.open_headers;
 }
 
 void Publisher::take_payload() {
@@ -154,10 +157,31 @@ void Publisher::take_payload() {
     if (publish.is_plain_error && !reader_.is_payload_too_large())
         client_.record(api::ClientKind::responder)
             .set_error(text_of(reader_.payload()), publish.answer->failed_topic);
+    if (publish.job.has_key() && !publish.refusal && !publish.sealed && !stamp_payload()) return;
     const bool needs_sealing = !publish.recipients.empty() && !publish.sealed && !publish.refusal &&
                                !reader_.is_payload_too_large();
     if (needs_sealing) return seal_payload();
     if (!publish_payload()) room_deadline_ = now_().monotonic + kRoomWaitMax;
+}
+
+// One answer of a holder serves all the requests that this connection has sent by now.
+bool Publisher::stamp_payload() {
+    DurableQueues& queues = shared_.uses().queues;
+    publish_->refusal = queues.refuse_key(publish_->topic);
+    if (publish_->refusal) return true;
+    if (std::exchange(dated_feed_, reader_.feeds()) != reader_.feeds())
+        arrived_at_ = queues.next_moment();
+    auto stamp = queues.stamp_job(publish_->topic, arrived_at_, [this, alive = output_.lifetime()] {
+        if (alive.expired()) return;
+        awaits_stamp_ = false;
+        has_payload_due_ = true;
+        output_.wake();
+    });
+    awaits_stamp_ = !stamp;
+    if (!stamp) return false;
+    publish_->refusal = publish_->job.set_stamp(std::move(*stamp));
+    set_headers(publish_->job.headers);
+    return true;
 }
 
 // The connection is read no further meanwhile, so the payload stays in hand.
@@ -212,7 +236,7 @@ bool Publisher::publish_payload() {
     if (publish.job.is_job)
         if (auto error = queues.refuse_job(publish.topic, reader_.payload().size(),
                                            publish.job.copies_wanted))
-            return refuse_message(std::move(*error)), true;
+            return refuse_job(std::move(*error)), true;
     if (!has_memory_for_payload()) {
         room_deadline_ = now_().monotonic + kRoomWaitMax;  // this wait never ends in a refusal
         return false;
@@ -226,7 +250,8 @@ bool Publisher::publish_payload() {
         publish.headers,
         publish.named,
         publish.job.is_job,
-        publish.job.is_job ? queues.job_group_of(publish.topic) : 0};
+        publish.job.is_job ? queues.job_group_of(publish.topic) : 0,
+        publish.job.has_key()};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
     const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
                                                           ticket, program_)
@@ -320,6 +345,12 @@ void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ti
                                    to](const gossip::Event& accepted) {
         record(AuditEntry(order).add("run", message_id_text(accepted.id)).add("to", to));
     });
+}
+
+// A later payload with the same key must not run in the place of this one.
+void Publisher::refuse_job(ApiError error) {
+    if (publish_->job.has_key()) publish_->refusal = error;
+    refuse_message(std::move(error));
 }
 
 void Publisher::refuse_message(ApiError error) {

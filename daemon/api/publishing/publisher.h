@@ -103,7 +103,7 @@ public:
     // It waits for earlier messages of its user to be sent, or for earlier jobs to be stored.
     bool lacks_memory() const { return is_waiting_for_room() && !has_memory_for_payload(); }
     // There is nothing to resume() yet.
-    bool is_blocked() const { return room_deadline_ || is_sealing_; }
+    bool is_blocked() const { return room_deadline_ || is_sealing_ || awaits_stamp_; }
     bool is_busy() const { return is_blocked() || has_payload_due_; }
     // The line of a reply has closed its question, and its payload has not been published yet.
     bool is_answering() const { return publish_ && publish_->answer && publish_->unread > 0; }
@@ -123,6 +123,9 @@ private:
     std::optional<ApiError> address(const SendRequest& request);
     std::optional<ApiError> begin_for_one(const SendRequest& request);
     void ask_one();
+    void set_headers(const Bytes& headers);
+    // False: the payload in hand is taken up again when its stamp is known.
+    bool stamp_payload();
     void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
@@ -130,6 +133,7 @@ private:
     bool has_memory_for_payload() const;
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
     void await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first);
+    void refuse_job(ApiError error);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
     void reply_when_saved(const ApiPublish& publish);
@@ -151,7 +155,11 @@ private:
     std::weak_ptr<MemoryCharge> unstored_charge_;
     std::optional<Instant> room_deadline_;
     bool is_sealing_ = false;
-    bool has_payload_due_ = false;  // sealing is over, and the payload in hand is yet to be taken
+    bool awaits_stamp_ = false;
+    bool has_payload_due_ = false;  // either is over, and the payload in hand is yet to be taken
+    // All input up to that feed of the reader had arrived at that moment: see JobStamps.
+    std::uint64_t dated_feed_ = 0;
+    std::uint64_t arrived_at_ = 0;
 };
 
 }  // namespace hearsay::host

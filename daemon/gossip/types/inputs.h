@@ -67,6 +67,8 @@ struct PublishOptions {
     bool is_job = false;
     // Of a job: those with the same number have the same queues, so their topics may be mixed.
     std::uint64_t job_group = 0;
+    // It is signed after all earlier messages of its program, even if that makes short batches.
+    bool needs_order = false;
 };
 
 }  // namespace hearsay::gossip

@@ -299,6 +299,9 @@ std::uint32_t Group::grant(const JobClaim& claim, std::uint64_t wanted, MemberId
                 wake_at(now.monotonic);  // to claim other jobs instead
                 continue;
             }
+            // Holders may differ about jobs of one key that were published at the same moment.
+            jobs_.set_line(*job, range.line);
+            if (jobs_.is_key_busy(*job)) continue;
             JobState held = job->state.held_by(member);
             // This host may be the one that is cut off, and then needs it for giving the job up.
             if (member == view_.self()) held.taken_from = job->state.taken_from;
@@ -386,7 +389,7 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
                 break;
             using enum Workers::Fit;
             const Workers::Fit fit = workers_.fit_of(key, *job, now.monotonic);
-            if (job->ends_ms <= now.wall.ms || fit == no) continue;
+            if (job->ends_ms <= now.wall.ms || fit == no || jobs_.is_key_busy(*job)) continue;
             if (fit == alone_when_idle) {
                 if (!workers_.reserve(key, *job, now)) continue;
                 wake_at(now.monotonic);
@@ -444,6 +447,10 @@ void Group::tell(Now now) {
     is_marker_due_ = is_snapshot_due_ = false;
     if ((!jobs_.untold.empty() || !jobs_.untold_leases.empty()) && !tell_at_)
         tell_at_ = now.monotonic + kTellAfter;
+    // Idle workers of a keyed queue may wait for a job that holders offer only after this news.
+    const auto is_empty = [](const auto& queue) { return queue.second.ready.empty(); };
+    if (tell_at_ && jobs_.is_keyed && std::ranges::all_of(jobs_.queues(), is_empty))
+        tell_at_ = now.monotonic;
     const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty() ||
                             !next_.echo_from.empty() || !next_.stopped.empty();
     if (view_.members().size() == 1) {

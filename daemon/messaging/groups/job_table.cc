@@ -48,11 +48,42 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     if (job->message.is_missing() && message.is_readable()) ++regained;
     dequeue(*job);
     if (is_durable_ && !job->message.is_readable()) job->order = ++last_order_;
+    set_line(*job, message.line);
     set_message(*job, std::move(message));
     job->ends_ms = std::max(job->ends_ms, ends_ms);
     job->changed_at = now.monotonic;
     ++revision_;
     if (is_available(*job)) enqueue(*job, now);
+}
+
+void JobTable::set_line(Job& job, std::uint64_t line) {
+    if (line == 0 || line == job.line) return;
+    lines_.erase({job.line, job.id});
+    job.line = line;
+    lines_.emplace(line, job.id);
+}
+
+std::vector<Job*> JobTable::others_of_key(const Job& job) {
+    std::vector<Job*> others;
+    for (auto entry = lines_.lower_bound({job.line, JobId{}});
+         entry != lines_.end() && entry->first == job.line; ++entry)
+        if (entry->second != job.id) others.push_back(&open_.at(entry->second));
+    return others;
+}
+
+bool JobTable::is_key_busy(const Job& job) {
+    return job.line != 0 && std::ranges::any_of(others_of_key(job), &Job::is_running);
+}
+
+// The holder offers the others again when their turn comes.
+void JobTable::put_first(const JobId& id) {
+    const Job* const job = lines_.empty() ? nullptr : find(id);
+    if (job == nullptr) return;
+    for (Job* const other : others_of_key(*job)) {
+        if (other->is_running()) continue;
+        dequeue(*other);
+        drop_message(*other);
+    }
 }
 
 // Precondition of these two: the job is in no queue.
@@ -112,6 +143,7 @@ JobTable::Entry JobTable::erase(Entry entry) {
     set_parked_until(entry->second, std::nullopt);
     clear_due_by(entry->second);
     uncount_held(entry->second.state);
+    lines_.erase({entry->second.line, entry->first});
     return open_.erase(entry);
 }
 
@@ -135,6 +167,7 @@ void JobTable::merge(const JobRange& jobs, Now now) {
     for (std::uint32_t i = 0; i < jobs.count; ++i) {
         Job* const job = find_or_make(jobs.at(i), jobs.ends_ms);
         if (job == nullptr) continue;
+        set_line(*job, jobs.line);
         if (jobs.state > job->state) set_state(*job, jobs.state, now);
         if (jobs.state == job->state) job->changed_at = now.monotonic;
         if (self_ == 0 || job->state.taken_from != self_) continue;
@@ -152,7 +185,7 @@ void JobTable::merge_from(MemberId sender, WallTime sent, const JobRange& jobs, 
         // A delay that the sender only passes on was measured by another clock.
         const bool is_handed_back = job != nullptr && job->state.holder == sender &&
                                     job->state.version + 1 == jobs.state.version;
-        merge({jobs.at(i), 1, jobs.ends_ms, jobs.state}, now);
+        merge({jobs.at(i), 1, jobs.ends_ms, jobs.state, jobs.line}, now);
         if (is_handed_back) limit_delay(*job, sent, now);
     }
 }
@@ -187,7 +220,7 @@ void JobTable::merge_and_tell(const JobRange& jobs, Now now) {
 
 void JobTable::decide(Job& job, JobState state, Now now) {
     if (!state.is_finished()) state.version = job.state.version + 1;
-    const JobRange range{job.id, 1, job.ends_ms, state};
+    const JobRange range{job.id, 1, job.ends_ms, state, state.is_finished() ? 0 : job.line};
     append_jobs(untold, range);
     state.is_finished() ? finish(range, true, now) : set_state(job, state, now);
 }

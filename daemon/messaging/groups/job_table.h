@@ -28,6 +28,7 @@ struct JobMessage {
     std::shared_ptr<const gossip::OpenedBatch> batch{};  // instead of `place`, in a durable queue
     std::uint64_t publisher = 0;                         // first_bytes_of() it, in a durable queue
     bool is_outline = false;  // the batch is fetched once the job has been granted to this host
+    std::uint64_t line = 0;   // the hash of its key, if it has one
 
     bool is_readable() const { return place || batch != nullptr || is_outline; }
     // This host has had it, and has it no longer.
@@ -39,6 +40,7 @@ struct Job {
     JobState state;
     JobMessage message;
     std::uint64_t ends_ms = 0;
+    std::uint64_t line = 0;       // as in its message, or as another host has told it
     std::uint64_t order = 0;      // in which this host has learnt that it is due
     std::optional<Instant> leased_at{};  // when a worker of this host last got it
     Instant changed_at{};         // when it arrived, became due, or its state was last told
@@ -51,7 +53,7 @@ struct Job {
     std::optional<Instant> due_by{};  // in a group: its delay ends then, whatever the clocks say
 
     bool is_running() const { return state.status == JobStatus::held || parked_until || is_leased; }
-    JobRange range() const { return {id, 1, ends_ms, state}; }
+    JobRange range() const { return {id, 1, ends_ms, state, line}; }
 };
 
 // Where the messages of jobs are: in the message store for a group, in databases for a queue.
@@ -176,6 +178,13 @@ public:
     Job* find(const JobId& id);
     bool is_finished(const JobId& id) const { return finished_.contains(id); }
 
+    // A `line` of 0 changes nothing.
+    void set_line(Job& job, std::uint64_t line);
+    // Whether another job with its key is running.
+    bool is_key_busy(const Job& job);
+    // A holder offers this job, so other waiting jobs with its key have lost their turn.
+    void put_first(const JobId& id);
+
     // Makes the queue, or fills it anew.
     void set_queue(const JobFilter& filter);
     void remove_queue(const std::string& key) { queues_.erase(key); }
@@ -224,6 +233,7 @@ public:
     bool keeps_finished = false;  // no database can be told of them now
     bool is_cut_off = false;      // the group has other hosts, and none is within reach
     bool has_database = false;    // as a holder, or for jobs that this host has published
+    bool is_keyed = false;        // so a holder may offer a job only once another has ended
 
 private:
     using Entry = std::map<JobId, Job>::iterator;
@@ -231,6 +241,7 @@ private:
     Entry erase(Entry entry);
     void set_message(Job& job, JobMessage message);
     void drop_message(Job& job);
+    std::vector<Job*> others_of_key(const Job& job);
     void make_room(Now now);
     void uncount_held(const JobState& state);
     void set_state(Job& job, const JobState& state, Now now);
@@ -252,6 +263,7 @@ private:
     std::set<std::pair<std::uint64_t, JobId>> delayed_;  // by due_ms
     std::set<std::pair<Instant, JobId>> parked_;         // by parked_until
     std::set<std::pair<Instant, JobId>> limited_;        // by due_by
+    std::set<std::pair<std::uint64_t, JobId>> lines_;    // the keyed jobs, by their line
     std::size_t readable_count_ = 0;
     std::map<MemberId, std::size_t> held_;  // how many jobs, of each member that has any
     Instant confirmed_at_ = Instant::min();

@@ -15,8 +15,10 @@ Duration time_for(const WorkerOptions& options, std::uint32_t attempt) {
     return options.timeout * (1 << std::min(attempt - 1, Workers::kDoublingsMax));
 }
 
-bool is_published_since(const JobMessage& message, const crypto::NodeId& host, WallTime since) {
-    return message.created_ms >= since.ms && message.publisher == gossip::first_bytes_of(host);
+// Whether only this host can have the job. Other hosts may have earlier jobs of a key.
+bool is_own_since(const JobMessage& message, const crypto::NodeId& host, WallTime since) {
+    return message.created_ms >= since.ms && message.publisher == gossip::first_bytes_of(host) &&
+           message.line == 0;
 }
 
 // An error may quote its job, and goes to hosts that cannot open a sealed one. So only the words
@@ -73,7 +75,7 @@ Workers::Fit Workers::fit_of(const Worker& worker, const Job& job, Instant now) 
     const auto late = worker.overdue.find(job.id);
     if (room_of(worker, now) == 0 || (late != worker.overdue.end() && now < late->second) ||
         worker.streak.is_probe(job.id, now) || (is_last && worker.has_risky_job()) ||
-        (worker.own_since && !is_published_since(job.message, host_, *worker.own_since)))
+        (worker.own_since && !is_own_since(job.message, host_, *worker.own_since)))
         return Fit::no;
     if (worker.streak.is_outdone() && is_last && attempt > 1) {
         const bool has_waited = now >= worker.streak.failed_at() + FailureStreak::kLastAttemptWaits;
@@ -127,7 +129,7 @@ void Workers::enter_queue(Worker& worker) {
         filter.key = std::to_string(worker.own_since->ms) + '<' + filter.key;
         filter.accepts = [this, accepts = worker.filter.accepts,
                           since = *worker.own_since](const JobMessage& message) {
-            return is_published_since(message, host_, since) && accepts(message);
+            return is_own_since(message, host_, since) && accepts(message);
         };
     }
     worker.queue = filter.key;

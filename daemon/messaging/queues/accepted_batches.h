@@ -12,6 +12,7 @@ struct StoredJobs {
     bool lacks_copy = false;              // a queue has one, and is meant to have more
     bool has_company = false;             // the network has other hosts
     api::Entries<JobId> duplicates = {};  // by the queue that has dropped them for their ids
+    bool is_unordered = false;            // see JobCopies
 };
 
 // Takes each batch that this host has signed to all queues that have jobs in it, and joins their

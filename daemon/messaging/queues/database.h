@@ -52,6 +52,8 @@ public:
     void create();
     // This applies from the next transaction on.
     void set_twin_role(TwinRole role) { twin_role_ = role; }
+    // See JobStore::make_keyed().
+    void make_keyed() { needs_look_ |= !std::exchange(is_keyed_, true); }
 
     // `size`: of the batches that it brings.
     void run(QueueDisk::Work work, OnDone on_done, std::size_t size = 0,
@@ -76,6 +78,11 @@ public:
     // Nobody waits for these, and they are tried again if the disk fails.
     // `needs_room`: publishers wait for the room that jobs leave.
     void apply(JobRanges jobs, JobFailures failures, Instant now, bool needs_room = false);
+
+    // Somebody waits for what apply() has been given after all.
+    void hurry() {
+        if (lazy_until_) lazy_until_ = Instant::min();
+    }
 
     // Begins a transaction if one is due.
     void serve(Now now, Alarm& alarm);
@@ -121,6 +128,7 @@ private:
     QueueDisk& disk_;
     QueueFile file_;
     TwinRole twin_role_ = TwinRole::alone;
+    bool is_keyed_ = false;
     Transaction next_;
     std::vector<OnDone> on_done_;  // of next_
     std::size_t backlog_ = 0;      // likewise

@@ -38,9 +38,10 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
                   OnStored on_stored, Instant now) {
     const std::size_t size = bytes->size();
     batch.bytes = Bytes();
-    waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored)});
+    waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored),
+                        batch.has_lines()});
     for (const Holders::Holder& holder : holders_.all)
-        if (is_addressed && holder.is_other())
+        if (is_addressed && !waiting_.back().has_lines && holder.is_other())
             send_(holder.id, SyncPage{.batches = {with_bytes(batch, *bytes)}});
     database_.create();
     const auto on_saved = [this, uid = batch.uid](std::optional<StoredBatches> stored) {
@@ -49,6 +50,8 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
         waiting->is_here = stored && !stored->heads.empty();
         if (stored) waiting->duplicates_here = std::move(stored->duplicates);
         if (holders_.has_self) count(*waiting);
+        waiting->number = database_.status().last_batch;
+        if (waiting->has_lines) replicator_.completeness().await_batch(waiting->number);
     };
     // Publishers go on with the other holders, and their jobs would pile up in memory.
     if (is_disk_stalled && database_.is_backed_up() && holders_.count_able_others() > 0)
@@ -79,16 +82,40 @@ void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& sto
     }
 }
 
+// Holders get a keyed job only from this host's database.
 bool OwnJobs::awaits_holder(const Waiting& waiting) const {
+    if (waiting.has_lines && waiting.is_here == false) return false;
     return !holders_.are_known ||
            std::ranges::any_of(holders_.all, [&](const Holders::Holder& holder) {
                return holder.is_able() && !holder.is_self && !waiting.holders.contains(holder.id);
            });
 }
 
+bool OwnJobs::is_settled(const Waiting& waiting) const {
+    return waiting.is_here == true && waiting.number <= replicator_.completeness().settled();
+}
+
+// The wait begins anew while earlier batches get settled, so a long pipeline does not time out.
+bool OwnJobs::awaits_settling(Waiting& waiting, Instant now, Alarm& alarm) {
+    if (!waiting.has_lines || waiting.is_here != true) return false;
+    // No holder is offered a batch whose jobs are done already, so none would name it.
+    for (const Holders::Holder& holder : holders_.all)
+        if (holder.is_other() && replicator_.last_batch_at(holder.id) >= waiting.number)
+            waiting.holders.insert(holder.id);
+    const Instant until = std::max(waiting.since, settled_.second) + kSecondCopyWaitMax;
+    if (is_settled(waiting) || now >= until ||
+        (holders_.are_known && std::ranges::none_of(holders_.all, &Holders::Holder::is_alive)))
+        return false;
+    alarm.set(until);
+    return true;
+}
+
 void OwnJobs::serve(Instant now, Alarm& alarm) {
+    if (const std::uint64_t last = replicator_.completeness().settled(); last != settled_.first)
+        settled_ = {last, now};
     while (!waiting_.empty()) {
         Waiting& first = waiting_.front();
+        if (awaits_settling(first, now, alarm)) return;
         const bool stays_here =
             first.is_here.value_or(false) && (holders_.keeps_own_copy() || first.holders.empty());
         const std::uint64_t copies = first.holders.size() + (stays_here ? 1 : 0);
@@ -101,12 +128,15 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
         // A host that is no holder knows few ids, and may know one that has been freed.
         const bool knows_ids = stays_here && (holders_.has_self || first.holders.empty());
-        std::vector<JobId> duplicates =
-            std::move(knows_ids ? first.duplicates_here : first.duplicates_there);
+        const bool is_dropped_here = first.has_lines && !first.duplicates_here.empty();
+        const bool is_unordered = first.has_lines && !is_settled(first);
+        std::vector<JobId> duplicates = std::move(
+            knows_ids || is_dropped_here ? first.duplicates_here : first.duplicates_there);
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
-        on_stored({copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates)});
+        on_stored(
+            {copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates), is_unordered});
     }
 }
 
@@ -176,6 +206,11 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
         auto batch = opened == nullptr ? std::nullopt : jobs_in(*opened, is_job);
         if (!batch) continue;
         looks -= std::min(looks, batch->jobs.size() + batch->bytes.size() / 1024);
+        // The flood keeps no order, and the publisher of these jobs brings them itself.
+        if (std::ranges::any_of(batch->jobs, [&](const StoredJob& job) {
+                return job.line && is_stamped_for(opened->messages[job.index], queue_);
+            }))
+            continue;
         // The publisher may know more patterns, and takes the word for all its jobs in the batch.
         are_awaited.push_back(is_awaited && batch->jobs.size() == batch->head.count);
         batches.push_back(std::move(*batch));

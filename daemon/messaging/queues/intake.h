@@ -14,9 +14,11 @@ struct JobCopies {
     bool is_enough =
         false;  // one holder is all that the queue is meant to have, and it has the job
     std::vector<JobId> duplicates = {};  // that were dropped for their ids
+    bool is_unordered = false;  // it has keyed jobs, and a holder that serves may lack them
 };
 
-// Stores this host's own jobs, and waits for a second disk.
+// Stores this host's own jobs, and waits for a second disk. Keyed jobs also wait until they are
+// settled: see Completeness.
 class OwnJobs {
 public:
     // For a holder that is alive and does not answer. That is longer than it takes to see one fail.
@@ -25,8 +27,9 @@ public:
 
     using OnStored = std::function<void(const JobCopies&)>;
 
-    OwnJobs(QueueDatabase& database, const Holders& holders, SendToHost send)
-        : database_(database), holders_(holders), send_(std::move(send)) {}
+    OwnJobs(QueueDatabase& database, Replicator& replicator, const Holders& holders,
+            SendToHost send)
+        : database_(database), replicator_(replicator), holders_(holders), send_(std::move(send)) {}
 
     // A job has been published, and add() will follow.
     void expect(std::size_t size);
@@ -58,6 +61,8 @@ private:
         std::uint64_t bytes = 0;
         Instant since;
         OnStored on_stored;
+        bool has_lines = false;
+        std::uint64_t number = 0;       // no batch of its transaction has a higher one
         std::optional<bool> is_here{};  // nullopt: it is being written
         std::set<crypto::NodeId> holders{};
         std::vector<JobId> duplicates_here{};
@@ -66,13 +71,17 @@ private:
 
     void count(Waiting& waiting);
     bool awaits_holder(const Waiting& waiting) const;
+    bool is_settled(const Waiting& waiting) const;
+    bool awaits_settling(Waiting& waiting, Instant now, Alarm& alarm);
 
     QueueDatabase& database_;
+    Replicator& replicator_;
     const Holders& holders_;
     SendToHost send_;
     std::deque<Waiting> waiting_;
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;
+    std::pair<std::uint64_t, Instant> settled_{};  // the last such batch, and since when
 };
 
 // A holder takes the jobs from its message store, as the flood brings them. That is the quickest
@@ -80,8 +89,13 @@ private:
 // addresses to a worker's host reaches no holder, so that host takes it, and hands it over.
 class FloodedJobs {
 public:
-    FloodedJobs(NodePort& node, QueueDatabase& database, Replicator& replicator, const OwnJobs& own)
-        : node_(node), database_(database), replicator_(replicator), own_(own) {}
+    FloodedJobs(NodePort& node, std::string queue, QueueDatabase& database, Replicator& replicator,
+                const OwnJobs& own)
+        : node_(node),
+          queue_(std::move(queue)),
+          database_(database),
+          replicator_(replicator),
+          own_(own) {}
 
     // The publishers that know queues. With an epoch, that run waits for this host's word.
     std::map<crypto::NodeId, std::uint64_t> publishers;
@@ -96,6 +110,7 @@ private:
     void store(std::vector<JobBatch> batches, std::vector<bool> are_awaited);
 
     NodePort& node_;
+    std::string queue_;
     QueueDatabase& database_;
     Replicator& replicator_;
     const OwnJobs& own_;

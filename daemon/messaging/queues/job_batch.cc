@@ -4,7 +4,6 @@
 
 #include "api/names.h"
 #include "crypto/hash.h"
-#include "crypto/short_hash.h"
 #include "daemon/gossip/types/headers.h"
 #include "daemon/gossip/types/kept.h"
 
@@ -26,17 +25,18 @@ gossip::Headers job_headers_of(const gossip::Delivery& message) {
     return gossip::decode_headers(is_sealed ? message.letter->job_headers : message.headers());
 }
 
+std::string_view header_in(const gossip::Headers& headers, std::string_view name) {
+    const auto found = std::ranges::find(headers, name, &gossip::Headers::value_type::first);
+    return found == headers.end() ? std::string_view() : std::string_view(found->second);
+}
+
 std::optional<JobLine> line_in(const gossip::Headers& headers, const gossip::Delivery& message) {
-    const auto value_of = [&](std::string_view name) {
-        const auto found = std::ranges::find(headers, name, &gossip::Headers::value_type::first);
-        return found == headers.end() ? std::string_view() : std::string_view(found->second);
-    };
-    const std::string_view key = value_of(api::kJobKeyHeader);
+    const std::string_view key = header_in(headers, api::kJobKeyHeader);
     if (key.empty()) return std::nullopt;
-    const std::string_view text = value_of(api::kJobStampHeader);
+    const std::string_view text = header_in(headers, api::kJobStampHeader);
     std::uint64_t stamp = 0;
     std::from_chars(text.data(), text.data() + text.size(), stamp);
-    if (text != stamp_text(stamp, message.publisher)) return std::nullopt;
+    if (!text.starts_with(stamp_text(stamp, message.publisher, {}))) return std::nullopt;
     const gossip::Letter* const letter = message.letter;
     return JobLine{std::string(key), std::min(stamp, JobLine::kStampMax),
                    letter != nullptr && (letter->is_sealed || !letter->to.empty())};
@@ -67,8 +67,17 @@ std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch
            bits_of(crypto::blake2b({bytes_of(topic)}), kStreamTopicBits);
 }
 
-std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher) {
-    return std::to_string(stamp) + '@' + gossip::key_prefix_text(gossip::first_bytes_of(publisher));
+std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher,
+                       const api::Texts& queues) {
+    std::string text =
+        std::to_string(stamp) + ' ' + gossip::key_prefix_text(gossip::first_bytes_of(publisher));
+    for (const std::string& queue : queues) text += ',' + queue;
+    return text;
+}
+
+bool is_stamped_for(const gossip::Delivery& message, const std::string& queue) {
+    const std::string text(header_in(job_headers_of(message), api::kJobStampHeader));
+    return (text + ',').find(',' + queue + ',') != std::string::npos;
 }
 
 std::optional<JobLine> line_of(const gossip::Delivery& message) {
@@ -76,7 +85,7 @@ std::optional<JobLine> line_of(const gossip::Delivery& message) {
 }
 
 std::uint64_t line_hash(std::string_view key) {
-    return JobRange::kLineMin | crypto::short_hash({}, bytes_of(key)) >> 3;
+    return JobRange::kLineMin | ByteReader(crypto::blake2b({bytes_of(key)}).view()).u64() >> 3;
 }
 
 crypto::Uid key_of_job_id(std::string_view topic, std::string_view job_id) {

@@ -13,8 +13,11 @@ std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch
                             std::string_view topic);
 
 // The value of the header api::kJobStampHeader. It names the publisher, so a stamp that a program
-// on an older host passes on with other headers means nothing.
-std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher);
+// on an older host passes on with other headers means nothing. It also names the queues to whose
+// holders the publisher brings the job itself.
+std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher,
+                       const api::Texts& queues);
+bool is_stamped_for(const gossip::Delivery& message, const std::string& queue);
 // nullopt unless the message has a key and a stamp of its own publisher.
 std::optional<JobLine> line_of(const gossip::Delivery& message);
 // Stands for a key among the members of a queue. It is from JobRange::kLineMin to below kNever.

@@ -8,6 +8,21 @@
 #include "daemon/messaging/queues/access_changes.h"
 
 namespace hearsay::host {
+namespace {
+
+// Takes one step towards a state that fits a value.
+void shorten(api::HolderState& state) {
+    constexpr std::size_t kShortKeySize = 60;
+    std::optional<api::BlockedKeys>& blocked = state.counts.blocked;
+    if (!state.counts.causes.empty())
+        state.counts.causes.pop_back();
+    else if (blocked && blocked->key.size() > kShortKeySize)
+        blocked->key = error_line(blocked->key, kShortKeySize - 3) + "...";
+    else
+        state.problem = "see its log";
+}
+
+}  // namespace
 
 LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::QueueRecord& record)
     : services_(services),
@@ -55,6 +70,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     holders_.are_known = are_known;
     has_company_ = others != Others::none || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
+    if (record_.is_keyed) database_.make_keyed();
     replicator_.follow(rosters);
     releases_ = releases_in(rosters, name_);
     imports_ = imports_in(rosters, name_);
@@ -322,6 +338,18 @@ std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copie
     return std::nullopt;
 }
 
+// Holders get keyed jobs only from their publisher's database.
+std::optional<ApiError> LocalQueue::refuse_key() const {
+    if (!record_.is_keyed)
+        return ApiError{"not_keyed", "the " + name_.text() +
+                                         " is not keyed, so it takes no job with a key: see "
+                                         "`hearsay queue set " +
+                                         name_.name + " --keyed`"};
+    if (!database_.is_failing()) return std::nullopt;
+    return ApiError{"queue_full", "this host cannot store keyed jobs of the " + name_.text() +
+                                      ": " + database_.problem()};
+}
+
 std::optional<ApiError> LocalQueue::ask(JobCommand command, JobCommands::OnResult on_result) {
     auto source = choose_source(true);
     if (!source)
@@ -395,6 +423,14 @@ api::HolderState LocalQueue::own_state(const Running& running) const {
         state.problem =
             "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
             "before 0.4.0";
+    if (const auto silent = replicator_.completeness().find_silent();
+        silent && state.problem.empty())
+        state.problem = "the holder " + services_.names.of(*silent).label +
+                        " does not answer it, so the order of keyed jobs is not assured";
+    if (blocked_ && state.counts.failed > 0)
+        state.counts.blocked = {
+            blocked_->count, blocked_->key,
+            crypto::to_hex(blocked_->job.uid.view()) + '/' + std::to_string(blocked_->job.index)};
     if (state.counts.delayed + state.counts.failed > 0) state.counts.causes = causes_;
     state.counts.retrying = std::min(retries_.jobs, state.counts.delayed);
     if (state.counts.retrying > 0) state.counts.failed_attempts = retries_.attempts;
@@ -413,6 +449,7 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
     listed.expires = record_.expires;
     listed.max_running = record_.max_running;
     listed.max_rate = record_.max_rate;
+    listed.is_keyed = record_.is_keyed;
     listed.old_hosts = old_hosts_in(name_, record_, rosters);
     listed.is_paused = record_.is_paused();
     listed.cancelled = record_.cancelled;
@@ -524,6 +561,10 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     if (const auto* const refused = std::get_if<JobRefused>(&body);
         refused != nullptr && holders_.has_self)
         note_refused(refused->size);
+    if (const auto* const question = std::get_if<StampQuestion>(&body))
+        stamps_.handle_question(sender, *question);
+    if (const auto* const answer = std::get_if<StampAnswer>(&body))
+        stamps_.handle_answer(sender, *answer);
 }
 
 bool LocalQueue::serve(Alarm& alarm) {
@@ -549,9 +590,10 @@ bool LocalQueue::serve(Alarm& alarm) {
     serve_seat(now, alarm);
     replicator_.serve(alarm);
     if (!has_stopped_) arbitration_.serve(boot_ ? boot_->wall : WallTime{}, now.monotonic, alarm);
-    const bool is_alone = !holders_.has_self && choose_source() == services_.node.identity().id;
-    server_.serve(!has_stopped_ && ((holders_.has_self && replicator_.has_compared()) || is_alone),
-                  replicator_.session(), now.monotonic, alarm, !boot_);
+    server_.serve(may_serve_jobs(), replicator_.session(), now.monotonic, alarm, !boot_);
+    // The next job of a key is offered only when the end of the last one has been stored.
+    if (record_.is_keyed && server_.has_idle_reader()) database_.hurry();
+    stamps_.serve(now.monotonic, alarm);
     own_jobs_.serve(now.monotonic, alarm);
     commands_.serve(holders_.has_self && replicator_.is_filling(), replicator_.lacks_batches(),
                     now.monotonic, alarm);
@@ -568,6 +610,16 @@ bool LocalQueue::serve(Alarm& alarm) {
             warn(problem.empty() ? "its database works again" : problem);
     }
     return has_news;
+}
+
+// When the disks of all holders are full, none is complete, and only work can make room.
+bool LocalQueue::may_serve_jobs() const {
+    if (has_stopped_) return false;
+    if (!holders_.has_self)
+        return !record_.is_keyed && choose_source() == services_.node.identity().id;
+    return replicator_.has_compared() &&
+           (!record_.is_keyed || replicator_.is_complete() ||
+            (database_.is_failing() && holders_.count_able_others() == 0 && !boot_));
 }
 
 void LocalQueue::watch_disk(Instant now, Alarm& alarm) {
@@ -595,6 +647,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
         });
     group.jobs().keeps_finished = !sees_holder;
     group.jobs().has_database = has_database();
+    group.jobs().is_keyed = record_.is_keyed;
     group.workers().set_paused(record_.is_paused() || services_.dispatch.is_draining);
     group.workers().set_attempts(record_.attempts);
     group.limits().set(record_.max_running, record_.max_rate);
@@ -665,8 +718,7 @@ void LocalQueue::tell_state(Instant now, Alarm& alarm) {
     std::string text = api::to_json(state);
     for (; state_value_.key().size() + text.size() > gossip::Value::kSizeMax;
          text = api::to_json(state))
-        state.counts.causes.empty() ? void(state.problem = "see its log")
-                                    : state.counts.causes.pop_back();
+        shorten(state);
     state_value_.set(std::move(text), now);
     if (now < state_value_.free_at()) alarm.set(state_value_.free_at());
 }
@@ -687,11 +739,12 @@ void LocalQueue::survey(Instant now, Alarm& alarm) {
     survey_from_.reset();
     database_.query(
         [first = after, last](JobStore& store) {
-            return std::tuple(store.causes(), store.retries(), store.count_jobs(first, last));
+            return std::tuple(store.causes(), store.retries(), store.count_jobs(first, last),
+                              store.blocked_lines());
         },
         [this](auto found) {
             survey_from_ = services_.now().monotonic + kStatePause / 4;
-            if (found) std::tie(causes_, retries_, uncopied_jobs_) = std::move(*found);
+            if (found) std::tie(causes_, retries_, uncopied_jobs_, blocked_) = std::move(*found);
         });
 }
 
@@ -700,6 +753,7 @@ void LocalQueue::leave() {
     save_changes();
     has_stopped_ = true;
     commands_.group = nullptr;
+    stamps_.wake_all();
     handover_.stop(services_.now().monotonic);
 }
 
@@ -715,6 +769,7 @@ void LocalQueue::close(const std::string& why) {
     }
     state_value_.unset();
     own_jobs_.give_up(why);
+    stamps_.wake_all();
     commands_.give_up();
 }
 

@@ -6,6 +6,7 @@
 #include "daemon/messaging/queues/done_count.h"
 #include "daemon/messaging/queues/handover.h"
 #include "daemon/messaging/queues/intake.h"
+#include "daemon/messaging/queues/stamps.h"
 #include "daemon/messaging/queues/window.h"
 
 namespace hearsay::host {
@@ -27,6 +28,10 @@ struct QueueServices {
     // that were handed out, so none is.
     bool seems_stopped = false;
     bool is_changed = true;  // the queues have to be served
+    std::uint64_t moment = 0;
+
+    // See JobStamps. It rises with the clock, so no answer to an earlier run is taken.
+    std::uint64_t next_moment() { return moment = std::max(moment + 1, now().wall.ms << 10); }
 };
 
 // One queue on this host, which may publish its jobs, hold them, work on them, or only know of it.
@@ -87,7 +92,14 @@ public:
 
     // Why a job of this size is not taken. `copies`: on so many disks it has to be.
     std::optional<ApiError> refuse(std::size_t size, std::uint64_t copies);
+    // Why a job with a key is not taken.
+    std::optional<ApiError> refuse_key() const;
     OwnJobs& own_jobs() { return own_jobs_; }
+    JobStamps& stamps() { return stamps_; }
+    // See Completeness.
+    void note_import(bool goes_on) {
+        replicator_.completeness().note_import(goes_on, services_.now().monotonic);
+    }
     // Whether any other host could have a copy.
     bool has_company() const { return has_company_; }
 
@@ -133,6 +145,7 @@ private:
     void tell_state(Instant now, Alarm& alarm);
     std::uint64_t count_only_here() const;
     bool is_full(std::uint64_t more) const;
+    bool may_serve_jobs() const;
     void serve_seat(Now now, Alarm& alarm);
     void watch_absent_workers(Now now, Alarm& alarm);
     void save_changes();
@@ -157,8 +170,10 @@ private:
     QueueDatabase database_;
     Replicator replicator_;
     Arbitration arbitration_{database_, replicator_, holders_};
-    OwnJobs own_jobs_{database_, holders_, sender()};
-    FloodedJobs flooded_jobs_{services_.node, database_, replicator_, own_jobs_};
+    OwnJobs own_jobs_{database_, replicator_, holders_, sender()};
+    JobStamps stamps_{database_, replicator_, holders_, [this] { return services_.next_moment(); },
+                      sender()};
+    FloodedJobs flooded_jobs_{services_.node, name_.name, database_, replicator_, own_jobs_};
     JobServer server_{services_.node, database_, sender()};
     JobCommands commands_{services_.now, database_, holders_, sender()};
     Handover handover_{database_, replicator_, record_, holders_};
@@ -182,9 +197,10 @@ private:
     std::pair<std::uint64_t, std::uint64_t> load_{};
     api::QueueCounts told_counts_;
     DoneCount done_;
-    // These three take a query, so they are up to kStatePause old.
+    // These four take a query, so they are up to kStatePause old.
     api::Entries<std::uint64_t> causes_;
     JobStore::Retries retries_;
+    std::optional<BlockedLines> blocked_;
     std::uint64_t uncopied_jobs_ = 0;
     std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
     std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way

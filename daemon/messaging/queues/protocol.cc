@@ -14,6 +14,9 @@ public:
         (put(fields), ...);
     }
     void appended(const auto&... fields) { (put(fields), ...); }
+    void tail(const auto& field) {
+        if (field) put(*field);
+    }
 
 private:
     void put(std::uint64_t number) { writer_.u64(number); }
@@ -59,6 +62,9 @@ public:
     }
     void appended(auto&... fields) {
         if (!reader_.at_end()) (take(fields), ...);
+    }
+    void tail(auto& field) {
+        if (ok() && !reader_.at_end()) take(field.emplace());
     }
     bool ok() const { return is_valid_ && reader_.ok(); }
 

@@ -7,8 +7,26 @@
 // What hosts tell each other about the databases of a queue (PROTOCOL.md, "Durable queues").
 // Each struct is written as its fields() in order. Those in appended() end a message: 0.4.0 ignores
 // them, and they keep their defaults if a message lacks them. Handing jobs out is in
-// groups/update.h.
+// groups/update.h. A tail() comes after those, and takes no byte unless it is there.
 namespace hearsay::host {
+
+// What a page of a keyed queue adds. Completeness explains the terms.
+struct PageOrder {
+    std::uint64_t echo = 0;     // the receiver's round, if it has all that the sender owes it
+    bool is_refilling = false;  // the sender has yet to bring old jobs, which come in any order
+
+    bool operator==(const PageOrder&) const = default;
+    static void fields(auto& io, auto& self) { io(self.echo, self.is_refilling); }
+};
+
+// What an ack of a keyed queue adds.
+struct AckOrder {
+    std::uint64_t round = 0;
+    bool is_complete = false;
+    std::vector<crypto::NodeId> awaited{};
+
+    static void fields(auto& io, auto& self) { io(self.round, self.is_complete, self.awaited); }
+};
 
 // The next part of what the sender has and the receiver may lack.
 struct SyncPage {
@@ -21,11 +39,13 @@ struct SyncPage {
     std::vector<JobBatch> batches{};
     bool is_booting = false;  // the sender may itself not know what was done while it was down
     bool is_emptied = false;  // the record lists the sender as stranded, and it has no jobs left
+    std::optional<PageOrder> order{};
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.session, self.wants_changes, self.changes, self.heads,
            self.has_more_heads, self.batches);
         io.appended(self.is_booting, self.is_emptied);
+        io.tail(self.order);
     }
 };
 
@@ -40,10 +60,12 @@ struct SyncAck {
     std::uint64_t bytes = 0;
     bool is_stopping = false;         // so a holder that stops must not rely on this one
     std::vector<JobId> duplicates{};  // among the receiver's own jobs
+    std::optional<AckOrder> order{};
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.session, self.term, self.heads, self.jobs, self.bytes);
         io.appended(self.is_stopping, self.duplicates);
+        io.tail(self.order);
     }
 };
 
@@ -68,10 +90,12 @@ struct JobPage {
     std::uint64_t end = 0;
     std::vector<JobBatch> batches{};
     std::vector<JobOutline> outlines{};
+    std::optional<std::vector<std::uint64_t>> lines{};  // in a keyed queue: one for each outline
 
     static void fields(auto& io, auto& self) {
         io(self.reader, self.session, self.after, self.end, self.batches);
         io.appended(self.outlines);
+        io.tail(self.lines);
     }
 };
 
@@ -130,9 +154,24 @@ struct JobRefused {
     static void fields(auto& io, auto& self) { io(self.size); }
 };
 
+// Asks a holder of a keyed queue for its highest stamp. Only a complete holder answers.
+struct StampQuestion {
+    std::uint64_t serial = 0;
+
+    static void fields(auto& io, auto& self) { io(self.serial); }
+};
+
+struct StampAnswer {
+    std::uint64_t serial = 0;
+    std::uint64_t term = 0;
+    std::uint64_t highest = 0;
+
+    static void fields(auto& io, auto& self) { io(self.serial, self.term, self.highest); }
+};
+
 struct QueueMessage {
-    using Body =
-        std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult, JobRefused>;
+    using Body = std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult,
+                              JobRefused, StampQuestion, StampAnswer>;
 
     std::string queue;
     // Of the sender's record, which tell a queue from an earlier one of its name.

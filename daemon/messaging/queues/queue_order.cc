@@ -114,6 +114,10 @@ std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& r
     record.max_running = order.max_running.value_or(record.max_running);
     if (order.max_rate) ++record.rate_version;
     record.max_rate = order.max_rate.value_or(record.max_rate);
+    if (record.is_keyed && order.is_keyed == false)
+        return ApiError{"bad_request",
+                        "the queue " + order.name + " is keyed, which cannot be undone"};
+    record.is_keyed |= order.is_keyed == true;
     if (auto error = change_topics(record, order, since_ms)) return error;
     const GroupName queue{order.name, true};
     if (order.holders)

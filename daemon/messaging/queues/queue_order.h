@@ -19,9 +19,12 @@ struct QueueOrder {
     bool is_privileged = false;  // it comes from root or the daemon's user
     std::optional<std::uint64_t> max_running{};  // 0 removes the limit
     std::optional<api::JobRate> max_rate{};      // likewise
+    std::optional<bool> is_keyed{};
 
     // See QueueRecord::excludes_old_hosts().
-    bool excludes_old_hosts() const { return max_running > 0U || max_rate > api::JobRate{}; }
+    bool excludes_old_hosts() const {
+        return max_running > 0U || max_rate > api::JobRate{} || is_keyed == true;
+    }
 };
 
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);

@@ -7,6 +7,7 @@
 #include "config/text/suggest.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/messaging/queues/access_changes.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 
@@ -107,6 +108,16 @@ void DurableQueues::update_record(const std::string& name, Entry& entry) {
     entry.counted_at = refreshed_at_;
     record.cancelled += std::exchange(entry.cancelled, 0);
     change_record(name, record);
+}
+
+// An older release has dropped the setting, or the queue has taken keyed jobs from the flood.
+void DurableQueues::restore_keyed() {
+    for (Entry* const entry : living_) {
+        if (entry->record.is_keyed || !entry->queue->database().status().is_keyed) continue;
+        api::QueueRecord record = entry->record;
+        record.is_keyed = true;
+        change_record(entry->queue->name(), record);
+    }
 }
 
 bool DurableQueues::has_changed_network() const {
@@ -322,6 +333,7 @@ bool DurableQueues::has_work() const {
 }
 
 void DurableQueues::serve() {
+    restore_keyed();
     if (is_stale_ || has_changed_network() ||
         refresh_at_.value_or(Instant::max()) <= now().monotonic)
         refresh();
@@ -588,6 +600,37 @@ void DurableQueues::expect_job(std::string_view topic, std::size_t size) {
         if (jobs_since(entry->record, topic)) entry->queue->own_jobs().expect(size);
 }
 
+std::optional<ApiError> DurableQueues::refuse_key(std::string_view topic) {
+    if (has_stopped_) return error_of(refusals::kLeaving);
+    if (is_stale_) refresh();
+    for (const Entry* const entry : living_) {
+        auto error = jobs_since(entry->record, topic) ? entry->queue->refuse_key() : std::nullopt;
+        if (error && !entry->record.is_keyed && is_catching_up(services_.node.sync().values))
+            return ApiError{"busy", "this host has not caught up with the network, and so far " +
+                                        error->message};
+        if (error) return error;
+    }
+    return std::nullopt;
+}
+
+std::optional<JobStamp> DurableQueues::stamp_job(std::string_view topic, std::uint64_t arrived_at,
+                                                 const std::function<void()>& on_ready) {
+    services_.is_changed = true;
+    std::uint64_t stamp = std::max(now().wall.ms * 1000, last_stamp_ + 1);
+    bool is_assured = true;
+    api::Texts names;
+    for (Entry* const entry : living_) {
+        if (!jobs_since(entry->record, topic)) continue;
+        const auto floor = entry->queue->stamps().floor_for(arrived_at, on_ready, now().monotonic);
+        if (!floor) return std::nullopt;
+        stamp = std::max(stamp, floor->stamp + 1);
+        is_assured &= floor->is_assured;
+        names.push_back(entry->queue->name());
+    }
+    last_stamp_ = stamp;
+    return JobStamp{stamp_text(stamp, services_.node.identity().id, names), is_assured};
+}
+
 // ---- for operators ------------------------------------------------------------------------------
 
 api::Queues DurableQueues::list() {
@@ -693,6 +736,12 @@ std::string DurableQueues::unrecallable_workers(const std::string& name) {
     for (const crypto::NodeId& host : rosters.of({name, true}).unrecallable)
         if (host != self) labels.push_back(services_.names.of(host).label);
     return some_of(labels);
+}
+
+void DurableQueues::note_import(const std::string& name, bool goes_on) {
+    if (!is_keyed(name)) return;
+    services_.is_changed = true;
+    entries_.at(name).queue->note_import(goes_on);
 }
 
 QueueDatabase* DurableQueues::database_of(const std::string& name) {

@@ -6,6 +6,12 @@
 
 namespace hearsay::host {
 
+// What orders a job among those of its key.
+struct JobStamp {
+    std::string text;         // of its header
+    bool is_assured = false;  // it is above that of each job whose publisher had been answered
+};
+
 // The durable queues of the network (docs/decisions/queues.md#durable-queues). Every host keeps
 // their records, so that it knows a job when it is published, also if it starts cut off. Records
 // travel in values. A host that knows of no queue does nothing here.
@@ -37,6 +43,9 @@ public:
     bool holds(const std::string& name) const {
         return exists(name) && find(name)->holders().has_self;
     }
+    bool is_keyed(const std::string& name) const {
+        return exists(name) && find(name)->record().is_keyed;
+    }
     // None if there is no such queue.
     api::Texts topics_of(const std::string& name) const;
     // Of a worker's patterns that a queue whose patterns were set does not take.
@@ -55,6 +64,13 @@ public:
     std::optional<ApiError> refuse_job(std::string_view topic, std::size_t size,
                                        std::uint64_t copies);
     void expect_job(std::string_view topic, std::size_t size);
+    // To be called for each job with a key, and stamp_job() after that.
+    std::optional<ApiError> refuse_key(std::string_view topic);
+    // `arrived_at`: from next_moment(), after the request has arrived. nullopt: `on_ready` follows
+    // in a later turn, and both calls are to be repeated.
+    std::optional<JobStamp> stamp_job(std::string_view topic, std::uint64_t arrived_at,
+                                      const std::function<void()>& on_ready);
+    std::uint64_t next_moment() { return services_.next_moment(); }
     void handle_accepted(const gossip::Event& accepted) { accepted_.add(accepted); }
     // Of the batch that was accepted last. `on_stored` follows in a later turn.
     void when_stored(const JobId& job, std::function<void(const StoredJobs&)> on_stored) {
@@ -79,6 +95,8 @@ public:
     std::string unrecallable_workers(const std::string& name);
     // For an import. Null: there is no such queue.
     QueueDatabase* database_of(const std::string& name);
+    // A file has its jobs in any order, so a keyed queue hands out none while an import `goes_on`.
+    void note_import(const std::string& name, bool goes_on);
 
     // Returns true if the message is one between the hosts of a queue, which no program gets.
     bool take(const gossip::Delivery& delivery);
@@ -135,6 +153,7 @@ private:
     std::optional<ApiError> refuse_setting(const std::string& name, const Rosters& rosters) const;
     void change_record(const std::string& name, const api::QueueRecord& record);
     void update_record(const std::string& name, Entry& entry);
+    void restore_keyed();
     bool has_changed_network() const;
     void follow_network();
     Rosters refresh();
@@ -152,6 +171,7 @@ private:
     std::map<crypto::NetworkId, std::map<std::string, api::QueueRecord>> other_networks_;
     AcceptedBatches accepted_{services_.node};
 
+    std::uint64_t last_stamp_ = 0;
     bool is_stale_ = true;  // values or members have changed
     std::optional<Instant> refresh_at_;
     Instant refreshed_at_{};

@@ -60,6 +60,7 @@ api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& oth
     take_greater(&Of::expiry_version, &Of::expires);
     take_greater(&Of::running_version, &Of::max_running);
     take_greater(&Of::rate_version, &Of::max_rate);
+    take_greater(&Of::is_keyed);
     take_greater(&Of::pauses);
     take_greater(&Of::cancelled);
     take_greater(&Of::choice, &Of::term, &Of::is_named, &Of::holders, &Of::stranded);

@@ -26,6 +26,7 @@ void Replicator::follow(const Rosters& rosters) {
     epoch_ = rosters.snapshot.epoch;
     last_serial_ = std::max(last_serial_, epoch_ << 16 & kNever);
     follow_holders();
+    if (record_.is_keyed) completeness_.follow(rosters, now_().monotonic);
     std::erase_if(emptied_, [&](const auto& host) { return !is_stranded(record_, host); });
     // No job is handed out during the wait, and these hosts will bring nothing.
     std::erase_if(former_, [&](const auto& entry) {
@@ -56,7 +57,8 @@ void Replicator::follow_holders() {
                     .heard_at = now_().monotonic,
                     .comparing_since = now_().monotonic};
         peer.is_holder = true;
-        peer.is_alive = holder.is_alive;
+        // An older holder would run keyed jobs in any order.
+        peer.is_alive = holder.is_alive && !(holder.is_excluded && record_.is_keyed);
         peer.epoch = holder.epoch;
         peer.jobs = holder.state ? holder.state->counts.jobs() : 0;
         peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
@@ -64,6 +66,7 @@ void Replicator::follow_holders() {
 }
 
 void Replicator::compare_again() {
+    completeness_.begin_round(now_().monotonic);
     for (auto& [host, peer] : peers_) {
         peer.has_compared = peer.has_brought_all = false;
         peer.next_at = peer.heard_at = peer.comparing_since = now_().monotonic;
@@ -112,6 +115,7 @@ bool Replicator::is_informed(const std::function<bool(const crypto::NodeId&)>& c
 
 bool Replicator::is_filling() const {
     return database_.is_salvaging() || !has_compared() ||
+           (record_.is_keyed && !is_complete() && !database_.is_failing()) ||
            std::ranges::any_of(peers_, [](const auto& entry) {
                return entry.second.is_holder && entry.second.is_alive && entry.second.has_more;
            });
@@ -181,7 +185,7 @@ void Replicator::serve(Alarm& alarm) {
     }
     if (is_stopping_) next_offer_ = {now, database_.status().last_batch};
     if (next_offer_ && next_offer_->first <= now)
-        offered_ = std::exchange(next_offer_, std::nullopt)->second;
+        offered_ = std::max(offered_, std::exchange(next_offer_, std::nullopt)->second);
     if (!next_offer_ && offered_ < database_.status().last_batch)
         next_offer_ = {now + kFloodLead, database_.status().last_batch};
     if (next_offer_) alarm.set(next_offer_->first);
@@ -191,6 +195,8 @@ void Replicator::serve(Alarm& alarm) {
     std::erase_if(peers_, [&](const auto& entry) {
         return !entry.second.is_holder && entry.second.subscribed_until <= now;
     });
+    if (record_.is_keyed)
+        completeness_.serve(!is_booting && has_compared(), is_stopping_, now, alarm);
     if (!database_.exists()) return;
     for (auto& [host, peer] : peers_)
         if (peer.is_alive || !peer.is_holder) serve(host, peer, alarm);
@@ -198,9 +204,9 @@ void Replicator::serve(Alarm& alarm) {
 }
 
 // A host that cannot hand its jobs over has to learn which of them are done.
-bool Replicator::wants_changes(const Peer& peer) const {
+bool Replicator::wants_changes(const crypto::NodeId& host, const Peer& peer) const {
     if (!peer.is_holder) return false;
-    if (holders_.has_self) return !peer.has_compared;
+    if (holders_.has_self) return !peer.has_compared || completeness_.lacks_echo_of(host);
     return database_.status().counts.jobs() > 0 && holders_.count_able_others() < holders_.needed &&
            now_().monotonic >= peer.subscribed_until - kSubscribedFor / 2;
 }
@@ -229,20 +235,24 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     } else if (peer.sent) {
         alarm.set(peer.sent->at + peer.patience);
     }
-    const bool has_news =
-        peer.changes < database_.status().revision || (peer.is_holder && peer.batches < offered_);
-    const bool needs_answer =
-        peer.is_holder && ((is_stopping_ && !peer.has_answered) || is_emptied());
-    if (peer.serial != 0 || !(has_news || peer.has_asked || needs_answer || wants_changes(peer)))
+    const bool is_awaited = completeness_.is_page_urgent(host);
+    if (is_awaited) offered_ = database_.status().last_batch;
+    const bool has_news = is_awaited || peer.changes < database_.status().revision ||
+                          (peer.is_holder && peer.batches < offered_);
+    const bool needs_answer = peer.is_holder && ((is_stopping_ && !peer.has_answered) ||
+                                                 is_emptied() || completeness_.is_page_due(host));
+    if (peer.serial != 0 ||
+        !(has_news || peer.has_asked || needs_answer || wants_changes(host, peer)))
         return;
     if (!peer.wanted.empty() && !database_.has_memory()) return;
     // That holder keeps jobs back until it hears that they are chosen.
-    const bool is_urgent = peer.is_holder && peer.changes < database_.status().last_choice;
+    const bool is_urgent = (peer.is_holder && peer.changes < database_.status().last_choice) ||
+                           (is_awaited && !peer.is_refusing);
     now < peer.next_at && !is_urgent ? alarm.set(peer.next_at) : send_page(host, peer);
 }
 
 void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
-    SyncPage begun{peer.serial = ++last_serial_, session(), wants_changes(peer)};
+    SyncPage begun{peer.serial = ++last_serial_, session(), wants_changes(host, peer)};
     begun.is_booting = is_booting;
     begun.is_emptied = is_emptied();
     if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
@@ -275,6 +285,8 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         if (!result) return void(found->second.serial = 0);
         result->second.at = now_().monotonic;
         found->second.sent = std::move(result->second);
+        // An import may have begun in the very transaction that has read the page.
+        if (record_.is_keyed) result->first.order = completeness_.tell(host);
         send_(host, std::move(result->first));
     });
 }
@@ -311,7 +323,8 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
         peer.early = sent.early;
         peer.early->revision = std::max(peer.early->revision, peer.safe_changes);
     }
-    if (ack.term != term_) return void(peer.next_at = now + kPause);
+    peer.is_refusing = ack.term != term_;
+    if (peer.is_refusing) return void(peer.next_at = now + kPause);
 
     peer.has_answered = true;
     if (is_stopping_ && ack.is_stopping) stopping_.insert(sender);
@@ -331,9 +344,12 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
         end = std::min(end, number - 1);
         if (peer.wanted.size() < kBatchesPerPage) peer.wanted.push_back(head);
     }
-    const bool is_refused = has_sent_batches && end == peer.batches;
-    if (!peer.wanted.empty()) peer.next_at = is_refused ? now + kPatienceMin : now;
+    peer.is_refusing = has_sent_batches && end == peer.batches && !peer.wanted.empty();
+    if (!peer.wanted.empty()) peer.next_at = peer.is_refusing ? now + kPatienceMin : now;
     peer.batches = end;
+    if (ack.order)
+        completeness_.handle_ack(sender, *ack.order,
+                                 !sent.has_more && ack.heads.size() <= kBatchesPerPage);
     if (peer.early && peer.early->batch <= end) {
         peer.changes = peer.early->revision;
         peer.safe_changes = std::exchange(peer.early, std::nullopt)->end;
@@ -342,7 +358,9 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
 }
 
 void Replicator::drop_handed_over() {
-    const std::uint64_t until = holders_.has_self ? 0 : acknowledged(&Peer::batches);
+    std::uint64_t until = holders_.has_self ? 0 : acknowledged(&Peer::batches);
+    // A third holder must not get a later job of a key from here without the earlier ones.
+    if (record_.is_keyed) until = std::min(until, completeness_.settled());
     if (until <= dropped_ || std::exchange(is_dropping_, true)) return;
     database_.query([until](JobStore& store) { return store.drop(until); },
                     [this, until](std::optional<bool> is_through) {
@@ -405,7 +423,11 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
 
 void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page) {
     if (database_.is_backed_up() || (!page.batches.empty() && !database_.has_memory())) return;
+    // This host has yet to hear that the queue is keyed, and the page will come again.
+    if (page.order && !record_.is_keyed) return;
     check_page(sender, epoch, page);
+    if (page.order && node_.allows(sender, key_))
+        completeness_.handle_page(sender, *page.order, now_().monotonic);
     if (page.is_emptied && is_stranded(record_, sender)) emptied_.insert(sender);
     if (page.serial != 0 && (page.wants_changes || peers_.contains(sender))) {
         Peer& peer = peers_[sender];
@@ -440,8 +462,12 @@ void Replicator::handle_page(const crypto::NodeId& sender, std::uint64_t epoch, 
     auto save = [page = std::move(page)](JobStore& store) {
         store.merge(page.changes);
         StoredBatches stored;
-        for (const JobBatch& batch : page.batches)
-            if (store.add(batch) != JobStore::Added::no_room) stored.add(batch, store);
+        for (const JobBatch& batch : page.batches) {
+            if (store.add(batch) != JobStore::Added::no_room)
+                stored.add(batch, store);
+            else if (page.order)
+                break;
+        }
         if (page.serial == 0) return stored;
         std::vector<BatchHead> lacking;
         for (const BatchHead& head : page.heads)
@@ -463,7 +489,8 @@ SyncAck Replicator::ack_of(std::uint64_t serial, std::uint64_t term, StoredBatch
             .jobs = database_.status().counts.jobs(),
             .bytes = database_.status().open_bytes,
             .is_stopping = is_stopping_,
-            .duplicates = std::move(batches.duplicates)};
+            .duplicates = std::move(batches.duplicates),
+            .order = record_.is_keyed ? std::optional(completeness_.ack()) : std::nullopt};
 }
 
 void Replicator::acknowledge(const crypto::NodeId& publisher, StoredBatches stored) {

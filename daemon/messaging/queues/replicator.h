@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/messaging/queues/database.h"
+#include "daemon/messaging/queues/completeness.h"
 #include "daemon/messaging/queues/mail.h"
 #include "daemon/messaging/queues/record.h"
 
@@ -21,6 +21,8 @@ struct StoredBatches {
 // walks through the database once for each holder, a page at a time: first the changes, then the
 // heads of the batches, and the batches that the holder says it lacks. Nothing of that is saved: it
 // begins anew when either host has restarted, or the holders have changed.
+//
+// Keyed jobs travel only this way, as it brings the batches of a publisher in their order.
 class Replicator {
 public:
     // A new batch is offered only after this, as the flood is probably bringing it.
@@ -66,6 +68,11 @@ public:
     void serve(Alarm& alarm);
     // The daemon stops. Each holder is asked whether it goes on.
     void stop();
+
+    // Only a keyed queue has these.
+    Completeness& completeness() { return completeness_; }
+    const Completeness& completeness() const { return completeness_; }
+    bool is_complete() const { return completeness_.is_complete(); }
 
     std::uint64_t session() const { return epoch_ + database_.resets(); }
     // Whether this holder knows all that the living ones have called done.
@@ -131,6 +138,7 @@ private:
         Duration patience = kPatienceMin;
         Instant next_at{};
         bool has_asked = false;
+        bool is_refusing = false;   // it has just taken nothing, so no page to it is urgent
         bool has_answered = false;  // as a holder of this term, and since stop()
 
         // What it has brought.
@@ -148,7 +156,7 @@ private:
 
     void follow_holders();
     void note_session(Peer& peer, std::uint64_t session) const;
-    bool wants_changes(const Peer& peer) const;
+    bool wants_changes(const crypto::NodeId& host, const Peer& peer) const;
     bool is_emptied() const;
     void serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm);
     void send_page(const crypto::NodeId& host, Peer& peer);
@@ -167,6 +175,9 @@ private:
     SendToHost send_;
 
     std::map<crypto::NodeId, Peer> peers_;
+    // It has no holders to follow unless the queue is keyed.
+    Completeness completeness_{database_, holders_,
+                               [this](const crypto::NodeId& host) { return last_batch_at(host); }};
     // Living holders of the last term that are none now, and until when they are waited for. Only
     // they may know which of the jobs in this host's message store are done.
     std::map<crypto::NodeId, Instant> former_;

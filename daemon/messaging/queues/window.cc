@@ -4,6 +4,7 @@
 
 #include "daemon/gossip/types/portable_batch.h"
 #include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -17,6 +18,11 @@ bool is_large(const JobPage& page) {
     return size > MemoryAccount::kAssuredBytes;
 }
 
+std::uint64_t line_hash_of(const gossip::Delivery& message) {
+    const std::optional<JobLine> line = line_of(message);
+    return line ? line_hash(line->key) : 0;
+}
+
 JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
                       std::uint32_t index) {
     const gossip::Delivery& one = batch->messages[index];
@@ -25,7 +31,8 @@ JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
             .is_addressed = !batch->letter.to.empty(),
             .is_sealed = batch->letter.is_sealed,
             .batch = batch,
-            .publisher = gossip::first_bytes_of(one.publisher)};
+            .publisher = gossip::first_bytes_of(one.publisher),
+            .line = line_hash_of(one)};
 }
 
 }  // namespace
@@ -37,6 +44,7 @@ std::uint64_t JobWindow::next_number(WallTime now) {
 
 void JobWindow::read_again() {
     group_.jobs().drop_messages();
+    kept_.clear();
     readers_.clear();
     fetch_.reset();
 }
@@ -98,6 +106,7 @@ void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alar
             reader.asked_at = now.monotonic;
             send_(*source, JobRead{reader.number, reader.after, queue.patterns, takes_outlines});
         }
+        if (!kept_.empty() && !queue.memory.has_room(0, MemoryNeed::spare)) kept_.clear();
         if (reader.asked_at)
             alarm.set(*reader.asked_at + kPatience);
         else if (!queue.memory.has_room(0, MemoryNeed::spare))
@@ -110,7 +119,10 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
         std::set<crypto::Uid> batches;
         std::vector<JobId> jobs;
         const JobTable::Queue* payer = nullptr;
-        for (const JobId& id : group_.jobs().granted) {
+        std::vector<JobId> wanted = group_.jobs().granted;
+        if (*bytes_ < kBytesMax) wanted.insert(wanted.end(), ahead_.begin(), ahead_.end());
+        ahead_.clear();
+        for (const JobId& id : wanted) {
             const Job* const job = group_.jobs().find(id);
             if (job == nullptr || !job->message.is_outline) continue;
             if (payer == nullptr) payer = find_payer(*job, now.monotonic);
@@ -137,6 +149,9 @@ void JobWindow::handle_fetched(const Fetch& fetch, JobPage page, Now now) {
     for (std::size_t i = 0; i < std::min(asked.size(), page.batches.size()); ++i) {
         const auto fetched =
             open(std::move(page.batches[i].bytes), false, fetch.memory, now.monotonic);
+        if (jobs.is_keyed && fetched != nullptr && fetched->messages.size() > 1)
+            kept_.push_back(fetched);
+        while (kept_.size() > kKeptMin && *bytes_ > kKeptBytesMax) kept_.pop_front();
         for (auto entry = jobs.open().lower_bound({asked[i].uid, 0});
              entry != jobs.open().end() && entry->first.uid == asked[i].uid; ++entry) {
             const JobId& id = entry->first;
@@ -173,14 +188,14 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
     bool has_found = false;
     for (JobBatch& batch : page.batches)
         has_found |= add_jobs(queue->second, std::move(batch), sender == node_.identity().id, now);
-    for (JobOutline& job : page.outlines)
-        has_found |= add_outline(queue->second, std::move(job), now);
+    has_found |= add_outlines(queue->second, page, now);
     if (has_found) {
         reader.found_at = now.monotonic;
         reader.rewind_pause = kRewindPauseMin;
     }
-    if (page.batches.empty() && page.outlines.empty() &&
-        now.monotonic >= reader.found_at + reader.rewind_pause)
+    if (!page.batches.empty() || !page.outlines.empty()) return;
+    kept_.clear();
+    if (now.monotonic >= reader.found_at + reader.rewind_pause)
         reader = {.rewind_pause = std::min(2 * reader.rewind_pause, kRewindPauseMax)};
 }
 
@@ -228,6 +243,20 @@ bool JobWindow::add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_o
     return has_added;
 }
 
+bool JobWindow::add_outlines(const JobTable::Queue& queue, JobPage& page, Now now) {
+    std::map<crypto::Uid, std::size_t> keyed;  // how many jobs, by their batch
+    bool has_added = false;
+    for (std::size_t i = 0; i < page.outlines.size(); ++i) {
+        JobOutline& job = page.outlines[i];
+        if (page.lines && i < page.lines->size() && (*page.lines)[i] >= JobRange::kLineMin)
+            job.line = (*page.lines)[i];
+        if (job.line != 0 && ++keyed[job.id.uid] == 2 && ahead_.size() < JobServer::kFetchedMax)
+            ahead_.push_back(job.id);
+        has_added |= add_outline(queue, std::move(job), now);
+    }
+    return has_added;
+}
+
 // An outline is not signed. A worker is chosen by the fetched message, which is.
 bool JobWindow::add_outline(const JobTable::Queue& queue, JobOutline job, Now now) {
     if (const auto batch = find_opened(job.id))
@@ -237,7 +266,8 @@ bool JobWindow::add_outline(const JobTable::Queue& queue, JobOutline job, Now no
                    {.topic = std::move(job.topic),
                     .created_ms = job.created_ms,
                     .publisher = gossip::first_bytes_of(job.publisher),
-                    .is_outline = true},
+                    .is_outline = true,
+                    .line = job.line},
                    now);
 }
 
@@ -254,6 +284,7 @@ bool JobWindow::add_job(const JobTable::Queue& queue, const JobId& id, const Job
         return false;
     }
     group_.jobs().add(id, std::move(message), kNever, now);
+    group_.jobs().put_first(id);
     return true;
 }
 
@@ -309,6 +340,12 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
     }
 }
 
+bool JobServer::has_idle_reader() const {
+    return std::ranges::any_of(waiting_, [&](const auto& entry) {
+        return entry.second.looked_to >= database_.status().last_place;
+    });
+}
+
 void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t session) {
     waiting.is_reading = true;
     database_.reserve(QueueDatabase::kReadBytesMax);
@@ -324,11 +361,15 @@ void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t sessi
         asked.is_reading = false;
         if (!ready) return;
         asked.looked_to = ready->end;
-        if (ready->batches.empty()) return;
-        JobPage page{name.second, session, asked.read.after, ready->end};
+        if (ready->batches.empty() && ready->outlines.empty()) return;
+        JobPage page{name.second, session, asked.read.after,
+                     ready->end,  {},      std::move(ready->outlines)};
         for (JobBatch& batch : ready->batches)
             if (!asked.read.takes_outlines || !add_outlines(batch, page))
                 page.batches.push_back(std::move(batch));
+        if (database_.status().is_keyed)
+            std::ranges::transform(page.outlines, std::back_inserter(page.lines.emplace()),
+                                   &JobOutline::line);
         send_(name.first, std::move(page));
         waiting_.erase(name);
     };
@@ -346,7 +387,7 @@ bool JobServer::add_outlines(const JobBatch& batch, JobPage& page) const {
         if (job.index >= opened->messages.size()) continue;
         const gossip::Delivery& one = opened->messages[job.index];
         page.outlines.push_back({one.id, job.state, std::string(one.topic), one.publisher,
-                                 std::min(one.created.ms, kNever)});
+                                 std::min(one.created.ms, kNever), line_hash_of(one)});
     }
     return true;
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <deque>
+
 #include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/queues/database.h"
 #include "daemon/messaging/queues/mail.h"
@@ -29,6 +31,10 @@ public:
     static constexpr Duration kRewindPauseMax = std::chrono::minutes(10);
     // A fetch is repeated after this, which doubles up to kPatience for the sake of slow links.
     static constexpr Duration kFetchPatienceMin = std::chrono::seconds(2);
+    // Keyed jobs of one batch become due one by one, so fetched batches stay open: this many, and
+    // more while all windows have less than kKeptBytesMax.
+    static constexpr std::size_t kKeptMin = 8;
+    static constexpr std::size_t kKeptBytesMax = kBytesMax / 4 * 3;
     // Jobs may outrun the value that tells of their import, so they fail only after this.
     static constexpr Duration kImportPatience = std::chrono::seconds(20);
 
@@ -75,6 +81,7 @@ private:
     std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own,
                                                     const MemoryAccount& memory, Instant now);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
+    bool add_outlines(const JobTable::Queue& queue, JobPage& page, Now now);
     bool add_outline(const JobTable::Queue& queue, JobOutline job, Now now);
     bool add_job(const JobTable::Queue& queue, const JobId& id, const JobState& state,
                  JobMessage message, Now now);
@@ -91,6 +98,9 @@ private:
     // Jobs that come back from a delay one by one share their batch.
     std::map<crypto::Uid, std::weak_ptr<const gossip::OpenedBatch>> opened_;
     std::size_t sweep_opened_at_ = 0;  // that many entries
+    std::deque<std::shared_ptr<const gossip::OpenedBatch>> kept_;
+    // One job of each batch that has several keyed jobs ready. These are fetched before any grant.
+    std::vector<JobId> ahead_;
     JobImports imports_;
     std::optional<Instant> awaits_import_until_;
 };
@@ -113,6 +123,8 @@ public:
     // `may_read`: the database has no jobs that another is known to have finished.
     void serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm,
                bool serves_others = true);
+    // Whether a reader has had all jobs that are due.
+    bool has_idle_reader() const;
 
 private:
     using Name = std::pair<crypto::NodeId, std::uint64_t>;  // a host and its reader

@@ -4,10 +4,18 @@
 
 #include "api/names.h"
 #include "base/insist.h"
-#include "daemon/gossip/types/headers.h"
 #include "tests/sim/load/workload.h"
 
 namespace hearsay::sim {
+namespace {
+
+std::string payload_of(std::size_t number, const QueueHosts::Job& job) {
+    std::string payload = std::to_string(number);
+    payload.resize(std::max(payload.size(), job.size), ' ');
+    return payload;
+}
+
+}  // namespace
 
 QueueHosts::QueueHosts(Options options) : network_(with_tenant(std::move(options))) {
     INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
@@ -28,12 +36,17 @@ Options QueueHosts::with_tenant(Options options) {
 void QueueHosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
     setup.values = hosts_[node].disk.values;
     setup.kept = hosts_[node].disk.kept;
+    if (software.contains(node)) setup.self.software = software.at(node);
 }
 
 void QueueHosts::handle_start(std::size_t node) {
     Host& host = hosts_[node];
     Daemon& daemon = *(host.daemon = std::make_unique<Daemon>(network_, node, host.disk));
+    ++host.runs;
+    host.unstamped.clear();
+    host.awaits_stamp = false;
     daemon.on_turn = [this, node, &daemon] {
+        stamp_jobs(hosts_[node]);
         for (Worker& worker : workers)
             if (worker.host == node) take_turn(worker, daemon);
         if (on_turn) on_turn(node, daemon);
@@ -134,35 +147,78 @@ std::string QueueHosts::enqueue(std::size_t host, Job job) {
     if (daemon == nullptr || network_.node(host).is_paused) return "unreachable";
     host::DurableQueues& all = daemon->messaging().queues();
     if (!all.takes(job.topic)) return "no_queue";
-    const std::size_t number = jobs.size();
-    std::string payload = std::to_string(number);
-    payload.resize(std::max(payload.size(), job.size), ' ');
-    if (const auto error = all.refuse_job(job.topic, payload.size(), 1))
+    if (const auto error = all.refuse_job(job.topic, payload_of(jobs.size(), job).size(), 1))
         return std::string(error->code);
+    const bool has_key = !job.job_key.empty();
+    if (const auto error = has_key ? all.refuse_key(job.topic) : std::nullopt)
+        return std::string(error->code);
+    job.published = network_.time();
+    job.connection = {host, hosts_[host].runs};
+    jobs.push_back(std::move(job));
+    if (has_key) {
+        hosts_[host].unstamped.emplace_back(jobs.size() - 1, all.next_moment());
+        stamp_jobs(hosts_[host]);
+    } else if (!send(*daemon, jobs.size() - 1, {})) {
+        jobs.pop_back();
+        return "refused";
+    }
+    return "";
+}
 
-    gossip::Headers headers;
+// A job that is refused now stays unanswered.
+void QueueHosts::stamp_jobs(Host& host) {
+    host::DurableQueues& all = host.daemon->messaging().queues();
+    for (; !host.unstamped.empty() && !host.awaits_stamp; host.unstamped.pop_front()) {
+        const auto [number, moment] = host.unstamped.front();
+        Job& job = jobs[number];
+        if (all.refuse_key(job.topic)) continue;
+        const auto stamp = all.stamp_job(job.topic, moment, [&host] {
+            host.awaits_stamp = false;
+            host.daemon->wake();
+        });
+        host.awaits_stamp = !stamp;
+        if (!stamp) return;
+        job.is_unordered = !stamp->is_assured;
+        send(*host.daemon, number,
+             {{api::kJobKeyHeader, job.job_key}, {api::kJobStampHeader, stamp->text}});
+    }
+}
+
+bool QueueHosts::send(Daemon& daemon, std::size_t number, gossip::Headers headers) {
+    host::DurableQueues& all = daemon.messaging().queues();
+    const Job& job = jobs[number];
+    const std::string payload = payload_of(number, job);
     if (job.delay > 0s) headers.emplace_back(api::kDelayHeader, std::to_string(job.delay / 1s));
+    if (job.lifetime > 0s)
+        headers.emplace_back(api::kExpiresHeader, std::to_string(job.lifetime / 1s));
     if (!job.key.empty()) headers.emplace_back(api::kJobIdHeader, job.key);
     const Bytes encoded = *gossip::encode_headers(headers);
     gossip::PublishTicket ticket = 0;
-    const gossip::PublishOptions options{.lifetime = {},
-                                         .program = 1,
-                                         .headers = encoded,
-                                         .is_job = true,
-                                         .job_group = all.job_group_of(job.topic)};
-    if (daemon->publish(job.topic, bytes_of(payload), options, ticket)) return "refused";
+    gossip::PublishOptions options{.lifetime = {},
+                                   .program = 1,
+                                   .headers = encoded,
+                                   .is_job = true,
+                                   .job_group = all.job_group_of(job.topic),
+                                   .needs_order = !job.job_key.empty()};
+    for (std::size_t host = 0; job.is_addressed && host < network_.size(); ++host) {
+        if (!options.letter) options.letter.emplace();
+        options.letter->to.push_back(crypto::to_text(network_.node(host).id));
+    }
+    if (daemon.publish(job.topic, bytes_of(payload), options, ticket)) return false;
     all.expect_job(job.topic, payload.size());
-    job.published = network_.time();
-    jobs.push_back(std::move(job));
-    daemon->when_accepted(ticket, [this, number, &all](const gossip::Event& accepted) {
+    daemon.when_accepted(ticket, [this, number, &all](const gossip::Event& accepted) {
         jobs[number].id = accepted.id;
         all.when_stored(accepted.id, [this, number](const host::StoredJobs& stored) {
-            jobs[number].copies = stored.copies;
-            jobs[number].is_duplicate = std::ranges::any_of(
-                stored.duplicates, [&](const auto& one) { return one.second == jobs[number].id; });
+            Job& answered = jobs[number];
+            answered.copies = stored.copies;
+            answered.is_duplicate = std::ranges::any_of(
+                stored.duplicates, [&](const auto& one) { return one.second == answered.id; });
+            answered.answered = network_.time();
+            answered.is_unordered |= stored.is_unordered;
+            if (on_answer) on_answer(number);
         });
     });
-    return "";
+    return true;
 }
 
 // ---- workers ------------------------------------------------------------------------------------

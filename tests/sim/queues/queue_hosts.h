@@ -2,6 +2,7 @@
 
 #include <list>
 
+#include "daemon/gossip/types/headers.h"
 #include "tests/sim/programs/connection.h"
 
 namespace hearsay::sim {
@@ -30,6 +31,14 @@ public:
         std::size_t unflagged_starts = 0;
         std::optional<Instant> confirmed{};
         bool is_duplicate = false;  // as its publisher was told
+
+        // For a keyed queue. All jobs of one run of a daemon come over one connection.
+        std::string job_key{};
+        Duration lifetime{};
+        bool is_addressed = false;  // to each host by its key
+        std::pair<std::size_t, std::uint64_t> connection{};
+        std::optional<Instant> answered{};
+        bool is_unordered = false;  // as its publisher was told
     };
     enum class Habit : std::uint8_t { healthy, fails, hangs };
     // It connects whenever its daemon runs, and a second after it has died.
@@ -79,7 +88,9 @@ public:
 
     std::deque<Job> jobs;
     std::list<Worker> workers;
+    std::map<std::size_t, std::string> software;  // that a host claims to run, from its next start
     std::function<void(std::size_t job)> on_start;
+    std::function<void(std::size_t job)> on_answer;  // within a turn of its daemon
     // For other programs: in each turn of a daemon, and just before it ends.
     std::function<void(std::size_t host, Daemon&)> on_turn;
     std::function<void(std::size_t host)> on_end;
@@ -88,6 +99,10 @@ private:
     struct Host {
         Disk disk;
         std::unique_ptr<Daemon> daemon;
+        std::uint64_t runs = 0;
+        // Keyed jobs that wait for their stamps, with the moments at which they came.
+        std::deque<std::pair<std::size_t, std::uint64_t>> unstamped;
+        bool awaits_stamp = false;
     };
 
     void prepare_start(std::size_t node, gossip::EngineSetup& setup) override;
@@ -101,6 +116,8 @@ private:
     Options with_tenant(Options options);
 
     std::string enqueue(std::size_t host, Job job);
+    void stamp_jobs(Host& host);
+    bool send(Daemon& daemon, std::size_t number, gossip::Headers headers);
     void leave_when_ready(std::size_t host);
     void take_turn(Worker& worker, Daemon& daemon);
     void connect(Worker& worker, Daemon& daemon);

@@ -3,12 +3,14 @@
 //
 //   running  The workers of all hosts never have more jobs than `max_running`.
 //   rate     In no span of time do they get more jobs than `max_rate` allows.
+//
+// A keyed queue has the rules of key_rules.h, and no reply may warn while holders are within reach.
 #include <iostream>
 
 #include "tests/catch.h"
 #include "tests/sim/chaos/chaos.h"
 #include "tests/sim/load/workload.h"
-#include "tests/sim/queues/lease_workers.h"
+#include "tests/sim/queues/key_rules.h"
 
 namespace hearsay::sim {
 namespace {
@@ -29,6 +31,26 @@ public:
         job_time_max_ = 2s;
         workers_.on_job = [this] { judge_limits(); };
         tell();
+    }
+
+    void tell_with_keys() {
+        order_.is_keyed = true;
+        job_time_max_ = 2s;
+        for (const std::size_t host : network_.running())
+            network_.set_clock_offset(host, static_cast<std::int64_t>(random_.below(400)));
+        workers_.on_job = [this] { judge_alone(hosts_, workers_); };
+        // Another host publishes the key again as soon as it can know of the reply.
+        hosts_.on_answer = [this](std::size_t number) {
+            const QueueHosts::Job& job = hosts_.jobs[number];
+            if (job.is_unordered && job.answered > lacks_holders_until_)
+                FAIL_CHECK("the reply to job " << number << " has warned");
+            if (!job.job_key.empty() && one_in(2))
+                network_.at(0ms, [this, key = job.job_key] {
+                    if (network_.running_count() > 0) publish_keyed(any_host(), key);
+                });
+        };
+        tell();
+        judge_order(hosts_);
     }
 
     void tell() {
@@ -60,7 +82,7 @@ public:
             if (!job.key.empty()) {
                 if (job.copies > 0 || !job.starts.empty())
                     starts_by_key[job.key] += job.starts.size();
-            } else if (job.starts.size() > 1 || (job.copies > 0 && !job.confirmed))
+            } else if (job.starts.size() > 1 + job.failures || (job.copies > 0 && !job.confirmed))
                 FAIL_CHECK("job " << number << " has started " << job.starts.size() << " times");
         }
         for (const auto& [key, starts] : starts_by_key)
@@ -70,6 +92,9 @@ public:
     }
 
 private:
+    static constexpr Duration kReplyWaitMax =
+        host::JobStamps::kWaitMax + host::OwnJobs::kSecondCopyWaitMax;
+
     bool one_in(std::uint64_t count) { return random_.below(count) == 0; }
     std::size_t any_host() {
         return network_.running().at(random_.below(network_.running_count()));
@@ -111,9 +136,18 @@ private:
         if (network_.running_count() == 0) return;
         const std::size_t host = any_host();
         trace(host, "publishes");
+        for (std::uint64_t left = order_.is_keyed ? random_.below(5) : 0; left > 0; --left)
+            publish_keyed(one_in(2) ? host : any_host(), std::to_string(random_.below(4)));
         for (std::uint64_t left = 1 + random_.below(3); left > 0; --left)
             workers_.publish(host, random_.between(1ms, one_in(2) ? job_time_max_ : 50ms),
                              {one_in(5) ? 4000U : 0U});
+    }
+    void publish_keyed(std::size_t host, const std::string& key) {
+        workers_.publish(host, random_.between(1ms, one_in(6) ? job_time_max_ : 50ms),
+                         {.size = one_in(5) ? 4000U : 0U,
+                          .topic = one_in(3) ? "jobs/b" : QueueHosts::kTopic,
+                          .failures = one_in(10) ? 1U : 0U,
+                          .job_key = key});
     }
     // As a cron line on every host does. Hosts that do not reach each other may each run their own.
     void publish_twins() {
@@ -122,7 +156,7 @@ private:
         const Duration time = random_.between(1ms, one_in(2) ? job_time_max_ : 50ms);
         for (const std::size_t host : network_.running()) {
             trace(host, "publishes a twin");
-            workers_.publish(host, time, {.key = key});
+            workers_.publish(host, time, {.key = key, .job_key = order_.is_keyed ? "0" : ""});
             if (one_in(3)) network_.run_for(random_.between(0ms, 5ms));
         }
     }
@@ -164,6 +198,7 @@ private:
     }
     void restart_all() {
         std::vector<std::size_t> all = network_.running();
+        lacks_holders_until_ = Instant::max();
         const Duration apart = one_in(2) ? 2ms : 1s;
         for (const std::size_t host : all) {
             trace(host, "stops with all");
@@ -176,9 +211,11 @@ private:
             start(host);
             work_for(random_.between(0s, apart));
         }
+        lacks_holders_until_ = network_.time() + kReplyWaitMax;
     }
     void boot_before_network() {
-        if (order_.excludes_old_hosts()) return restart_in_turn();
+        if (order_.max_running) return restart_in_turn();
+        lacks_holders_until_ = Instant::max();
         const std::size_t host = any_host();
         stop(host);
         network_.partition({{host}, network_.running()});
@@ -190,6 +227,7 @@ private:
         REQUIRE(network_.run_until([&] { return network_.members_agree(); }, 1min));
         trace(host, "has found the others");
         is_split_ = false;
+        lacks_holders_until_ = network_.time() + kReplyWaitMax;
     }
     void deploy() {
         std::vector<LeaseWorkers::Worker*> old;
@@ -245,6 +283,7 @@ private:
     Duration job_time_max_ = 15s;
     Duration sync_time_max_ = 5ms;
     Instant next_job_at_{};  // as the rate allows
+    Instant lacks_holders_until_{};
 };
 
 TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {
@@ -262,6 +301,15 @@ TEST_CASE("routine operation keeps the limits of a queue", "[sim][story][routine
         INFO("replay with HEARSAY_SIM_SEED=" << seed
                                              << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         RoutineStory(seed).tell_with_limits();
+    }
+}
+
+TEST_CASE("routine operation keeps the order of each key", "[sim][story][routine][keys]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 6);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO("replay with HEARSAY_SIM_SEED=" << seed
+                                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+        RoutineStory(seed).tell_with_keys();
     }
 }
 

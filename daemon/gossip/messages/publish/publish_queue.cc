@@ -26,7 +26,7 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
-        if ((ordered_ >> program & 1) != 0 && waiting.number < last_of_[program])
+        if (((ordered_ | pinned_) >> program & 1) != 0 && waiting.number < last_of_[program])
             close(waiting);  // the message would overtake the one before it
         else if (batch.topic == topic && batch.lifetime_ms == lifetime_ms &&
                  batch.letter == letter && batch.size() < batch_size_ &&
@@ -156,7 +156,7 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
         if (is_held || other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
             std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
             --looks;
-            held |= place->programs & ordered_;
+            held |= place->programs & (ordered_ | pinned_);
             continue;
         }
         size += other.mixed_size();
@@ -231,6 +231,7 @@ Draft PublishQueue::remove(Place place, Instant now) {
         const auto program = static_cast<std::size_t>(std::countr_zero(left));
         if (--count_of_[program] == 0) programs_ &= ~(std::uint64_t{1} << program);
     }
+    pinned_ &= programs_;
     Draft batch = std::move(place->batch);
     waiting_.erase(place);
     message_count_ -= batch.sizes.size();

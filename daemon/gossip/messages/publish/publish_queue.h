@@ -91,6 +91,8 @@ public:
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
               bool is_alone = false, ByteView headers = {},
               std::optional<std::uint64_t> job_group = std::nullopt);
+    // The program keeps its order whatever the budget says, until none of its messages waits.
+    void pin_order(std::uint8_t program) { pinned_ |= std::uint64_t{1} << program; }
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
     // Holds the programs that have such a batch waiting. All their batches wait, or they could no
@@ -172,6 +174,7 @@ private:
     std::uint64_t programs_ = 0;
     static constexpr std::uint64_t kAllButDaemon = ~std::uint64_t{1};
     std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics
+    std::uint64_t pinned_ = 0;               // and those that do so in any case
     double short_batches_max_ = kMessagesMax;
     TokenBucket short_batches_{kShortBatchRate, short_batches_max_};
     TokenBucket separations_{kSeparationRate, kSeparationsMax};

@@ -162,6 +162,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
         (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
     if (routes != nullptr) queue_.set_added_bytes(routes->added_bytes_max());
+    if (options.needs_order) queue_.pin_order(options.program);
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
                 options.letter && leaves_alone(*options.letter, queue_), options.headers,

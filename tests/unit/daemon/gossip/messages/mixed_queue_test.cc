@@ -134,9 +134,10 @@ TEST_CASE("a program that keeps changing lifetimes pays for its order only withi
     Duration elapsed{};
     std::size_t batches = 0;
     // Whether they leave in order.
-    const auto publish = [&](std::size_t count) {
+    const auto publish = [&](std::size_t count, bool needs_order = false) {
         std::vector<PublishTicket> tickets;
         for (PublishTicket ticket = 1; ticket <= count; ++ticket) {
+            if (needs_order) queue.pin_order(1);
             queue.push("t", Bytes(100), ticket % 2 == 0 ? 60'000 : 30'000, ticket,
                        ground::after(elapsed), {}, 1);
             if (ticket % 1000 != 0) continue;
@@ -154,6 +155,8 @@ TEST_CASE("a program that keeps changing lifetimes pays for its order only withi
     CHECK_FALSE(publish(50'000));
     CHECK(batches < 2 * kBudget);
     CHECK(queue.take_orders_given_up() == 1);
+    CHECK(publish(5000, true));
+    CHECK_FALSE(publish(5000));
     elapsed += 3s;
     CHECK(publish(1000));
 }
