@@ -60,7 +60,7 @@ std::string table_of_queue(const api::Queue& queue) {
     return text + config::to_text(config::NetworkPlan::Queue{
                       queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
                       static_cast<std::uint64_t>(expires), queue.has_fixed_topics, queue.is_paused,
-                      queue.max_running, queue.max_rate.per_day});
+                      queue.max_running, queue.max_rate.per_day, queue.is_keyed});
 }
 
 void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
@@ -73,6 +73,7 @@ void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
     if (queue.max_running != 0) created["max_running"] = queue.max_running;
     if (queue.max_rate_per_day != 0)
         created["max_rate"] = api::JobRate{queue.max_rate_per_day}.per_second();
+    if (queue.is_keyed) created["keyed"] = true;
     visit.ask("queue.create", created);
     Json fixed = name;
     if (queue.has_fixed_topics) fixed["topics"] = queue.topics;

@@ -41,6 +41,7 @@ struct PublishOptions {
     std::string lifetime;
     std::string delay;
     std::optional<std::string> job_id;
+    std::optional<std::string> job_key;
     std::optional<std::string> queue;
     std::uint32_t copies = 0;
     bool is_sealed = false;
@@ -116,6 +117,7 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
     if (is_job) {
         sent["queues"] = texts_in(json_member(client.get()->reply, "queues"));
         sent["copies"] = client.copies();
+        if (flag_at(client.get()->reply, "unordered")) sent["unordered"] = true;
     }
     if (is_job && client.is_duplicate()) {
         sent["duplicate"] = true;
@@ -143,6 +145,9 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
 // Returns the id of the message.
 std::string publish_alone(Client& client, const PublishOptions& options, const std::string& topic,
                           std::string_view payload) {
+    if (options.job_key)
+        return client.enqueue_keyed(options.queue, topic, *options.job_key, payload,
+                                    job_options(options), options.to);
     if (options.queue)
         return client.enqueue(*options.queue, topic, payload, job_options(options), options.to);
     if (options.needs_queue())
@@ -232,6 +237,9 @@ private:
 // Returns how many were accepted.
 std::size_t publish_together(Client& client, const PublishOptions& options,
                              const std::vector<std::string>& lines) {
+    if (options.to.empty() && options.job_key)
+        return client.enqueue_keyed_many(options.queue, options.topic, *options.job_key, lines,
+                                         job_options(options));
     if (options.to.empty() && options.queue)
         return client.enqueue_many(*options.queue, options.topic, lines, job_options(options));
     if (options.to.empty() && options.needs_queue())
@@ -307,12 +315,15 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     Lines text(kPayloadSizeMax);
     Doubts doubts;
     const std::size_t most = options.to.empty() ? kLinesPerRequest : 1;
+    // The later jobs of a key must not run without one that was refused.
+    const auto has_gap = [&] { return options.job_key && refused + text.too_long() > 0; };
     bool is_end = false;
-    while (!is_end) {
+    while (!is_end && !has_gap()) {
         is_end = !read_input(input);
         const std::vector<std::string> lines = text.take(input, is_end);
         doubts.look(lines, text.too_long());
-        for (std::span<const std::string> rest(lines); !rest.empty();) {
+        std::span<const std::string> rest(lines);
+        while (!rest.empty() && !has_gap()) {
             const auto some = rest.first(std::min(rest.size(), most));
             const bool is_first = reason.empty();
             const std::size_t accepted = publish_some(visit, options, some, reason);
@@ -321,10 +332,14 @@ void publish_lines(const Globals& globals, PublishOptions options) {
             rest = rest.subspan(some.size());
             if (accepted == some.size()) continue;
             is_end |= ends_lines(visit.client().last_code());
-            if (is_first && !is_end)
+            if (is_first && !is_end && !has_gap())
                 std::fprintf(stderr, "hearsay: a line was refused: %s\n", reason.c_str());
         }
+        refused += rest.size();
     }
+    if (has_gap() && published > 0)
+        advise("hearsay: the lines after the first " + std::to_string(published) +
+               " were not published, since one of that key was refused\n");
     refused += text.too_long();
     if (reason.empty()) reason = "longer than 1048576 bytes (1 MiB)";
     Json sent{{"schema", 1}, {"accepted", published}, {"refused", refused}};
@@ -379,6 +394,11 @@ void add_publish(CLI::App& app, Globals& globals) {
         ->type_name("ID")
         ->transform(typed_text)
         ->excludes("--lines");
+    verb.add_option("--job-key", options->job_key,
+                    "In a keyed queue, run the jobs with this key one at a time and in order")
+        ->type_name("KEY")
+        ->transform(typed_text)
+        ->excludes("--delay");
     verb.add_option("--copies", options->copies,
                     "Fail unless a durable queue stores the job on N disks")
         ->check(CLI::Range(1, 2))

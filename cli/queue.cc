@@ -28,6 +28,7 @@ struct QueueOptions : QueueView {
     std::optional<std::uint64_t> attempts;
     std::optional<std::uint64_t> max_running;
     std::optional<std::string> max_rate;
+    bool is_keyed = false;
     std::string expires;
     std::string publisher;
     bool is_now = false;
@@ -101,6 +102,7 @@ Json settings_of(const QueueOptions& options) {
                 "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
         request["max_bytes"] = *bytes;
     }
+    if (options.is_keyed) request["keyed"] = true;
     if (options.max_running) request["max_running"] = *options.max_running;
     if (options.max_rate) request["max_rate"] = rate_argument(*options.max_rate).per_second();
     return request;
@@ -121,7 +123,7 @@ void set_queue(const Globals& globals, const QueueOptions& options) {
     if (request.size() == 1)
         throw Stop{kExitUsage,
                    "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes, "
-                   "--max-running, --max-rate or --expires"};
+                   "--max-running, --max-rate, --keyed or --expires"};
     const Json reply = Visit(globals).ask("queue.set", request);
     if (options.is_json) print_json(reply);
 }
@@ -191,6 +193,8 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
         changed.add(visit.ask(op, request));
     } while (next != ids.end());
     tell_changed(options, changed, done);
+    if (changed.running > 0 && find_queue(visit, options.queue).is_keyed)
+        advise("The next job of the same key does not wait for a cancelled one to end.\n");
     if (changed.count >= ids.size()) return;
     const std::string rest = jobs_text(ids.size() - changed.count);
     if (options.stops)
@@ -340,6 +344,8 @@ void add_limit_options(const QueueVerb& verb) {
                    "Start jobs no faster than RATE, such as 10/s or 100/min, on all hosts "
                    "together; 0 removes the limit")
         ->type_name("RATE");
+    app.add_flag("--keyed", options.is_keyed,
+                 "Run the jobs of each --job-key one at a time and in order; cannot be undone");
     add_duration(
         app, "--expires", options.expires,
         "Delete the queue once it has had no jobs and no workers for this long (default: never)");

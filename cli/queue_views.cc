@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "api/names.h"
 #include "api/queues.h"
 #include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
@@ -41,9 +42,10 @@ std::string workers_text(const api::Queue& queue) {
 
 std::string limits_text(const api::Queue& queue) {
     std::string text;
-    if (queue.max_running > 0) text = std::to_string(queue.max_running) + " at once";
-    if (queue.max_rate.per_day > 0)
-        text += (text.empty() ? "" : ", ") + config::format_job_rate(queue.max_rate.per_day);
+    const auto add = [&](const std::string& limit) { text += (text.empty() ? "" : ", ") + limit; };
+    if (queue.is_keyed) add("keyed");
+    if (queue.max_running > 0) add(std::to_string(queue.max_running) + " at once");
+    if (queue.max_rate.per_day > 0) add(config::format_job_rate(queue.max_rate.per_day));
     return text;
 }
 
@@ -57,6 +59,16 @@ std::string lease_text(const api::QueueLease& lease) {
            (lease.since_ms == 0 ? "" : " since " + job_time_text(lease.since_ms));
 }
 
+void print_blocked(const api::Queue& queue, const api::BlockedKeys& blocked) {
+    const std::string job = printable(queue.name) + " " + printable(blocked.id);
+    print_detail(
+        "Blocked",
+        "the key \"" + printable(blocked.key) + "\" waits behind a failed job" +
+            (blocked.keys > 1 ? "; " + std::to_string(blocked.keys) + " keys are blocked" : ""));
+    print_detail("To free it",
+                 "`hearsay queue retry " + job + "`, or `hearsay queue cancel " + job + "`");
+}
+
 void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts) {
     print_detail(
         "Waiting",
@@ -65,6 +77,7 @@ void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts)
     if (queue.running > 0) print_detail("Running", std::to_string(queue.running) + " of those");
     print_detail("Delayed", std::to_string(counts.delayed));
     print_detail("Failed", std::to_string(counts.failed));
+    if (counts.blocked) print_blocked(queue, *counts.blocked);
     print_detail("Done", std::to_string(counts.done));
     if (queue.cancelled > 0)
         print_detail("Cancelled", std::to_string(queue.cancelled) + ", which count as done");
@@ -102,18 +115,6 @@ void print_queue(const api::Queue& queue) {
     if (queue.only_here > 0)
         print_detail("Only here",
                      std::to_string(queue.only_here) + ", with no copy on another host");
-}
-
-api::Queue find_queue(Visit& visit, const std::string& name) {
-    const auto reply = visit.ask<api::Queues>();
-    const std::vector<api::Queue>& queues = reply.queues;
-    const auto queue = std::ranges::find(queues, name, &api::Queue::name);
-    if (queue == queues.end() && reply.is_complete == false)
-        throw Stop{kExitRefused,
-                   "there is no queue " + printable(name) + " so far, but " + kNotSynced};
-    if (queue == queues.end())
-        throw Stop{kExitRefused, "there is no queue " + printable(name) + "; see `hearsay queues`"};
-    return *queue;
 }
 
 // `next` of the result says whether there are more than the limit.
@@ -179,6 +180,18 @@ void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
 }
 
 }  // namespace
+
+api::Queue find_queue(Visit& visit, const std::string& name) {
+    const auto reply = visit.ask<api::Queues>();
+    const std::vector<api::Queue>& queues = reply.queues;
+    const auto queue = std::ranges::find(queues, name, &api::Queue::name);
+    if (queue == queues.end() && reply.is_complete == false)
+        throw Stop{kExitRefused,
+                   "there is no queue " + printable(name) + " so far, but " + kNotSynced};
+    if (queue == queues.end())
+        throw Stop{kExitRefused, "there is no queue " + printable(name) + "; see `hearsay queues`"};
+    return *queue;
+}
 
 void list_queues(const Globals& globals, bool is_json) {
     const auto reply = Visit(globals).ask<api::Queues>();
@@ -280,6 +293,8 @@ void show_job(const Globals& globals, const QueueView& view) {
     }
     print_detail("Job", printable(job.id));
     print_detail("Topic", printable(job.topic));
+    for (const auto& [name, value] : job.headers)
+        if (name == api::kJobKeyHeader) print_detail("Key", printable(value));
     print_detail("Published", job_time_text(job.created_ms) + " on " + printable(job.publisher));
     print_detail("State", job_state_text(job));
     if (job.lease) print_detail("Running", lease_text(*job.lease));

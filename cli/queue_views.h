@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "api/queues.h"
 #include "cli/shared/visit.h"
 
 // `queue list` and `queue show`: durable queues and their jobs, from any host.
@@ -19,6 +20,9 @@ struct QueueView {
     bool is_json = false;
     bool is_raw = false;
 };
+
+// Throws Stop if there is none.
+api::Queue find_queue(Visit& visit, const std::string& name);
 
 void list_queues(const Globals& globals, bool is_json);
 void show_queue(const Globals& globals, const QueueView& view);

@@ -152,9 +152,11 @@ hearsay_code hearsay::client::ask_sealing(hearsay_client* handle, std::string_vi
 }
 
 hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given,
-                                                       const char* queue) {
+                                                       const char* queue, const char* job_key) {
     if (queue != nullptr && !is_safe_topic(queue))
         throw Error(HEARSAY_BAD_ARGUMENT, "a name has 1 to 64 characters", "");
+    if (job_key != nullptr && !is_text(job_key))
+        throw Error(HEARSAY_BAD_ARGUMENT, "a job's key has 1 to 200 bytes of UTF-8", "");
     if (given == nullptr) return {};
     const hearsay_job_options options = whole_of(given, "hearsay_job_options");
     if (options.job_id != nullptr && !is_text(options.job_id))
@@ -171,14 +173,20 @@ hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, cons
 hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const char* topic,
                              const void* payload, std::size_t size,
                              const hearsay_job_options* options, char* message_id) {
+    return hearsay_enqueue_keyed(handle, queue, topic, nullptr, payload, size, options, message_id);
+}
+
+hearsay_code hearsay_enqueue_keyed(hearsay_client* handle, const char* queue, const char* topic,
+                                   const char* job_key, const void* payload, std::size_t size,
+                                   const hearsay_job_options* options, char* message_id) {
     return guarded(handle, [&] {
         if (!is_safe_topic(topic)) return refuse_topic(handle);
-        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue);
+        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue, job_key);
         const Secrecy secrecy = job.sealed != 0 ? Secrecy::sealed : Secrecy::plain;
         const hearsay_code code =
             send_to(handle,
                     hearsay::client::publish_request(topic, &job.options, secrecy) +
-                        hearsay::client::job_members(job, queue),
+                        hearsay::client::job_members(job, queue, job_key),
                     job.to, job.to_count, payload, size, secrecy);
         return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
     });

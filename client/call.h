@@ -83,8 +83,9 @@ std::optional<std::string> recipients_member(hearsay_client* handle, const char*
 // ask() for an operation of sealing, which a daemon may be too old for.
 hearsay_code ask_sealing(hearsay_client* handle, std::string_view members,
                          std::string_view payload = {});
-// With the defaults for null. It checks `queue` too, which may be null. Throws Error.
-hearsay_job_options whole_job_options(const hearsay_job_options* given, const char* queue);
+// With the defaults for null. It checks `queue` and `job_key` too, which may be null. Throws Error.
+hearsay_job_options whole_job_options(const hearsay_job_options* given, const char* queue,
+                                      const char* job_key);
 hearsay_code confirm_job(hearsay_client* handle, const char* id);
 // Keeps what the reply says of the hosts that are meant, if it does.
 void note_reach(hearsay_client* handle);

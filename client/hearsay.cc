@@ -66,7 +66,8 @@ hearsay_code publish_some(hearsay_client* handle, const std::string& head,
 // `more` are further members of each request.
 hearsay_code publish_all(hearsay_client* handle, const char* topic, const hearsay_bytes* payloads,
                          std::size_t count, const hearsay_publish_options* options,
-                         const std::string& more, std::size_t* accepted) {
+                         const std::string& more, std::size_t* accepted,
+                         bool ends_at_refusal = false) {
     if (accepted != nullptr) *accepted = 0;
     if (!is_safe_topic(topic)) return refuse_topic(handle);
     const auto is_missing = [](const hearsay_bytes& payload) {
@@ -76,7 +77,7 @@ hearsay_code publish_all(hearsay_client* handle, const char* topic, const hearsa
         return handle->fail(HEARSAY_BAD_ARGUMENT, "payloads are needed");
     const std::string head = publish_request(topic, options) + more;
     hearsay_code result = HEARSAY_OK;
-    while (count > 0) {
+    while (count > 0 && !(ends_at_refusal && result == HEARSAY_REFUSED)) {
         const std::size_t taken = request_size(payloads, count);
         const hearsay_code code = publish_some(handle, head, payloads, taken);
         if (code == HEARSAY_OK && options != nullptr &&
@@ -229,14 +230,23 @@ hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
 hearsay_code hearsay_enqueue_many(hearsay_client* handle, const char* queue, const char* topic,
                                   const hearsay_bytes* payloads, std::size_t count,
                                   const hearsay_job_options* options, std::size_t* accepted) {
+    return hearsay_enqueue_keyed_many(handle, queue, topic, nullptr, payloads, count, options,
+                                      accepted);
+}
+
+hearsay_code hearsay_enqueue_keyed_many(hearsay_client* handle, const char* queue,
+                                        const char* topic, const char* job_key,
+                                        const hearsay_bytes* payloads, std::size_t count,
+                                        const hearsay_job_options* options, std::size_t* accepted) {
     return guarded(handle, [&] {
         if (accepted != nullptr) *accepted = 0;
-        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue);
+        const hearsay_job_options job = hearsay::client::whole_job_options(options, queue, job_key);
         if (job.job_id != nullptr || job.to_count != 0 || job.sealed != 0)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "job_id, to and sealed are for hearsay_publish_job()");
         const hearsay_code code = publish_all(handle, topic, payloads, count, &job.options,
-                                              hearsay::client::job_members(job, queue), accepted);
+                                              hearsay::client::job_members(job, queue, job_key),
+                                              accepted, job_key != nullptr);
         handle->explain_age(code);
         return code;
     });

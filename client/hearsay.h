@@ -180,6 +180,16 @@ hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const ch
 hearsay_code hearsay_enqueue_many(hearsay_client* handle, const char* queue, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_job_options* options, size_t* accepted);
+/* The same two with a `job_key` of 1 to 200 bytes, or NULL for none. In a keyed queue the jobs with
+ * one key run one at a time and in order; any other queue refuses with "not_keyed". The second ends
+ * at the first refusal. A worker finds the key with hearsay_header(), as "hearsay-job-key". */
+hearsay_code hearsay_enqueue_keyed(hearsay_client* handle, const char* queue, const char* topic,
+                                   const char* job_key, const void* payload, size_t size,
+                                   const hearsay_job_options* options, char* message_id);
+hearsay_code hearsay_enqueue_keyed_many(hearsay_client* handle, const char* queue,
+                                        const char* topic, const char* job_key,
+                                        const hearsay_bytes* payloads, size_t count,
+                                        const hearsay_job_options* options, size_t* accepted);
 /* Right after any publish that was accepted: how many disks have the job. 0: no queue has it. */
 int hearsay_copies(const hearsay_client* handle);
 /* Likewise: 1 if the job was dropped because its `job_id` had been used, else 0. */

@@ -105,6 +105,25 @@ public:
         };
         return publish_with(into_queue, topic, payloads, options);
     }
+    // The same two with a key: see hearsay_enqueue_keyed(). Without a `queue`, any may take it.
+    std::string enqueue_keyed(const std::optional<std::string>& queue, const std::string& topic,
+                              const std::string& job_key, std::string_view payload,
+                              const hearsay_job_options& options = {},
+                              const std::vector<std::string>& to = {}) {
+        return store_job(queue ? queue->c_str() : nullptr, topic, payload, options, to,
+                         job_key.c_str());
+    }
+    std::size_t enqueue_keyed_many(const std::optional<std::string>& queue,
+                                   const std::string& topic, const std::string& job_key,
+                                   const std::vector<std::string>& payloads,
+                                   hearsay_job_options options = {}) {
+        options.size = sizeof options;
+        const auto with_key = [&](hearsay_client* handle, const char* to_topic, auto... rest) {
+            return hearsay_enqueue_keyed_many(handle, queue ? queue->c_str() : nullptr, to_topic,
+                                              job_key.c_str(), rest...);
+        };
+        return publish_with(with_key, topic, payloads, options);
+    }
     int copies() const { return hearsay_copies(handle_.get()); }
     bool is_duplicate() const { return hearsay_is_duplicate(handle_.get()) != 0; }
     // Which host has slowed the last publish: see hearsay_slowed().
@@ -399,7 +418,8 @@ private:
     }
 
     std::string store_job(const char* queue, const std::string& topic, std::string_view payload,
-                          hearsay_job_options options, const std::vector<std::string>& to) {
+                          hearsay_job_options options, const std::vector<std::string>& to,
+                          const char* job_key = nullptr) {
         const std::vector<const char*> words = views_of(to);
         options.size = sizeof options;
         if (!to.empty()) {
@@ -407,8 +427,8 @@ private:
             options.to_count = words.size();
         }
         char id[HEARSAY_MESSAGE_ID_SIZE] = "";
-        check(hearsay_enqueue(get(), queue, topic.c_str(), payload.data(), payload.size(), &options,
-                              id));
+        check(hearsay_enqueue_keyed(get(), queue, topic.c_str(), job_key, payload.data(),
+                                    payload.size(), &options, id));
         return id;
     }
 

@@ -42,10 +42,12 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
     return request;
 }
 
-std::string job_members(const hearsay_job_options& options, const char* queue) {
+std::string job_members(const hearsay_job_options& options, const char* queue,
+                        const char* job_key) {
     std::string members = R"(,"copies":)" + std::to_string(std::max(options.copies, 1U));
     if (options.delay_ms > 0) members += R"(,"delay":)" + seconds_text(options.delay_ms);
     if (options.job_id != nullptr) members += R"(,"job_id":)" + json_of(options.job_id);
+    if (job_key != nullptr) members += R"(,"job_key":)" + json_of(job_key);
     if (queue != nullptr) members += R"(,"to_queue":)" + json_of(queue);
     return members;
 }

@@ -27,7 +27,7 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
                             Secrecy secrecy = Secrecy::plain);
 // What follows it for a job, with its comma. `copies` is always there: without it a daemon that
 // knows no queues would deliver a delayed job at once.
-std::string job_members(const hearsay_job_options& options, const char* queue);
+std::string job_members(const hearsay_job_options& options, const char* queue, const char* job_key);
 // `op` is "confirm", "extend" or "release".
 std::string job_request(const char* op, const std::string& id);
 // `op` is "subscribe" or "unsubscribe".

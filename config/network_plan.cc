@@ -111,7 +111,7 @@ private:
 
     void read_queue(const Value& table) {
         check_keys(table, {"name", "topics", "max_jobs", "max_bytes", "attempts", "expires_seconds",
-                           "fixed_topics", "paused", "max_running", "max_rate"});
+                           "fixed_topics", "paused", "max_running", "max_rate", "keyed"});
         const auto number = [&](const char* key) {
             return static_cast<std::uint64_t>(value_at(table, key, ValueType::integer).integer);
         };
@@ -124,7 +124,8 @@ private:
                                  value_at(table, "fixed_topics", ValueType::boolean).flag,
                                  value_at(table, "paused", ValueType::boolean).flag,
                                  number("max_running"),
-                                 rate_at(table, "max_rate")};
+                                 rate_at(table, "max_rate"),
+                                 value_at(table, "keyed", ValueType::boolean).flag};
         if (queue.name.empty() || queue.topics.empty())
             report(table, "a [[queue]] needs a name and topics");
         require_once(table, "queue", queue.name);
@@ -183,7 +184,7 @@ std::string to_text(const NetworkPlan::Queue& queue) {
                 ? ""
                 : "max_rate = " + toml_string(format_job_rate(queue.max_rate_per_day)) + "\n") +
            (queue.has_fixed_topics ? "fixed_topics = true\n" : "") +
-           (queue.is_paused ? "paused = true\n" : "");
+           (queue.is_keyed ? "keyed = true\n" : "") + (queue.is_paused ? "paused = true\n" : "");
 }
 
 }  // namespace hearsay::config

@@ -34,6 +34,7 @@ struct NetworkPlan {
         bool is_paused = false;
         std::uint64_t max_running = 0;
         std::uint64_t max_rate_per_day = 0;
+        bool is_keyed = false;
     };
 
     std::vector<Host> hosts;

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "api/names.h"
 #include "config/text/escape.h"
 #include "platform/fields.h"
 
@@ -52,7 +53,11 @@ os::Job job_for_message(const hearsay_item& item) {
                                  flag_at(item.line, "out_of_order") ? "1" : "0");
     job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
     job.environment.emplace_back("HEARSAY_GROUP", text_at(item.line, "group"));
-    job.environment.emplace_back("HEARSAY_QUEUE", text_at(item.line, "queue"));
+    const std::string queue = text_at(item.line, "queue");
+    job.environment.emplace_back("HEARSAY_QUEUE", queue);
+    job.environment.emplace_back(
+        "HEARSAY_JOB_KEY",
+        queue.empty() ? "" : text_at(json_member(item.line, "headers"), api::kJobKeyHeader));
     const std::int64_t attempt = std::max<std::int64_t>(number_at(item.line, "attempt"), 1);
     job.environment.emplace_back("HEARSAY_ATTEMPT", std::to_string(attempt));
     add_headers(json_member(item.line, "headers"), job.environment);

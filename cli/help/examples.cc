@@ -227,7 +227,10 @@ hearsay queue show mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0)"},
 # Create a queue whose jobs are the messages on the topics under mail/
 hearsay queue create mail 'mail/*'
 # Create a smaller queue, which also takes the messages of the last minute
-hearsay queue create resize 'images/*' --max-jobs 10000 --since 1min)"},
+hearsay queue create resize 'images/*' --max-jobs 10000 --since 1min
+# Run the jobs of each account in order, and those of different accounts side by side
+hearsay queue create accounts 'accounts/*' --keyed
+hearsay publish accounts/update 'address changed' --job-key account-17)"},
     {"queue set", R"(
 # Mark a job as failed after three attempts, whatever its worker asks for
 hearsay queue set mail --attempts 3

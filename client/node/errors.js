@@ -10,6 +10,8 @@ const UPGRADE = "this hearsayd has no durable queues: upgrade it to 0.4.0 or lat
 // The same for what 0.5.0 has added to them.
 const LACKS_LEASES =
   /^"(to_queue|now|stop|expires)" is not a key|^"queue\.(set|pause|resume)" is not an op|^subscribe needs "topics"/;
+// The same for what 0.6.0 has added.
+const LACKS_KEYS = /^"(job_key|keyed|max_running|max_rate)" is not a key|^"queue\.find" is not an op/;
 
 class HearsayError extends Error {
   /** @param {string} code @param {string} message */
@@ -35,7 +37,8 @@ function mayPass(error) {
 
 /** @param {{code: string, message: string, retryable?: boolean}} error of a reply */
 function refusalOf({ code, message, retryable }) {
-  const hint = LACKS_LEASES.test(message) ? ": for that, a queue needs hearsayd 0.5.0 or later" : "";
+  const release = LACKS_KEYS.test(message) ? "0.6.0" : LACKS_LEASES.test(message) && "0.5.0";
+  const hint = release ? `: for that, a queue needs hearsayd ${release} or later` : "";
   return new HearsayError(code, LACKS_QUEUES.test(message) ? UPGRADE : message + hint, retryable);
 }
 

@@ -77,10 +77,12 @@ export interface PublishOptions extends Addressed {
   lifetimeMs?: number;
   /** false: fail with `busy` instead of waiting under backpressure. */
   wait?: boolean;
-  /** Keeps the job from workers for up to 30 days. Like the next two, it fails unless a durable queue has the topic. */
+  /** Keeps the job from workers for up to 30 days. Like the next three, it fails unless a queue has the topic. */
   delayMs?: number;
   /** Makes a repeated publish harmless: a second job with this id within 24 hours is dropped. */
   jobId?: string;
+  /** The jobs with this key run one at a time, in the order of their publishing. The queue must be `keyed`. */
+  jobKey?: string;
   /** Fails with `too_few_copies` unless so many hosts have the job on disk. */
   copies?: 1 | 2;
 }
@@ -177,6 +179,8 @@ export interface Message extends Host {
 export interface Job extends Message {
   /** 1, 2 and so on. */
   attempt: number;
+  /** The key under which a keyed queue runs it in order. */
+  jobKey?: string;
   /** Another worker may have had it. */
   repeat: boolean;
   /**
@@ -308,6 +312,7 @@ export interface Queue {
   /** The limits `maxRunning` and `maxRate`, if they are set. */
   max_running?: number;
   max_rate?: number;
+  keyed?: boolean;
   /** Up to two seconds old; null if no host that stores the queue is alive. Running jobs count as waiting. */
   counts: { waiting: number; delayed: number; failed: number; done: number; bytes: number } | null;
 }
@@ -322,6 +327,8 @@ export interface QueueOptions extends Abortable {
   maxRunning?: number;
   /** At most so many jobs start in a second, on all hosts together. 0 removes the limit. */
   maxRate?: number;
+  /** The queue takes jobs with a `jobKey`. It cannot be undone. */
+  keyed?: boolean;
   /** The hosts that store it. An empty list makes the choice automatic. */
   holders?: string[];
   /** A new queue begins with the messages of that time. */

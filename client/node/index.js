@@ -25,7 +25,7 @@ const { Worker } = require("./worker");
 /** @typedef {import("./connection").Frame} Frame */
 
 const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
-const PUBLISH_OPTIONS = ["to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "copies"];
+const PUBLISH_OPTIONS = ["to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "jobKey", "copies"];
 const CLOSE_WAIT_MS = 30000; // for the daemon to answer for the posted messages
 
 /** @type {import("./index").connect} */
@@ -286,12 +286,12 @@ class Client {
  * @param {Line} keys @param {import("./index").PublishOptions} options
  */
 function publishRequest(keys, options) {
-  const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId } = options;
+  const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId, jobKey } = options;
   // A daemon without queues refuses `copies`, but would ignore a delay.
-  const { copies = delayMs === undefined && jobId === undefined ? undefined : 1 } = options;
+  const { copies = (delayMs ?? jobId ?? jobKey) === undefined ? undefined : 1 } = options;
   return {
     op: sealed ? "publish.sealed" : "publish", ...keys, headers: headersOf(headers), lifetime: seconds(lifetimeMs),
-    wait, delay: seconds(delayMs), job_id: jobId, copies, ...selection(to, sealed),
+    wait, delay: seconds(delayMs), job_id: jobId, job_key: jobKey, copies, ...selection(to, sealed),
   };
 }
 

@@ -9,8 +9,8 @@ const PAYLOAD_MAX = 1 << 20;
 const TYPES = {
   after: "string", attempts: "number", concurrency: "number", config: "string", copies: "number",
   cutOffWaitMs: "number", delayMs: "number", graceMs: "number", headers: "object or array", heartbeatInterval: "number",
-  heartbeatTimeout: "number", holders: "array", hosts: "number", jobId: "string", lifetimeMs: "number", limit: "number",
-  maxBytes: "number", maxJobs: "number", maxRate: "number", maxRunning: "number",
+  heartbeatTimeout: "number", holders: "array", hosts: "number", jobId: "string", jobKey: "string", keyed: "boolean",
+  lifetimeMs: "number", limit: "number", maxBytes: "number", maxJobs: "number", maxRate: "number", maxRunning: "number",
   name: "string", now: "boolean", onGap: "function", onWarning: "function",
   ordered: "boolean", restartWaitMs: "number", retry: "boolean", retryDelayMs: "number", runMaxMs: "number",
   sealed: "boolean", signal: "object", sinceMs: "number", socket: "string", startWaitMs: "number", state: "string",

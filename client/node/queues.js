@@ -11,13 +11,13 @@ const { Worker } = require("./worker");
  */
 
 /** Both create() and set() take these. */
-const SHARED_SETTINGS = ["maxJobs", "maxBytes", "maxRunning", "maxRate"];
+const SHARED_SETTINGS = ["maxJobs", "maxBytes", "maxRunning", "maxRate", "keyed"];
 
 /** @param {import("./index").QueueOptions} settings */
-function sharedKeysOf({ maxJobs, maxBytes, maxRunning, maxRate }) {
+function sharedKeysOf({ maxJobs, maxBytes, maxRunning, maxRate, keyed }) {
   // JSON would turn Infinity into null, which leaves the limit as it is.
   const limit = (/** @type {number | undefined} */ value) => (value === Infinity ? 0 : value);
-  return { max_jobs: maxJobs, max_bytes: maxBytes, max_running: limit(maxRunning), max_rate: limit(maxRate) };
+  return { max_jobs: maxJobs, max_bytes: maxBytes, max_running: limit(maxRunning), max_rate: limit(maxRate), keyed };
 }
 
 /**

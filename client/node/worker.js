@@ -215,6 +215,7 @@ class Worker {
     /** @type {Job} */
     const job = {
       ...messageOf(line, payload), attempt: line.attempt, signal,
+      jobKey: line.queue && line.headers?.["hearsay-job-key"],
       confirm: () => this.#held.settle(held, { op: "confirm" }),
       extend: () => this.#held.extend(held),
       release: (delayMs) => this.#held.settle(held, { op: "release", failed: false, delay: seconds(delayMs) }),

@@ -322,6 +322,12 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
         "queue_failed_jobs",
         "Number of jobs of the queue that have failed and stay until they are retried or deleted.");
     sample_counts(&api::QueueCounts::failed);
+    page.gauge("queue_blocked_keys",
+               "Number of keys of a keyed queue whose jobs wait behind one that has failed.");
+    for (const api::Queue& queue : queues)
+        if (queue.is_keyed && queue.counts)
+            page.sample(queue.counts->blocked ? queue.counts->blocked->keys : 0,
+                        {{"queue", queue.name}});
     page.gauge("queue_bytes", "Size of the queue's waiting, delayed and failed jobs, in bytes.");
     sample_counts(&api::QueueCounts::bytes);
     // Not `counts.done`, which falls when another holder reports. An older daemon has only that.

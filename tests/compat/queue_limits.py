@@ -83,3 +83,16 @@ def lookup_beside_release(old: Build, new: Build) -> str:
         eventually(lambda: count_on(elder, "waiting") == 1, "the release to hear of it")
         take_jobs(elder, range(1, 2))
     return "one holder of this tree was enough to cancel a job of the release by its id, and no other job went"
+
+
+def key_for_old_daemon(old: Build, new: Build) -> str:
+    """No daemon may take the job without its key."""
+    with tempfile.TemporaryDirectory() as place, network(place, elder=old) as (elder,):
+        if old.has_queues:
+            elder.call("queue.create", queue="work", topics=["jobs/*"])
+        with elder.daemon.api() as subscriber:
+            subscriber.call("subscribe", topics=["jobs/*"])
+            for words in (("1",), ("1", "--queue", "work")):
+                assert elder.command("publish", "jobs/a", *words, "--job-key", "k", build=new).returncode == 1
+            assert subscriber.is_silent(0.3)
+    return "the release's daemon refused a job with a key, and published nothing"

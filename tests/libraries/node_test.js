@@ -235,6 +235,21 @@ withHosts("a job is found by its own id", 1, async ({ queues }) => {
   await assert.rejects(queues.findJob("q", "one"), { code: "needs_topic" });
 });
 
+withHosts("the jobs of a key run in order", 1, async (client) => {
+  const { queues } = client;
+  await queues.create("q", "t");
+  await assert.rejects(client.publish("t", "", { jobKey: "k" }), { code: "not_keyed" });
+  await queues.set("q", { keyed: true });
+  await client.post("t", "1", { jobKey: "k" });
+  await queues.enqueue("q", "t", "2", { jobKey: "k" });
+  const seen = [];
+  await queues.work("q", (job) => {
+    if (seen.push(job.jobKey + job.payload) === 1) throw new Error("once");
+  });
+  while (seen.length < 3) await sleep(20);
+  assert.deepEqual(seen, ["k1", "k1", "k2"]);
+});
+
 withHosts("bad input sends nothing", 1, async (client) => {
   const payload = '{"op":"set","key":"k","value":"v"}\n';
   await assert.rejects(client.publish("t".repeat(70000), payload), { code: "line_too_long", retryable: false });

@@ -137,6 +137,19 @@ class Leases(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([self.client.find_job("q", "one", topic=topic) for topic in ("t", None)], [job.id] * 2)
         self.assertRaisesRegex(hearsay.Refused, "no job with this id", self.client.find_job, "q", "one", topic="u")
 
+    def test_the_jobs_of_a_key_run_in_order(self):
+        self.assertRaisesRegex(hearsay.Refused, "not keyed", self.client.publish, "t", "", job_key="k")
+        self.client.set_queue("q", keyed=True)
+        self.client.post("t", "1", job_key="k")
+        self.client.publish("t", "2", job_key="k")
+        self.client.publish_many("t", ["3", "4"], job_key="k")
+        self.client.enqueue("q", "t", "5", job_key="k")
+        with hearsay.jobs(queue="q", path=self.host.path, limit=8) as jobs:
+            for number in b"12345":
+                job = jobs.receive(PATIENCE)
+                self.assertEqual((job.job_key, job.payload, jobs.receive(0.1)), ("k", bytes([number]), None))
+                job.confirm()
+
     def test_a_queue_is_set_paused_and_named(self):
         self.client.set_queue("q", "u", attempts=3)
         self.client.pause_queue("q")

@@ -173,6 +173,19 @@ class Programs(Console):
         self.browser.open(self.web(a).url + "#queue?name=mail", 1280)
         self.soon(lambda: self.rows("queue").get("mail", "").endswith("|4 at once, 100/min"), "the limits")
 
+    def test_a_blocked_key_is_named_as_text(self):
+        a, = self.network_of("alpha")
+        a.call("queue.create", queue="mail", topics=["mail/*"], keyed=True)
+        for _ in range(2):
+            a.call("publish", b"", topic="mail/a", job_key=MARKUP)
+        with a.api() as worker:
+            worker.call("subscribe", queue="mail")
+            worker.call("release", message=worker.next_event("message")[0]["id"], failed=True, final=True)
+            self.browser.open(self.web(a).url + "#queues", 1280)
+            self.soon(lambda: "blocked keys" in self.browser.text("#queues-section"), "the state")
+            self.browser.run("location.hash = '#overview'")
+            self.soon(lambda: f'the key "{MARKUP}" is blocked' in self.browser.text("body"), "the key")
+
     def test_the_network_is_asked_only_while_somebody_looks_and_once_for_all(self):
         a, = self.network_of("alpha")
         a.call("queue.create", queue="mail", topics=["mail/*"])

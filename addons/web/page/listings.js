@@ -159,6 +159,7 @@ export const queues = {
       return trouble("warning", "old hosts", "queue_old_hosts", "Queues whose settings some hosts cannot keep");
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
+    if (counts.blocked) return trouble("warning", "blocked keys", "queue_blocked_key", "Queues with blocked keys");
     if (counts.failed > 0) return trouble("warning", "failed jobs", "queue_failed", "Queues with failed jobs");
     if (state.findings.some(codedFor("queue " + subject, "queue_retrying")))
       return trouble("warning", "retrying", "queue_retrying", "Queues in which many jobs fail");

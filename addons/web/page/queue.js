@@ -70,7 +70,7 @@ function rateText(perSecond) {
 /** @type {Column<Queue>} */
 const limits = {
   name: "Limits",
-  value: (q) => [q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate)]
+  value: (q) => [q.keyed && "keyed", q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate)]
     .filter(Boolean).join(", "),
 };
 

@@ -26,9 +26,10 @@ interface Holder { id: string; label: string; state: string; problem?: string }
 interface Queue {
   name: string; topics: string[]; full: boolean; workers: number; hosts: { label: string; workers: number }[];
   holders: Holder[]; oldest_age: number | null; paused?: boolean; running?: number;
-  max_running?: number; max_rate?: number;
+  max_running?: number; max_rate?: number; keyed?: boolean;
   counts: {
     waiting: number; delayed: number; failed: number; bytes: number; done: number; causes: Record<string, number>;
+    blocked?: { keys: number; key: string; id: string };
   } | null;
 }
 

@@ -131,7 +131,7 @@ type PublishOptions struct {
 	// NoWait fails with the code "busy" instead of waiting under backpressure.
 	NoWait bool
 
-	// With any of these three, Publish fails with "no_queue" unless a durable queue has the topic.
+	// With any of these four, Publish fails with "no_queue" unless a durable queue has the topic.
 
 	// Delay keeps the job from workers for up to 30 days.
 	Delay time.Duration
@@ -139,6 +139,9 @@ type PublishOptions struct {
 	JobID string
 	// Copies, 1 or 2, fails with "too_few_copies" unless so many hosts have the job on disk.
 	Copies int
+	// JobKey makes the jobs with this key run one at a time, in the order of their publishing. It
+	// fails with "not_keyed" unless the queue is keyed.
+	JobKey string
 }
 
 // Publish returns the id of the message once the daemon has accepted it, and so blocks under
@@ -171,7 +174,8 @@ func (r request) setPublishing(o PublishOptions) error {
 	r.setHeaders(o.Headers)
 	r.setSeconds("delay", o.Delay)
 	setNonZero(r, "job_id", o.JobID)
-	if o.Copies == 0 && (o.Delay != 0 || o.JobID != "") {
+	setNonZero(r, "job_key", o.JobKey)
+	if o.Copies == 0 && (o.Delay != 0 || o.JobID != "" || o.JobKey != "") {
 		o.Copies = 1 // a daemon without queues refuses this key, but would ignore a delay
 	}
 	setNonZero(r, "copies", o.Copies)

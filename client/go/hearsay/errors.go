@@ -71,12 +71,18 @@ var lacksQueues = regexp.MustCompile(
 var lacksLeases = regexp.MustCompile(
 	`^"(to_queue|now|stop|expires)" is not a key|^"queue\.(set|pause|resume)" is not an op|^subscribe needs "topics"`)
 
+// lacksKeys is the same for what 0.6.0 has added.
+var lacksKeys = regexp.MustCompile(`^"(job_key|keyed|max_running|max_rate)" is not a key|^"queue\.find" is not an op`)
+
 func adviseUpgrade(refusal *Error) *Error {
 	if lacksQueues.MatchString(refusal.Message) {
 		return &Error{refusal.Code, "this hearsayd has no durable queues: upgrade it to 0.4.0 or later"}
 	}
 	if lacksLeases.MatchString(refusal.Message) {
 		return &Error{refusal.Code, refusal.Message + ": for that, a queue needs hearsayd 0.5.0 or later"}
+	}
+	if lacksKeys.MatchString(refusal.Message) {
+		return &Error{refusal.Code, refusal.Message + ": for that, a queue needs hearsayd 0.6.0 or later"}
 	}
 	return refusal
 }

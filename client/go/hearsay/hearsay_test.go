@@ -364,6 +364,26 @@ func TestAJobIsFoundByItsOwnID(t *testing.T) {
 	equal(t, code(err), "needs_topic")
 }
 
+func TestTheJobsOfAKeyRunInOrder(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, key := hosts[0].Client(), &hearsay.PublishOptions{JobKey: "k"}
+	equal(t, client.CreateQueue(ctx, "q", []string{"t"}, nil), nil)
+	_, err := client.Publish(ctx, "t", nil, key)
+	equal(t, code(err), "not_keyed")
+	equal(t, client.SetQueue(ctx, "q", hearsay.QueueSettings{Keyed: true}), nil)
+	equal(t, must(client.Queues(ctx))[0].Keyed, true)
+	equal(t, client.Post(ctx, "t", []byte("1"), key), nil)
+	must(client.Enqueue(ctx, "q", "t", []byte("2"), key))
+	seen := make(chan string, 3)
+	must(client.WorkQueue(ctx, "q", nil, func(_ context.Context, job *hearsay.Job) error {
+		if seen <- job.JobKey + string(job.Payload); job.Attempt == 1 && job.Payload[0] == '1' {
+			return errors.New("once")
+		}
+		return nil
+	}, nil))
+	equal(t, []string{<-seen, <-seen, <-seen}, []string{"k1", "k1", "k2"})
+}
+
 func TestSealedMessagesAndQuestions(t *testing.T) {
 	ctx, hosts := begin(t, 2)
 	client, other := hosts[0].Client(), hosts[1].Client()

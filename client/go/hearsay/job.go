@@ -12,6 +12,8 @@ import (
 type Job struct {
 	Message     // Repeat means that another worker may have had it
 	Attempt int // 1, 2 and so on
+	// JobKey is the key under which a keyed queue runs it in order, or empty.
+	JobKey string
 
 	held   *heldJobs
 	key    requestID       // of its outcome

@@ -17,6 +17,7 @@ type Queue struct {
 	// MaxRunning and MaxRate are the limits that QueueSettings describes. Zero means none.
 	MaxRunning int     `json:"max_running"`
 	MaxRate    float64 `json:"max_rate"`
+	Keyed      bool
 }
 
 // QueueCounts counts the jobs of a queue. Those that workers are doing count as waiting.
@@ -40,6 +41,8 @@ type QueueOptions struct {
 	// MaxRunning and MaxRate are the limits that QueueSettings describes.
 	MaxRunning int
 	MaxRate    float64
+	// Keyed lets the queue take jobs with a JobKey. It cannot be undone.
+	Keyed bool
 }
 
 // CreateQueue creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics.
@@ -51,6 +54,7 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 	r.setSeconds("since", o.Since)
 	setLimit(r, "max_running", o.MaxRunning)
 	setLimit(r, "max_rate", o.MaxRate)
+	setNonZero(r, "keyed", o.Keyed)
 	return c.Call(ctx, "queue.create", r, nil)
 }
 
@@ -64,6 +68,8 @@ type QueueSettings struct {
 	// together. A negative number removes the limit.
 	MaxRunning int
 	MaxRate    float64
+	// Keyed lets the queue take jobs with a JobKey. It cannot be undone.
+	Keyed bool
 }
 
 // SetQueue changes a queue. No worker changes what was set so.
@@ -74,6 +80,7 @@ func (c *Client) SetQueue(ctx context.Context, queue string, settings QueueSetti
 	setNonZero(r, "max_bytes", settings.MaxBytes)
 	setLimit(r, "max_running", settings.MaxRunning)
 	setLimit(r, "max_rate", settings.MaxRate)
+	setNonZero(r, "keyed", settings.Keyed)
 	return c.Call(ctx, "queue.set", r, nil)
 }
 

@@ -240,6 +240,9 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		if err := f.decode(job); err != nil {
 			return err
 		}
+		if w.kind == "queue" {
+			job.JobKey = job.Headers["hearsay-job-key"]
+		}
 		if w.options.RunMax == 0 { // only in a group; what its handler starts may go on using the context
 			job.life, job.ctx, job.cancel = on.ctx, on.ctx, func() {}
 		} else {

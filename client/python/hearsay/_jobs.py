@@ -33,6 +33,11 @@ class Job(Message):
     queue: str = ""
 
     @property
+    def job_key(self) -> str | None:
+        """The key under which a keyed queue runs it in order, if it has one."""
+        return self.headers.get("hearsay-job-key") if self.queue else None
+
+    @property
     def cancelled(self) -> bool:
         """It has run for `run_max` seconds, somebody has cancelled it with `stop`, or this worker has lost it to
         another. Look at this now and then during long work. A handler that has found it true has failed, however it

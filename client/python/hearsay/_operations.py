@@ -48,7 +48,8 @@ class _Operations:
     async def publish(self, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
                       headers: Mapping[str, str] | None = None, delay: Duration | None = None,
-                      job_id: str | None = None, copies: int | None = None, queue: str | None = None) -> str:
+                      job_id: str | None = None, copies: int | None = None, queue: str | None = None,
+                      job_key: str | None = None) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
         `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
@@ -70,15 +71,18 @@ class _Operations:
         and is dropped if one with its `job_id` came within 24 hours. With either, or with `copies` (1 or 2), this
         raises Refused unless there is such a queue and so many disks get the job. With `queue` it is stored in that
         one or refused.
+
+        In a keyed queue, the jobs with one `job_key` run one at a time, in the order of their publishing. Any other
+        queue refuses a key (`not_keyed`).
         """
         reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
-                               **_job_keys(delay, job_id, copies, queue))
+                               **_job_keys(delay, job_id, copies, queue, job_key))
         return str(reply["message"])
 
     async def post(self, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                    to: str | Iterable[str] | None = None, sealed: bool = False,
                    headers: Mapping[str, str] | None = None, delay: Duration | None = None, job_id: str | None = None,
-                   copies: int | None = None, queue: str | None = None) -> None:
+                   copies: int | None = None, queue: str | None = None, job_key: str | None = None) -> None:
         """As publish(), but it puts the message into a buffer and returns. A thread sends it at once, together with
         others and in order, also before that of a later publish(). This waits only while 8,192 messages or 4 MiB are
         waiting.
@@ -88,12 +92,12 @@ class _Operations:
         """
         data = _bytes_of(payload)
         _check_size(data)
-        if lifetime is to is headers is delay is job_id is copies is queue is None and not sealed:
+        if lifetime is to is headers is delay is job_id is copies is queue is job_key is None and not sealed:
             head = _plain_head_of(topic)
         else:
             head = _head_of(_request_of("publish.sealed" if sealed else "publish", b"", {
                 "topic": _topic(topic), "lifetime": lifetime, **_selection(to, sealed), **_headers(headers),
-                **_job_keys(delay, job_id, copies, queue)}))
+                **_job_keys(delay, job_id, copies, queue, job_key)}))
         while not self._outbox.add(head, data):
             await self._await_outbox(_TAKEN)
 
@@ -107,12 +111,12 @@ class _Operations:
     async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
                       wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
                       headers: Mapping[str, str] | None = None, delay: Duration | None = None,
-                      job_id: str | None = None, copies: int | None = None) -> Enqueued:
+                      job_id: str | None = None, copies: int | None = None, job_key: str | None = None) -> Enqueued:
         """As publish() with a `queue`, but it also tells whether the job was a duplicate."""
         if not isinstance(queue, str):
             raise TypeError(f"the name of a queue is str, not {type(queue).__name__}")
         reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
-                               **_job_keys(delay, job_id, copies, queue))
+                               **_job_keys(delay, job_id, copies, queue, job_key))
         return Enqueued(reply["message"], reply["copies"], reply.get("duplicate", False))
 
     async def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
@@ -149,10 +153,12 @@ class _Operations:
     async def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
                            lifetime: Duration | None = None, wait: bool = True,
                            headers: Mapping[str, str] | None = None, delay: Duration | None = None,
-                           copies: int | None = None, queue: str | None = None) -> list[str | None]:
+                           copies: int | None = None, queue: str | None = None,
+                           job_key: str | None = None) -> list[str | None]:
         """Publishes many messages of one topic, with the same options, at little cost.
 
-        Returns one id for each, None where it was refused; raises Refused when all were.
+        Returns one id for each, None where it was refused; raises Refused when all were. With a `job_key`, none
+        is published after one that was refused.
         """
         if isinstance(payloads, (str, bytes, bytearray, memoryview)):
             raise TypeError("publish_many() takes a list of payloads, not "
@@ -160,10 +166,13 @@ class _Operations:
         ids: list[str | None] = []
         refusal: Refused | None = None
         for part in _parts_of([_bytes_of(payload) for payload in payloads]):
+            if refusal and job_key is not None:
+                ids += [None] * len(part)
+                continue
             try:
                 reply = await self._call("publish", b"".join(part), topic=_topic(topic), sizes=list(map(len, part)),
                                          lifetime=lifetime, wait=None if wait else False, **_headers(headers),
-                                         **_job_keys(delay, None, copies, queue))
+                                         **_job_keys(delay, None, copies, queue, job_key))
             except Refused as error:
                 reply, refusal = error._reply, refusal or error
             ids += reply.get("messages", [None] * len(part))
@@ -241,21 +250,22 @@ class _Operations:
     async def create_queue(self, queue: str, *topics: str, since: Duration | None = None, max_jobs: int | None = None,
                            max_bytes: int | None = None, holders: str | Iterable[str] | None = None,
                            expires: Duration | None = None, max_running: int | None = None,
-                           max_rate: float | None = None) -> None:
+                           max_rate: float | None = None, keyed: bool | None = None) -> None:
         """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
         hosts that store it, and an empty list makes that choice automatic again. With `expires` it is deleted once it
-        has been empty and unused for so many seconds. `max_running` and `max_rate` are those of set_queue()."""
+        has been empty and unused for so many seconds. `max_running`, `max_rate` and `keyed` are as in set_queue()."""
         await self._call("queue.create", queue=queue, topics=_words(topics) or None, since=since, max_jobs=max_jobs,
                          max_bytes=max_bytes, holders=None if holders is None else _words(holders), expires=expires,
-                         max_running=max_running, max_rate=max_rate)
+                         max_running=max_running, max_rate=max_rate, keyed=keyed)
 
     async def set_queue(self, queue: str, *topics: str, attempts: int | None = None, max_jobs: int | None = None,
                         max_bytes: int | None = None, max_running: int | None = None,
-                        max_rate: float | None = None) -> None:
+                        max_rate: float | None = None, keyed: bool | None = None) -> None:
         """Replaces what is given. From then on no worker changes that. On all hosts together, at most `max_running`
-        jobs run at once, and at most `max_rate` start in a second; 0 removes such a limit."""
+        jobs run at once, and at most `max_rate` start in a second; 0 removes such a limit. A queue that is
+        `keyed` takes jobs with a `job_key`, and stays so."""
         await self._call("queue.set", queue=queue, topics=_words(topics) or None, attempts=attempts, max_jobs=max_jobs,
-                         max_bytes=max_bytes, max_running=max_running, max_rate=max_rate)
+                         max_bytes=max_bytes, max_running=max_running, max_rate=max_rate, keyed=keyed)
 
     async def pause_queue(self, queue: str) -> None:
         """No job starts until resume_queue(), also over restarts. Publishing goes on."""
@@ -328,8 +338,9 @@ async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | 
     return count
 
 
-def _job_keys(delay: Duration | None, job_id: str | None, copies: int | None, queue: str | None) -> dict[str, Any]:
+def _job_keys(delay: Duration | None, job_id: str | None, copies: int | None, queue: str | None,
+              job_key: str | None) -> dict[str, Any]:
     """Without `copies`, an older daemon, or one whose queues lack the topic, would deliver at once."""
-    if copies is None and (delay or job_id is not None):
+    if copies is None and (delay or job_id is not None or job_key is not None):
         copies = 1
-    return {"delay": delay or None, "job_id": job_id, "copies": copies, "to_queue": queue}
+    return {"delay": delay or None, "job_id": job_id, "copies": copies, "to_queue": queue, "job_key": job_key}

@@ -19,8 +19,8 @@ _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
 
 _PUBLISH_OPS = ("publish", "publish.sealed")
 _SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
-_NEWER_QUEUE_OPS = ("queue.set", "queue.pause", "queue.resume")  # since 0.5.0
-_NEWER_QUEUE_KEYS = ("to_queue", "stop", "now", "expires")
+_NEWER_QUEUE_OPS = ("queue.set", "queue.pause", "queue.resume", "queue.find")  # since 0.5.0 or 0.6.0
+_NEWER_QUEUE_KEYS = ("to_queue", "stop", "now", "expires", "job_key", "keyed", "max_running", "max_rate")
 
 # json.dumps() and json.loads() would make these anew, or look for the encoding, for each line.
 _encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode

@@ -86,11 +86,26 @@ void queue(const char* path) {
     std::cout << worker.fail_job(first, "caf\xe9\n" + std::string(100'000, 'x')) << '\n';
 }
 
+void keys(const char* path) {
+    Client client;
+    client.connect(path);
+    client.request(R"({"op":"queue.create","queue":"orders","topics":["orders"],"keyed":true})");
+    client.enqueue_keyed("orders", "orders", "account 17", "a");
+    std::cout << client.enqueue_keyed_many({}, "orders", "account 17", {"b"}) << '\n';
+    client.join_queue("orders", {"orders"}, {2, 0, 1, 0});
+    for (int count = 0; count < 2; ++count) {
+        const hearsay_item job = next_of(client, HEARSAY_MESSAGE);
+        const std::string id = job.id;
+        std::cout << text_of(job) << ' ' << hearsay_header(client.get(), "hearsay-job-key") << '\n';
+        client.confirm(id);
+    }
+}
+
 }  // namespace
 
 int main(int, char** words) try {
     const std::string_view word = words[2];
-    (word == "talk" ? talk : word == "queue" ? queue : work)(words[1]);
+    (word == "talk" ? talk : word == "queue" ? queue : word == "keys" ? keys : work)(words[1]);
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

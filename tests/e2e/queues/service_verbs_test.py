@@ -200,6 +200,7 @@ class Library(Verbs):
         self.assertEqual(output("queue"), ["no_queue", "1 1", "a", "0", "b", "1"])
         (job,) = eventually(lambda: a.call("queue.jobs", queue="mail", state="failed")["jobs"], "the failed job")
         self.assertRegex(job["error"], r"(?s)^caf.*x{100}")
+        self.assertEqual(output("keys"), ["1", "a account 17", "b account 17"])
         self.assertEqual(output("talk"), ["no_responders", '00-ab a="b" 0', '7 {"content-type":"text/plain"}', "{}"])
 
 
