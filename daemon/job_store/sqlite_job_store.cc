@@ -464,7 +464,8 @@ void SqliteJobStore::apply(const JobRange& jobs) {
 // it again.
 void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                                const JobFailure* failure) {
-    std::optional<std::uint64_t> place;
+    bool has_place = false;  // no std::optional, which g++ 12 takes for uninitialised here
+    std::uint64_t place = 0;
     JobState before;
     bool was_kept_back = false;
     bool has_lifetime = false;
@@ -474,29 +475,29 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
             "WHERE batch = ? AND idx = ?",
             batch.number, index);
         if (!job.next()) return;
-        if (!job.is_null(0)) place = job.number(0);
+        has_place = !job.is_null(0);
+        place = job.number(0);
         before = tables_.state_of(batch.number, index, job, 1);
         was_kept_back = is_kept_back(!job.is_null(5), before.version);
         has_lifetime = !job.is_null(6);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
-    const bool is_passed = place && *place <= read_to_;
+    const bool is_passed = has_place && place <= read_to_;
     const std::optional<JobLine> line = lines_.find(batch.number, index);
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
     if ((is_passed && state != as_chosen(before)) || before.is_provisional)
         append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
-    --count_of(place.has_value(), before.due_ms);
-    if (state.due_ms != 0)
-        place.reset();
-    else if (!place || (is_passed && was_kept_back))
+    --count_of(has_place, before.due_ms);
+    if (state.due_ms == 0 && (!has_place || (is_passed && was_kept_back)))
         place = new_place(line.has_value());
-    ++count_of(place.has_value(), state.due_ms);
+    has_place = state.due_ms == 0;
+    ++count_of(has_place, state.due_ms);
     database_.run(
         "UPDATE jobs SET (place, revision, version, attempts, flags, due) = "
-        "(?3, ?4, ?5, ?6, ?7, ?8), expires = iif(?9, NULL, expires) "
+        "(iif(?10, ?3, NULL), ?4, ?5, ?6, ?7, ?8), expires = iif(?9, NULL, expires) "
         "WHERE batch = ?1 AND idx = ?2",
         batch.number, index, place, ++totals_.revision, state.version, state.attempts,
-        state.flags(), state.due_ms, state.is_retried);
+        state.flags(), state.due_ms, state.is_retried, has_place);
     if (line) lines_.follow_state(batch.number, index, *line, state, has_lifetime);
     if (failure != nullptr && !failure->error.empty()) note_failure({batch.uid, index}, *failure);
 }
