@@ -38,6 +38,7 @@ gossip::ReplayFilter filter_of_jobs(const std::vector<std::string>& patterns,
 // a daemon has arrived after its start, so for an older group the time of publishing has to do.
 void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began, Now now) {
     read_before_ = {};
+    skipped_by_date_ = 0;
     // A group that begins now is not older, even if the clock has been set back.
     const bool begins_now = began_ != began && now.wall.ms - began.ms <= 1;
     began_ = began;
@@ -121,10 +122,19 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
         // Only history that is also older than the group stays marked.
         step.predates_join = !step.messages.empty() && is_old_history(step);
         if (!is_ahead) gap = step.gap;
+        if (!is_ahead && step.predates_join) count_skipped(step);
         add_jobs(step, is_ahead ? is_awaited : nullptr, now);
         looks -= std::min(looks, step.messages.size() + 1);
     }
     return gap;
+}
+
+void JobReader::count_skipped(const gossip::ReplayStep& step) {
+    const std::uint64_t skew_ms = whole_ms(node_.config().flood.clock_skew_max);
+    for (const gossip::Delivery& one : step.messages)
+        if (one.created.ms + skew_ms >= began_.ms && !(cut_.older && cut_.older->covers(one)) &&
+            !jobs_.is_finished(one.id) && !jobs_.open().contains(one.id))
+            ++skipped_by_date_;
 }
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {

@@ -38,6 +38,9 @@ public:
     gossip::Gap read(const std::vector<std::string>& patterns, Now now);
     // Messages on these topics from before the group began that no worker is known to have done.
     std::uint64_t count_left_behind(const std::vector<std::string>& patterns) const;
+    // Messages since the last rewind() that only their date has kept from being jobs, although an
+    // accepted clock can be wrong by that much.
+    std::uint64_t skipped_by_date() const { return skipped_by_date_; }
 
     // From now on read_broadcasts() covers all that has been delivered so far.
     void begin_broadcasts();
@@ -62,6 +65,7 @@ private:
     gossip::Position end() const { return node_.begin_replay({}).position(); }
     bool has_more_ahead() const;
     void choose_queues_ahead();
+    void count_skipped(const gossip::ReplayStep& step);
     void add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now);
 
     NodePort& node_;
@@ -76,6 +80,7 @@ private:
     std::optional<gossip::Cursor> broadcasts_;
     gossip::Position read_before_;  // of the last run of the daemon
     gossip::Position restored_at_;  // what stands before it had arrived in an earlier run
+    std::uint64_t skipped_by_date_ = 0;
     WallTime began_;
     Instant began_at_{};               // the same moment
     // The group is older than this daemon, so began_at_ is too late if the wall clock is behind.

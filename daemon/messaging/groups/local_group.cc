@@ -134,6 +134,7 @@ void LocalGroup::follow_cut(Now now) {
     bool is_lowered = false;
     for (const Bytes& told : std::exchange(group_.told_cuts, {}))
         if (const auto other = GroupCut::decode(told)) is_lowered |= cut.merge(*other);
+    if (is_lowered && cut.older) cut.merge({cut.began, own_older_, {}});
     if (is_lowered) reader_.rewind(tracked_, began_, now);
     is_cut_changed_ |= is_lowered;
     const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
@@ -172,7 +173,7 @@ void LocalGroup::tell_state(Now now) {
     }
     const bool has_loss = now.monotonic < lost_until_;
     const std::uint64_t revision =
-        group_.jobs().revision() + (has_loss ? recently_lost_ + left_behind_ : 0);
+        group_.jobs().revision() + (has_loss ? recently_lost_ + left_behind() : 0);
     if (has_loss) tell_state_at_ = lost_until_;
     if (revision == told_revision_) return;
     const bool is_told = now.monotonic >= state_value_.free_at() &&
@@ -243,6 +244,8 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     if (activates) member_.activate(now);
     const gossip::Gap gap = next_gap(may_read && !cut_due_, now);
     has_unread_ = reader_.has_unread();
+    if (std::exchange(skipped_by_date_, reader_.skipped_by_date()) < reader_.skipped_by_date())
+        note_lost(0, now.monotonic);
     if (member_.has_left()) return gap;
     if (activates && std::exchange(seeks_predecessor_, false) && has_predecessor_ &&
         member_.members().size() == 1) {
@@ -285,7 +288,8 @@ void LocalGroup::look_for_predecessor(bool has_left_values) {
     // With `since` it has begun in the past, which only dates can tell.
     if (began_.ms + 1 < made_at_.wall.ms) return;
     gossip::Cut seen = node_.begin_replay({.notes_present = true}).present().seen;
-    if (seen.numbers.size() <= GroupCut::kStreamsMax) reader_.cut().older = std::move(seen);
+    if (seen.numbers.size() <= GroupCut::kStreamsMax)
+        reader_.cut().older = own_older_ = std::move(seen);
 }
 
 std::uint64_t LocalGroup::take_dropped(Instant now) {
@@ -364,7 +368,7 @@ api::GroupState LocalGroup::count_jobs(Instant now) const {
                           .failed = counts.failed,
                           .expired = counts.expired,
                           .recently_lost = now < lost_until_ ? recently_lost_ : 0,
-                          .left_behind = now < lost_until_ ? left_behind_ : 0};
+                          .left_behind = now < lost_until_ ? left_behind() : 0};
     for (const auto& [id, job] : group_.jobs().open()) {
         if (job.state.is_set_aside()) continue;
         // One whose message has gone is only remembered so that it can be reported.

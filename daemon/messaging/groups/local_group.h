@@ -91,6 +91,8 @@ private:
         return !group_.view().members().empty() && group_.view().is_agreed();
     }
     void follow_cut(Now now);
+    // Both counts can have the same messages.
+    std::uint64_t left_behind() const { return std::max(left_behind_, skipped_by_date_); }
     WallTime saved_beginning() const;
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
@@ -128,10 +130,14 @@ private:
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
     std::optional<Instant> refetch_until_;
+    // What this host had when it began the group. If another one has dated its beginning earlier,
+    // that may be a wrong clock, so no job above this is left out for that host's cut.
+    std::optional<gossip::Cut> own_older_;
     std::optional<Instant> cut_due_ = made_at_.monotonic + kCutWait;
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
+    std::uint64_t skipped_by_date_ = 0;  // JobReader's count at the last turn
     std::uint64_t untold_left_behind_ = 0;
     Instant lost_until_{};  // both counts are shown until then
     Instant retries_checked_at_{};
