@@ -6,6 +6,8 @@ namespace hearsay::host {
 namespace {
 
 constexpr std::uint64_t kBeginningEpoch = std::uint64_t{1} << 62;
+// The rest of a name's record prevents repeats, and needs the room more.
+constexpr std::size_t kHeadsMax = NamedReader::kStreamsMax / 4;
 
 // Its one number is the start time of the process in which the name began.
 NamedReader::StreamName stream_of_process() { return {{}, kBeginningEpoch}; }
@@ -38,15 +40,15 @@ void record_beginning(NamedReader::Saved& saved, const NodePort& node,
         std::size_t looks = 1;
         node.replay(cursor, filter, looks);
     }
-    if (!start.after && !start.since) {
-        heads[stream_of_routes()] = 1;
-        const gossip::Cut known = cursor.present().heads.value_or(gossip::Cut{});
-        for (const auto& [stream, head] : known.numbers)
-            if (wire::route_of(stream.second) != 0)
-                heads[{stream.first, stream.second | kBeginningEpoch}] = head;
-    }
-    // The rest of the record prevents repeats, and needs the room more.
-    if (heads.size() > NamedReader::kStreamsMax / 4) return;
+    if (heads.size() > kHeadsMax) return;
+    auto with_routes = heads;
+    with_routes[stream_of_routes()] = 1;
+    const gossip::Cut known = cursor.present().heads.value_or(gossip::Cut{});
+    for (const auto& [stream, head] : known.numbers)
+        if (wire::route_of(stream.second) != 0)
+            with_routes[{stream.first, stream.second | kBeginningEpoch}] = head;
+    if (!start.after && !start.since && with_routes.size() <= kHeadsMax)
+        heads = std::move(with_routes);
     heads[stream_of_process()] = node.identity().started_wall.ms;
     for (const auto& [name, head] : heads) {
         NamedReader::Stream& stream = saved.streams[name];
