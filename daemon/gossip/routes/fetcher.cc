@@ -1,6 +1,7 @@
 #include "daemon/gossip/routes/fetcher.h"
 
 #include "config/text/glob.h"
+#include "daemon/gossip/routes/server.h"
 #include "daemon/gossip/statements/clock.h"
 
 namespace hearsay::gossip {
@@ -46,7 +47,12 @@ Gaps::RouteSearch RouteFetcher::search_of(const StreamKey& key) const {
     const auto route = table_.routes().find(key);
     if (search == searches_.end() || route == table_.routes().end()) return {};
     const RouteStatement& says = route->second.says;
-    return {std::max(search->second.searched_to, says.first - 1), says.first, says.topics};
+    return {std::max(search->second.searched_to, says.first - 1),
+            says.first,
+            says.topics,
+            &search->second.copies,
+            search->second.asked_to,
+            search->second.asked_at};
 }
 
 // ---- what is wanted -----------------------------------------------------------------------------
@@ -68,6 +74,10 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
     }
     has_early_ordered_reader_ |= start.in_order && progress_.was_joining(now);
     follow_changes(now);
+    for (auto& [key, search] : searches_)
+        if (!active_.contains(key) && have_overlap(patterns, search.topics) &&
+            lacks_copies_since(key, search, began, now))
+            make_due(key, search);
     // Also a round that another reader has caused may bring what this one wants.
     for (const StreamKey& key : active_) {
         Search& search = searches_.at(key);
@@ -77,6 +87,17 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
         if (start.in_order) hold_order(key, search);
     }
     return is_more && demand.resumed_since < now && may_have_passed_over(patterns, began, now);
+}
+
+// A host that has taken the place of a route's members has already asked for all that lives. What
+// it could not get is a gap for a reader that asks for it now, which only a round reports.
+bool RouteFetcher::lacks_copies_since(const StreamKey& key, const Search& search, Instant since,
+                                      Instant now) const {
+    const Progress::Entry* const entry = progress_.find(key);
+    return entry != nullptr && since < search.demand.owed_since &&
+           table_.find(key.publisher) == nullptr &&
+           table_.is_kept_here(key, table_.routes().at(key), now) &&
+           !missing(key, search, {entry->last_before(since).number + 1, entry->excused_to}).empty();
 }
 
 // The numbers of a route keep its topics when its statement has gone, as flooded ones keep theirs.
@@ -191,6 +212,8 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
         describe_ended(key, search, is_stated ? route->second.says.first - 1 : UINT64_MAX);
         if (!is_stated) return void(searches_.erase(key));
         search = {.first = route->second.says.first};
+        if (const Progress::Entry* const entry = progress_.find(key); progress_.has_history())
+            search.stopped_at = entry == nullptr ? 0 : entry->excused_to;
     }
     search.topics = route->second.says.topics;
     const Demand before = std::exchange(search.demand, demand_for(key, route->second, now));
@@ -201,8 +224,18 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
     if (search.demand.owed_since == Instant::max()) progress_.clear_route_start(key);
     const bool is_resumed = search.demand.resumed_since < before.resumed_since;
     search.lifetime = std::chrono::milliseconds(route->second.says.lifetime_ms);
+    if (is_resumed && !is_new) note_resumed(key, search, now);
     if (!before.covers(search.demand) || is_resumed) widen(key, search, is_resumed, now);
     pass_over_old(key, search, now);
+}
+
+// The host's other readers lack nothing that it had settled for them by now. While losses that an
+// earlier reader has asked for are still unreported, that reader's claim stands.
+void RouteFetcher::note_resumed(const StreamKey& key, Search& search, Instant now) const {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr || entry->reported_to() < search.asked_to) return;
+    search.asked_to = entry->reported_to();
+    search.asked_at = search.looks_back_since.value_or(now);
 }
 
 // What has not come becomes a hole again, and is passed over anew as far as it is known to be old.
@@ -259,7 +292,9 @@ void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant n
         search.old_to = old.number;
         progress_.note_milestone(key, old);
     }
-    const std::uint64_t start = progress_.route_start(key);
+    const bool has_earlier_reader = search.demand.owed_since <= started_.monotonic;
+    const std::uint64_t start =
+        std::min(progress_.route_start(key), has_earlier_reader ? search.stopped_at : UINT64_MAX);
     search.old_to = std::min(search.old_to, start);
     progress_.account(key, {search.first, search.old_to});
     const std::uint64_t excused = std::min(
@@ -281,7 +316,7 @@ void RouteFetcher::look_at_holes(Instant now) {
             deliveries_.order().availability().note_expired(key, search.expired_to);
         const auto hole =
             progress_.find(key)->first_hole(std::max(search.searched_to + 1, search.first));
-        if (!hole || search.round || search.is_turn_of_copies) continue;
+        if (!hole || (search.round && !search.is_turn_of_copies)) continue;
         if (std::exchange(search.hole, hole->first) != hole->first) search.hole_since = now;
         if (now - search.hole_since >= kHolePatience) make_due(key, search);
     }
@@ -313,7 +348,7 @@ std::vector<wire::NumberRange> RouteFetcher::missing(const StreamKey& key, const
             range.last = std::min(range.last, within.last);
         }
         if (range.first > range.last) break;
-        const auto needed = search.copies.first_absent(range);
+        const auto needed = search.is_turn_of_copies ? range : search.copies.first_absent(range);
         if (needed) ranges.push_back(range = *needed);
         within.first = range.last + 1;
     }
@@ -322,9 +357,14 @@ std::vector<wire::NumberRange> RouteFetcher::missing(const StreamKey& key, const
 
 void RouteFetcher::begin_round(const StreamKey& key, Search& search, Instant now) {
     search.is_due = false;
+    Availability& availability = deliveries_.order().availability();
+    if (!search.is_turn_of_copies && availability.is_absent(key, search.first))
+        availability.note(key, {1, Progress::kNumberMax}, {}, false, now);
     const Refetch& refetch = deliveries_.refetch();
-    search.copies = search.is_turn_of_copies ? RangeSet() : refetch.copies_of(key);
-    search.wanted_count = refetch.wanted_count();
+    if (!search.is_turn_of_copies) {
+        search.copies = refetch.copies_of(key);
+        search.wanted_count = refetch.wanted_count();
+    }
     const Route& route = table_.routes().at(key);
     const Progress::Entry* const entry = progress_.find(key);
     Round& round = search.round.emplace(Round{{}, entry == nullptr ? 0 : entry->head});
@@ -340,12 +380,12 @@ void RouteFetcher::begin_round(const StreamKey& key, Search& search, Instant now
 // A reader that has come since the round began must not wait behind copies.
 void RouteFetcher::put_copies_last(Search& search) const {
     const bool lacks_more = search.wanted_count != deliveries_.refetch().wanted_count();
-    if (search.is_turn_of_copies ? lacks_more || search.looks_back_since
-                                 : lacks_more && !search.copies.is_empty()) {
-        search.round.reset();
-        search.is_turn_of_copies = false;
-        search.asked_all_to = 0;
-    }
+    if (search.copies.is_empty() ||
+        !(lacks_more || (search.is_turn_of_copies && search.looks_back_since)))
+        return;
+    search.round.reset();
+    search.is_turn_of_copies = false;
+    search.searched_to = search.asked_all_to = 0;
 }
 
 // False: there is nothing more to be had from it.
@@ -417,24 +457,27 @@ void RouteFetcher::end_round(const StreamKey& key, Search& search, Instant now) 
     const Round round = *std::exchange(search.round, std::nullopt);
     search.hole_since = now;
     if (search.is_due) return;  // there is news, such as an offer
-    const std::uint64_t last = search.before_copies(round.last);
-    search.is_turn_of_copies = !std::exchange(search.copies, {}).is_empty();
-    if (search.is_turn_of_copies)
-        search.asked_all_to = 0;
-    else
-        active_.erase(key);
-    if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, last);
+    if (search.is_turn_of_copies) search.copies = {};
+    if (!round.is_incomplete) search.searched_to = std::max(search.searched_to, round.last);
     const bool has_expired = !round.is_incomplete && round.is_final && round.knows_source;
     const bool has_stock = search.stock && has_all_of(key, *search.stock);
     // On a slow link some may have expired only while they were being fetched.
     if (const auto asked = search.looks_back_since;
         asked && !has_stock && (!has_expired || now - *asked > 2 * kExpiryMargin))
         report_lost_past(key, search, now);
+    const std::uint64_t last = search.copies.is_empty() ? round.last : search.copies.lowest() - 1;
+    if (!round.is_incomplete && search.asked_all_to >= round.last)
+        deliveries_.order().availability().note(key, {search.first, last}, {}, true, now);
     if (has_expired) {
         search.expired_to = last;
         search.expired_at = now;
     }
     stop_looking_back(key, search);
+    search.is_turn_of_copies = !search.copies.is_empty();
+    if (search.is_turn_of_copies)
+        search.asked_all_to = 0;
+    else
+        active_.erase(key);
 }
 
 // Holes that the window has given up read as settled, but have not arrived.
@@ -489,17 +532,22 @@ void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, 
     }
     MissedBatches missed;
     missed.topics = table_.routes().at(key).says.topics;
-    deliveries_.add_loss(missed, now, search.looks_back_since);
+    missed.asked_at = search.looks_back_since;
+    deliveries_.add_loss(missed, now);
 }
 
 void RouteFetcher::hold_order(const StreamKey& key, Search& search) {
     if (!std::exchange(search.holds_order, true)) deliveries_.order().pause(key.publisher);
 }
 
+void RouteFetcher::release_order(const StreamKey& key, Search& search) {
+    if (std::exchange(search.holds_order, false)) deliveries_.order().resume(key.publisher);
+}
+
 void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {
     if (std::exchange(search.looks_back_since, std::nullopt)) --looking_back_;
     search.stock.reset();
-    if (std::exchange(search.holds_order, false)) deliveries_.order().resume(key.publisher);
+    release_order(key, search);
 }
 
 void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& reply, Now now) {
@@ -542,9 +590,7 @@ void RouteFetcher::handle_reply(const crypto::NodeId& from, const RouteReply& re
         return;  // it has no room, which counts as no reply
     } else {
         // A slow link may take minutes for a round, while the lowest numbers expire.
-        if (round.is_final)
-            search.searched_to =
-                std::max(search.searched_to, search.before_copies(round.page_first - 1));
+        if (round.is_final) search.searched_to = std::max(search.searched_to, round.page_first - 1);
         round.next = std::max(round.next, reply.looked_to + 1);
         if (!round.unsure)
             round.unsure = {std::max(round.page_first, round.repeated_to + 1), reply.last_sent};
@@ -567,7 +613,12 @@ void RouteFetcher::handle_timeout(Now now) {
     for (auto next = active_.begin(); next != active_.end();) {
         const StreamKey key = *next++;
         Search& search = searches_.at(key);
+        if (deliveries_.is_crowded()) release_order(key, search);
         put_copies_last(search);
+        // Copies must not push out what readers have yet to read.
+        if (search.is_turn_of_copies &&
+            deliveries_.refetch().holds_back(RouteServer::kPageBytesMax))
+            continue;
         if (!search.round) begin_round(key, search, now.monotonic);
         if (!advance(key, search, now)) end_round(key, search, now.monotonic);
     }

@@ -18,7 +18,8 @@ namespace hearsay::gossip {
 // stays, when more is wanted, and when hosts come or go.
 //
 // After a restart a round leaves out the copies that no reader lacks, as Refetch does on the flood.
-// They get a round of their own behind it, which gives way to any other.
+// They get a round of their own behind it, which gives way to any other and rests while the store
+// has no room.
 class RouteFetcher {
 public:
     static constexpr Duration kTick = std::chrono::milliseconds(20);
@@ -92,6 +93,8 @@ private:
         Duration lifetime{};      // likewise
         std::vector<std::string> topics{};  // likewise
         std::uint64_t members_digest = 0;
+        // After a clean stop, no higher number is older than the readers from before that stop.
+        std::uint64_t stopped_at = UINT64_MAX;
         // The numbers up to each of these are: older than oldest(); than owed_since; not to be
         // had from a member; expired; not to be had from any host.
         std::uint64_t old_to = 0;
@@ -108,14 +111,12 @@ private:
         std::optional<Stock> stock{};  // only while it looks back
         bool holds_order = false;
         std::optional<Round> round{};
-        RangeSet copies{};  // that the round leaves out
+        // Up to here a reader that resumed has taken excuses back: see Gaps::RouteSearch.
+        std::uint64_t asked_to = 0;
+        Instant asked_at{};
+        RangeSet copies{};  // that rounds leave out until it is their turn
         bool is_turn_of_copies = false;
         std::uint64_t wanted_count = 0;  // of Refetch, when the round began
-
-        // The highest number up to `last` that lies below all that the round leaves out.
-        std::uint64_t before_copies(std::uint64_t last) const {
-            return copies.is_empty() ? last : std::min(last, copies.lowest() - 1);
-        }
 
         // What is older is not wanted, or had expired before it was asked for and is no loss.
         Instant oldest(Instant now) const {
@@ -128,6 +129,9 @@ private:
 
     void follow_route(const StreamKey& key, Instant now);
     Demand demand_for(const StreamKey& key, const Route& route, Instant now) const;
+    bool lacks_copies_since(const StreamKey& key, const Search& search, Instant since,
+                            Instant now) const;
+    void note_resumed(const StreamKey& key, Search& search, Instant now) const;
     void widen(const StreamKey& key, Search& search, bool takes_back_excuses, Instant now);
     void follow_hosts(const StreamKey& key, Search& search, const Route& route, Instant now);
     bool may_live(const StreamKey& key, const Route& route, Instant now) const;
@@ -153,6 +157,7 @@ private:
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
     void follow_clock(Now now);
     void hold_order(const StreamKey& key, Search& search);
+    void release_order(const StreamKey& key, Search& search);
     void stop_looking_back(const StreamKey& key, Search& search);
 
     Core& core_;

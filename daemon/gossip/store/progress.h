@@ -179,6 +179,7 @@ public:
 
     // After a clean stop: whatever is not restored was published while this host was offline.
     void note_clean_restart() { has_history_ = true; }
+    bool has_history() const { return has_history_; }
     bool has_ever_joined() const { return has_history_ || joined_at_; }
     void restore(const StreamKey& key, std::uint64_t head, std::uint64_t reported_to,
                  Instant grown_at, Instant now);

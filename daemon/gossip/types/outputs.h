@@ -147,6 +147,8 @@ struct MissedBatches {
     std::uint64_t messages = 0;  // at least; 0 if they may all have been for other hosts
     bool was_offline = false;    // they expired while this host was not running
     std::vector<std::string> topics{"*"};  // patterns that cover theirs
+    // If set, they are older than that, and only readers that have asked for them since get a gap.
+    std::optional<Instant> asked_at{};
 };
 
 struct Event {

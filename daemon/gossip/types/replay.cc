@@ -9,9 +9,9 @@ Cursor::Cursor(const ReplayStart& start, Instant now)
       takes_late_(start.takes_late),
       end_(start.ends_now ? 0 : UINT64_MAX),
       began_(start.is_resuming || start.after ? Instant::min() : now) {
-    if (began_ == now) since_ = now - start.since.value_or(Duration::zero());
+    if (began_ == now) reach.since = now - start.since.value_or(Duration::zero());
     if (start.after) gap_.reason = ReplayGap::unknown_id;
-    if (start.after || start.since) looked_back_at_ = now;
+    if (start.after || start.since) reach.asked_at = now;
 }
 
 void Cursor::put_back(const Position& first_unread) {
@@ -34,8 +34,8 @@ void Cursor::go_back(const Position& unfinished) {
 }
 
 void Cursor::rewind(const Cursor& start) {
-    since_ = std::min(since_, start.since_);
-    looked_back_at_ = std::max(looked_back_at_, start.looked_back_at_);
+    reach.since = std::min(reach.since, start.reach.since);
+    reach.asked_at = std::max(reach.asked_at, start.reach.asked_at);
     // After a change of network it reads everything anyway.
     if (start.position_.log_ == position_.log_) move_back(start.position_);
 }

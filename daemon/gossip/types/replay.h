@@ -95,6 +95,12 @@ struct ReadAhead {
 // held a wanted topic. No other does, and none does twice.
 class Cursor {
 public:
+    // What its reader has asked for of the past.
+    struct Reach {
+        Instant since = Instant::min();     // nothing that was delivered before this
+        Instant asked_at = Instant::min();  // when it has last asked for earlier messages
+    };
+
     Cursor() = default;
     // On a host without a network it waits for one, and then reads everything.
     Cursor(const ReplayStart& start, Instant now);
@@ -112,6 +118,8 @@ public:
     // It comes before the next message.
     void add_gap(const Gap& gap) { gap_.add(gap); }
 
+    Reach reach;
+
 private:
     friend class Deliveries;
 
@@ -123,9 +131,7 @@ private:
     bool takes_late_ = false;
     std::uint64_t end_ = UINT64_MAX;
     Instant began_ = Instant::min();      // what had expired by then is missed by nobody
-    Instant since_ = Instant::min();      // it has not asked for what was delivered before
     Instant kept_from_ = Instant::min();  // kept messages that were delivered before are passed
-    Instant looked_back_at_ = Instant::min();  // when it has last asked for earlier messages
     std::uint64_t told_to_ = 0;  // it has had a gap for the forgotten batches up to this number
     // Its id was not known, so it may have had the batches below this number.
     std::uint64_t doubts_to_ = 0;
@@ -197,6 +203,8 @@ struct ReplayFilter {
     std::function<bool(const crypto::Uid& batch)> has_finished_ahead{};
     // Of a message that is awaited after a restart, which is then not waited for.
     std::function<bool(const MessageId& message)> has_finished_message{};
+    // It reads for several readers, so it also gets the gaps that only some of them have asked for.
+    bool stands_for_others = false;
 };
 
 }  // namespace hearsay::gossip

@@ -347,6 +347,7 @@ void Follower::follow(std::size_t looks) {
     if (feed_.node().state_of(*cursor_) != gossip::ReplayState::end ||
         !tail_->admits(cursor_->position()))
         return;
+    reach_ = cursor_->reach;
     cursor_.reset();
     note_patterns_changed();
 }
@@ -403,6 +404,7 @@ bool Follower::take_from_tail(const gossip::Delivery& delivery, const gossip::Re
 
 void Follower::fall_behind(const gossip::Cursor& cursor) {
     cursor_ = cursor;
+    cursor_->reach = reach_;
     tail_->readers().erase(number_);
     program_.wake();
 }

@@ -101,6 +101,7 @@ private:
     bool shares_tail_;
     Tail* tail_ = nullptr;  // while it is on, and shares that
     std::optional<gossip::Cursor> cursor_;
+    gossip::Cursor::Reach reach_;  // of its own cursor, while it has none
     gossip::ReplayFilter filter_;
     std::optional<OrderWatch> order_;  // of an ordered reader
     gossip::Position start_;           // of a reader that has asked for nothing earlier

@@ -87,7 +87,7 @@ void Subscriber::add_to_run(gossip::DeliveryRun rest) {
 void Subscriber::tell_loss(const gossip::MissedBatches& missed) {
     // A reader of the store finds the gap there.
     const auto is_read = [&](const std::string& pattern) { return topics_.overlap(pattern); };
-    if (!follower_.is_on() && std::ranges::any_of(missed.topics, is_read))
+    if (!follower_.is_on() && !missed.asked_at && std::ranges::any_of(missed.topics, is_read))
         program_.add_loss(missed.messages);
 }
 

@@ -8,7 +8,8 @@ namespace hearsay::host {
 void Tail::read() {
     if (readers_.empty()) return;
     const gossip::ReplayFilter filter{
-        .wants_topic = [this](std::string_view topic) { return !readers_.find(topic).empty(); }};
+        .wants_topic = [this](std::string_view topic) { return !readers_.find(topic).empty(); },
+        .stands_for_others = true};
     while (!readers_.empty() && node_.state_of(cursor_) == gossip::ReplayState::readable) {
         const gossip::Cursor before = cursor_;
         std::size_t looks = SIZE_MAX;

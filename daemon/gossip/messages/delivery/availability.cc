@@ -16,8 +16,6 @@ void Availability::note_expired(const StreamKey& key, std::uint64_t last) {
 
 void Availability::note(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
                         bool have_all_answered, Instant now) {
-    // A route's batches are with its members, of whom the neighbours know nothing.
-    if (wire::route_of(key.epoch) != 0) return;
     Answers& answers = answers_about(key);
     answers.at = now;
     answers.offered.remove(page);

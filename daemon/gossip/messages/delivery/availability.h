@@ -4,8 +4,9 @@
 
 namespace hearsay::gossip {
 
-// What the neighbours have answered when Gaps asked them about holes. Readers wait by this
-// evidence: for a number that somebody offers, and not for history that nobody has any more.
+// What the neighbours have answered when Gaps asked them about holes, and what RouteFetcher has
+// found. Readers wait by this evidence: for a number that somebody offers, and not for history that
+// nobody has any more.
 //
 // Bound: kRangesMax ranges of each kind for each stream that has holes. Further answers are not
 // recorded, so those numbers stay unknown.

@@ -5,6 +5,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/sync/sync_state.h"
 #include "wire/limits.h"
 
@@ -12,6 +13,8 @@ namespace hearsay::gossip {
 namespace {
 
 constexpr Duration kLifetimeMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
+// A reader's cursor is made at most so long before it asks for earlier messages.
+constexpr Duration kAskingTime = std::chrono::milliseconds(100);
 
 std::uint64_t unix_ms(Instant at, Now now) {
     const std::int64_t ms = static_cast<std::int64_t>(now.wall.ms) +
@@ -55,6 +58,12 @@ bool may_be_wanted(const DeliveryLog::Entry& entry, std::uint32_t from,
     return std::ranges::any_of(entry.topics.items(), [&](const TopicSummary::Item& item) {
         return item.number > from && (!filter.may_want || filter.may_want(item.pattern));
     });
+}
+
+bool has_asked_for(const Cursor::Reach& reach, const DeliveryLog::Entry& loss) {
+    const Instant from = loss.at - std::chrono::milliseconds(loss.asked_ms_before);
+    return loss.asked_ms_before == 0 ||
+           (reach.asked_at >= from && reach.since <= from + 2 * kAskingTime);
 }
 
 // Either sign alone can be wrong: the first head of a stream may be that of a new message, and a
@@ -122,6 +131,7 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
         wire::route_of(header.epoch) != 0
             ? !batch.is_routed && batch.spared_at < progress_.joined_at().value_or(now)
             : progress != nullptr && may_predate_join(batch, *progress);
+    bytes_since_look_back_ += batch.byte_count;
     arrived_.add(entry, now);
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
@@ -147,8 +157,7 @@ std::optional<Instant> Deliveries::arrival_of(const crypto::Uid& uid) const {
     return batch == nullptr ? entry->at : std::min(entry->at, batch->spared_at);
 }
 
-void Deliveries::add_loss(const MissedBatches& missed, Instant now,
-                          std::optional<Instant> asked_at) {
+void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     Bytes name(8);
     ByteWriter(name).u64((id_ << 24) + arrived_.end());
     DeliveryLog::Entry entry;
@@ -157,11 +166,9 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now,
     entry.message_count =
         1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(missed.messages, 1 << 30));
     entry.deadline = now + kLifetimeMax;
-    // The cursor is made a moment before the asking.
-    constexpr Duration kSlack = std::chrono::milliseconds(100);
-    if (asked_at)
+    if (missed.asked_at)
         entry.asked_ms_before =
-            static_cast<std::uint32_t>((now - *asked_at + kSlack) / std::chrono::milliseconds(1));
+            static_cast<std::uint32_t>(whole_ms(now - *missed.asked_at + kAskingTime));
     TopicSummary topics;
     for (const std::string& pattern : missed.topics)
         topics.add(pattern, StreamTopics::kClassesMax, 1);
@@ -172,7 +179,9 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now,
 
 void Deliveries::note_search(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
                              bool have_all_answered, Instant now) {
-    order_.availability().note(key, page, offered, have_all_answered, now);
+    // A route's batches are with its members, of whom the neighbours know nothing.
+    if (wire::route_of(key.epoch) == 0)
+        order_.availability().note(key, page, offered, have_all_answered, now);
     order_.note_skipped();
 }
 
@@ -310,7 +319,7 @@ const StoredBatch* Deliveries::batch_of(const DeliveryLog::Entry& entry) const {
 
 // Whether the flood would have given the reader that batch at once, when it looked back.
 bool Deliveries::may_read_copy(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
-    const Instant asked_at = cursor.looked_back_at_;
+    const Instant asked_at = cursor.reach.asked_at;
     const StoredBatch* const batch = cursor.in_order_ && !entry.is_kept ? batch_of(entry) : nullptr;
     return batch != nullptr && std::min(entry.at, batch->spared_at) <= asked_at &&
            (is_there(entry) || asked_at <= batch->deadline);
@@ -392,9 +401,7 @@ bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     const bool may_come = cursor.takes_late_ && may_come_back(entry);
     if (cursor.has_revisited_ || !(is_news || may_come)) return true;
     if (entry.is_loss()) {
-        if (entry.asked_ms_before != 0 &&
-            cursor.looked_back_at_ < entry.at - std::chrono::milliseconds(entry.asked_ms_before))
-            return true;
+        if (!filter.stands_for_others && !has_asked_for(cursor.reach, entry)) return true;
         // An older release has saved no topics with it.
         if (!entry.topics.items().empty() && !may_be_wanted(entry, 0, filter)) return true;
         return extend_gap(cursor.gap_, {ReplayGap::never_came, entry.message_count - 1});
@@ -403,7 +410,7 @@ bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
     // It was held back over the restart, so it stands among newer batches than its age says.
     if (is_of_last_run && entry.at > started_ &&
-        arrival_of(entry.uid).value_or(started_) <= cursor.since_)
+        arrival_of(entry.uid).value_or(started_) <= cursor.reach.since)
         return true;
     const ReplayGap reason = is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped;
     if (is_news && !extend_gap(cursor.gap_, {reason, entry.message_count - from})) return false;
@@ -462,7 +469,7 @@ bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& ent
 // Order is given up before messages are, so not if one that the reader wants is about to expire.
 bool Deliveries::waits_for_earlier(const Cursor& cursor, const DeliveryLog::Entry& entry,
                                    const ReplayFilter& filter) const {
-    if (!cursor.in_order_ || !look_back_ || cursor.looked_back_at_ < look_back_->from) return false;
+    if (!cursor.in_order_ || !look_back_ || cursor.reach.asked_at < look_back_->from) return false;
     const StoredBatch* const batch = batch_of(entry);
     return batch != nullptr &&
            order_.may_follow_fetched({batch->header.publisher, batch->header.epoch},
@@ -477,13 +484,13 @@ bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& fi
     const auto& all = log_of(cursor.in_order_).entries();
     const auto unread =
         std::ranges::lower_bound(all, cursor.position_.number_, {}, &DeliveryLog::Entry::number);
-    const Instant soon = std::max(now_, cursor.looked_back_at_) + PublisherOrder::kReadTime;
+    const Instant soon = std::max(now_, cursor.reach.asked_at) + PublisherOrder::kReadTime;
     return std::any_of(all.rbegin(), std::make_reverse_iterator(unread), [&](const auto& later) {
         if (later.deadline > soon || batch_of(later) == nullptr ||
             !may_be_wanted(later, first_unread(cursor, later), filter))
             return false;
         if (!may_read_copy(cursor, later)) return is_there(later);
-        return !looks_back || !keep_copy(later, cursor.looked_back_at_) ||
+        return !looks_back || !keep_copy(later, cursor.reach.asked_at) ||
                later.deadline + PublisherOrder::kPatience <= soon;
     });
 }
@@ -561,12 +568,21 @@ void Deliveries::look_back(Instant now) {
     if (!order_.fetching_advanced_at()) return;
     // While the host joins, a reader can come before the statements of the routes that it reads.
     const Instant from = progress_.was_joining(now) ? started_ : now_;
+    if (!look_back_) bytes_since_look_back_ = 0;
     look_back_ = {look_back_ ? look_back_->from : from, now};
+}
+
+// The quarter is that of PublisherOrder::patient_until().
+bool Deliveries::is_crowded() const {
+    const std::uint64_t quarter = core_.config.limits.store / 4;
+    return bytes_since_look_back_ > quarter && store_.bytes() > 3 * quarter;
 }
 
 void Deliveries::end_look_back_if_due(Instant now) {
     if (const auto advanced_at = order_.fetching_advanced_at()) {
-        if (now < std::max(*advanced_at, look_back_->asked_at) + PublisherOrder::kPatience) return;
+        const Instant due =
+            std::max(*advanced_at, look_back_->asked_at) + PublisherOrder::kPatience;
+        if (now < due && !is_crowded()) return;
         core_.count(Counter::order_given_up);
     }
     look_back_.reset();

@@ -30,6 +30,7 @@ public:
 
     Deliveries(Core& core, ChunkStore& store, Streams& streams, const Kept& kept)
         : core_(core),
+          store_(store),
           progress_(streams.progress()),
           id_(core.epoch),
           kept_(kept),
@@ -56,9 +57,8 @@ public:
     void add_kept(const KeptMessage& message, Now now);
     // Nobody misses a kept message that has been withdrawn.
     void note_withdrawn(const crypto::Uid& kept);
-    // Readers get ReplayGap::never_came at this place. With `asked_at`, only those do that have
-    // asked for earlier messages since then.
-    void add_loss(const MissedBatches& missed, Instant now, std::optional<Instant> asked_at = {});
+    // Readers get ReplayGap::never_came at this place.
+    void add_loss(const MissedBatches& missed, Instant now);
     void note_skipped() { order_.note_skipped(); }
     PublisherOrder& order() { return order_; }
     Refetch& refetch() { return refetch_; }
@@ -67,6 +67,8 @@ public:
                      bool have_all_answered, Instant now);
     // An ordered reader has just begun in the past, and what this host was spared is being fetched.
     void look_back(Instant now);
+    // So much has arrived since then that the store would evict it if that reader waited longer.
+    bool is_crowded() const;
     // When the flood has brought that message here, or would have. nullopt: it is not remembered.
     std::optional<Instant> arrival_of(const crypto::Uid& batch) const;
 
@@ -151,6 +153,7 @@ private:
     }
 
     Core& core_;
+    const ChunkStore& store_;
     const Progress& progress_;
     std::uint64_t id_;
     const Kept& kept_;
@@ -162,6 +165,7 @@ private:
     mutable Refetch refetch_;  // readers tell it what they lack
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<LookBack> look_back_;
+    std::uint64_t bytes_since_look_back_ = 0;
     // Of batches that expire while a reader waits for that, by deadline. Bound: a quarter of the
     // store.
     mutable std::map<std::pair<Instant, crypto::Uid>, StoredBatch> copies_;

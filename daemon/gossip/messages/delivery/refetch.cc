@@ -35,6 +35,7 @@ std::optional<Refetch::Batch> Refetch::take(StoredBatch& stored, Instant now) {
 }
 
 void Refetch::clear() {
+    has_rested_ = false;
     queue_.clear();
     streams_.clear();
     batches_.clear();
@@ -44,7 +45,7 @@ void Refetch::want(Batch& batch, std::uint64_t rank, Instant now) {
     if (batch.is_wanted && batch.rank <= rank) return;
     const bool is_queued = queue_.erase(turn_of(batch)) > 0;
     // A full store may have kept it from being asked for until now.
-    if (is_queued && !batch.is_wanted) advanced_at_ = std::max(advanced_at_, now);
+    if ((is_queued || has_rested_) && !batch.is_wanted) advanced_at_ = std::max(advanced_at_, now);
     if (!std::exchange(batch.is_wanted, true)) ++wanted_count_;
     batch.rank = rank;
     if (is_queued) queue_[turn_of(batch)] = &batch;
@@ -68,6 +69,12 @@ RangeSet Refetch::copies_of(const StreamKey& key) const {
     for (const auto& [uid, batch] : batches_)
         if (!batch.is_wanted && batch.stream == key) copies.add(batch.seq);
     return copies;
+}
+
+bool Refetch::holds_back(std::size_t page_bytes) {
+    const bool has_room = batches_.empty() || has_room_for_copies(page_bytes + batch_size_);
+    has_rested_ |= !has_room;
+    return !has_room;
 }
 
 // ---- who holds what -----------------------------------------------------------------------------

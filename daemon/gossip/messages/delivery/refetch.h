@@ -77,6 +77,8 @@ public:
     RangeSet copies_of(const StreamKey& key) const;
     // Rises when a reader turns out to lack a further batch.
     std::uint64_t wanted_count() const { return wanted_count_; }
+    // Returns whether a page of copies has to wait for room. It can exceed that size by a batch.
+    bool holds_back(std::size_t page_bytes);
 
     // ---- for Repair
 
@@ -120,6 +122,7 @@ private:
     std::size_t batch_size_ = kCopyWindow;  // a decaying maximum, as sizes are not saved
     std::size_t chunks_held_ = 0;           // of the last window
     std::uint64_t wanted_count_ = 0;
+    bool has_rested_ = false;  // holds_back() has returned true
     LinkMask stalled_ = 0;
     Instant offers_until_{};
     Instant advanced_at_ = Instant::min();

@@ -1,5 +1,6 @@
 #include "daemon/gossip/messages/repair/gaps.h"
 
+#include "config/text/glob.h"
 #include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
@@ -253,8 +254,10 @@ RangeSet Gaps::still_coming(const StreamKey& key, const Round& round) {
         if (!link.tracks_streams() || link.opened_at >= round.asked_at) unasked |= link.mask();
     });
     RangeSet coming = repair_.offers(key, unasked);
-    if (const std::uint64_t searched = route_search(key).searched_to; searched < round.page.last)
-        coming.add({searched + 1, round.page.last});
+    const RouteSearch route = route_search(key);
+    if (route.searched_to < round.page.last) coming.add({route.searched_to + 1, round.page.last});
+    if (route.left_out != nullptr)
+        for (const auto& [first, last] : *route.left_out) coming.add({first, last});
     for (const auto& [first, last] : round.obtainable) coming.add({first, last});
     if (const Stream* const stream = parts_.streams.find(key)) {
         const StreamWindow& window = stream->settled;
@@ -294,21 +297,40 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
     deliveries_.remove_awaited(key, holes);
     pass_over_requests(key, holes);
-    if (holes.is_empty()) return;
+    const RouteSearch route = route_search(key);
+    RangeSet asked = holes;
+    asked.remove({route.asked_to + 1, UINT64_MAX});
+    if (holes.remove({1, route.asked_to}) > 0) {
+        MissedBatches missed = describe(key, std::move(asked), may_live);
+        missed.asked_at = route.asked_at;
+        report(key, missed, now);
+    }
+    if (!holes.is_empty()) report(key, describe(key, std::move(holes), may_live), now);
+}
+
+MissedBatches Gaps::describe(const StreamKey& key, RangeSet holes, bool may_live) const {
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
     if (auto topics = progress_.find(key)->topics.patterns_of(holes); !topics.empty())
         missed.topics = std::move(topics);
     missed.batches = holes.remove(missed.within);
-    if (const RouteSearch route = route_search(key); route.first <= missed.within.first)
-        missed.topics.assign(route.topics.begin(), route.topics.end());
+    const RouteSearch route = route_search(key);
+    const std::span<const std::string> stated =
+        route.first <= missed.within.first ? route.topics : missed.topics;
     // A route of several topics may have lost only those that nobody reads here.
     const bool is_one_topic =
-        missed.topics.size() == 1 && missed.topics.front().find_first_of("*?") == std::string::npos;
+        stated.size() == 1 && stated.front().find_first_of("*?") == std::string::npos;
+    // A neighbour that has had the batches knows their topics better than the route's statement.
+    const auto is_stated = [&](const std::string& topic) {
+        return std::ranges::any_of(
+            stated, [&](const std::string& wider) { return config::glob_covers(wider, topic); });
+    };
+    if (!std::ranges::all_of(missed.topics, is_stated))
+        missed.topics.assign(route.topics.begin(), route.topics.end());
     const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.is_leaf() &&
                             (wire::route_of(key.epoch) == 0 || is_one_topic);
     missed.messages = is_for_all ? missed.batches : 0;
     missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
-    report(key, missed, now);
+    return missed;
 }
 
 void Gaps::pass_over_requests(const StreamKey& key, RangeSet& holes) {

@@ -43,6 +43,10 @@ public:
         std::uint64_t searched_to = UINT64_MAX;
         std::uint64_t first = UINT64_MAX;  // from this number on its topics are known
         std::span<const std::string> topics{};
+        const RangeSet* left_out = nullptr;  // of that search, to be fetched later
+        // The numbers up to here are owed only to the readers that have asked for them since then.
+        std::uint64_t asked_to = 0;
+        Instant asked_at{};
     };
     std::function<RouteSearch(const StreamKey&)> route_search;
 
@@ -112,6 +116,7 @@ private:
     RangeSet still_coming(const StreamKey& key, const Round& round);
     void limit_ranges(Instant now);
     void give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now);
+    MissedBatches describe(const StreamKey& key, RangeSet holes, bool may_live) const;
     void pass_over_requests(const StreamKey& key, RangeSet& holes);
 
     Core& core_;
