@@ -10,6 +10,7 @@ namespace {
 
 using ReaderKind = ReaderHistory::Kind;
 
+// Only the flood makes an automatic leaf, since a route spares a host what it does not read.
 TEST_CASE("a new reader on an automatic leaf gets what it would get on a full host",
           "[sim][programs][flood]") {
     constexpr std::size_t kLeaf = 2;
@@ -129,13 +130,15 @@ TEST_CASE("requests that a host made while it was banned are no gap afterwards",
 }
 
 TEST_CASE("a message that expires while a restarted host fetches it is not delivered again",
-          "[sim][programs][flood]") {
+          "[sim][programs]") {
     constexpr Duration kLifetime = 10s;
     const std::size_t size = GENERATE(200U, 200'000U);
     const Duration left = 40ms * GENERATE(range(1, 50));
     CAPTURE(size, left / 1ms);
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}});
+    network.run_for(1s);
     network.bottlenecks().set_access(1, {10 * kMbit, 50ms, 400ms});
     const Instant ends = network.time() + kLifetime;
     hosts.publish({0, "orders", kLifetime, 1, {}, size});
@@ -150,9 +153,10 @@ TEST_CASE("a message that expires while a restarted host fetches it is not deliv
 }
 
 TEST_CASE("a restarted host reports what it has lost, and not what it could not fetch again",
-          "[sim][programs][flood]") {
+          "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}});
     network.run_for(1s);
     network.fabric().set_group(1, 1);
     hosts.publish({0, "orders", 1s});

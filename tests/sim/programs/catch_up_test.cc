@@ -36,8 +36,7 @@ void set_stopped(Hosts& hosts, ReadingProgram& program, bool is_stopped) {
     hosts.wake(program.host());
 }
 
-TEST_CASE("after a restart a reader first gets what it lacks",
-          "[sim][programs][catch_up][flood]") {
+TEST_CASE("after a restart a reader first gets what it lacks", "[sim][programs][catch_up]") {
     // It comes back so much later than its daemon. Other topics follow its last message.
     const auto [kind, in_order, store_mib, size, delay] =
         GENERATE(table<CatchUpKind, bool, std::uint64_t, std::size_t, Duration>({
@@ -83,8 +82,7 @@ TEST_CASE("after a restart a reader first gets what it lacks",
     CHECK(network.engine(kBehind).counters()[gossip::Counter::store_evicted] == 0);
 }
 
-TEST_CASE("an ordered reader waits while its host fetches history",
-          "[sim][programs][catch_up][flood]") {
+TEST_CASE("an ordered reader waits while its host fetches history", "[sim][programs][catch_up]") {
     enum class Start { clean, crashed, first };
     const Start start = GENERATE(Start::clean, Start::crashed, Start::first);
     const auto [publishers, is_leaf, store_mib] = GENERATE(table<std::size_t, bool, std::uint64_t>(
@@ -96,10 +94,10 @@ TEST_CASE("an ordered reader waits while its host fetches history",
     options.host(kBehind).config.flood.topics = {"t"};
     Hosts hosts(std::move(options));
     Network& network = hosts.network();
-    const auto add_reader = [&] {
-        return &hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}, true})
-                    .reader();
-    };
+    // A new host gets the history of a route only if a reader asks for it.
+    const Duration since = start == Start::first && hosts.has_routes() ? 2min : 0min;
+    const ReaderHistory wish{CatchUpKind::durable, kBehind, {"t"}, true, since};
+    const auto add_reader = [&] { return &hosts.add<ReadingProgram>(wish).reader(); };
     const ReaderHistory* reader = start == Start::first ? nullptr : add_reader();
     publish_evenly(hosts, {0, "expired", 1s}, 50, 20ms);
     start == Start::crashed ? network.kill(kBehind) : network.stop_and_wait(kBehind);
@@ -138,7 +136,7 @@ TEST_CASE("a new host does not wait for history that nobody has", "[sim][program
 }
 
 TEST_CASE("no message expires in the wait for what all hosts have lost",
-          "[sim][programs][catch_up][flood]") {
+          "[sim][programs][catch_up]") {
     Hosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
     auto& program = hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}});
@@ -146,15 +144,16 @@ TEST_CASE("no message expires in the wait for what all hosts have lost",
     set_stopped(hosts, program, true);
     network.run_for(1s);
     publish_evenly(hosts, {0, "t", 1h}, 5, 100ms);
-    for (std::size_t host = 0; host < 3; ++host) network.stop_and_wait(host);
-    for (std::size_t host = 0; host < 3; ++host) network.restart(host);
+    for (std::size_t host = 0; host < network.size(); ++host) network.stop_and_wait(host);
+    for (std::size_t host = 0; host < network.size(); ++host) network.restart(host);
     set_stopped(hosts, program, false);
     publish_evenly(hosts, {0, "t", 3s}, 70, 100ms);
     CHECK(program.reader().seen.size() == 70);
     CHECK(program.reader().gaps.size() == 1);
 }
 
-// Method: a short-lived message overtakes a large one, which takes longer than that lives.
+// Method: a short-lived message overtakes a large one, which takes longer than that lives. Only
+// the flood lets it, since a route's batches follow each other on their link.
 TEST_CASE("a late message is flagged for the readers of what overtook it",
           "[sim][programs][catch_up][flood]") {
     const bool reads_both = GENERATE(false, true);
@@ -185,6 +184,7 @@ TEST_CASE("a late message is flagged for the readers of what overtook it",
 }
 
 // Method: the new messages wait for a large one of the run before, and expire stream by stream.
+// With routes they come in order, so nothing would be flagged.
 TEST_CASE("a host's own message is flagged if a later one has overtaken it",
           "[sim][programs][catch_up][flood]") {
     Hosts hosts(ethernet(3, base_seed()));
@@ -208,6 +208,7 @@ TEST_CASE("a host's own message is flagged if a later one has overtaken it",
         CHECK(receipt.is_out_of_order == (&receipt == &reader.receipts.back()));
 }
 
+// Only the flood makes an automatic leaf, here and in the next case.
 TEST_CASE("what an automatic leaf was spared is replayed in order",
           "[sim][programs][catch_up][flood]") {
     const CatchUpKind kind = GENERATE(CatchUpKind::resuming, CatchUpKind::durable);
@@ -536,6 +537,46 @@ TEST_CASE("a worker whose host boots with its clock behind does not move the gro
     CHECK(hosts.history().job(1).starts == 1);
 }
 
+// The second host has had the job when it begins the group again, and dates that earlier.
+TEST_CASE("a group that is begun twice loses no job to the cut of a host whose clock is behind",
+          "[sim][programs][catch_up]") {
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.partition({{kBehind}});
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, 0, {"t"}});
+    network.run_for(10s);
+    publish_evenly(hosts, {kBehind, "t", 1h, 1, {}, 500'000}, 1, 10s);
+    network.set_clock_offset(kBehind, -60'000);
+    network.run_for(10s);
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(10s);
+    // So the cut comes before the job does.
+    network.bottlenecks().set_access(kBehind, {kMbit});
+    network.heal();
+    network.run_for(60s);
+    CHECK(hosts.history().job(0).confirmed.has_value());
+}
+
+// Routes bring no history that a group has not asked for.
+TEST_CASE("a group counts what only a date near its beginning keeps from being a job",
+          "[sim][programs][catch_up][flood]") {
+    const bool has_caught_up = GENERATE(false, true);
+    CAPTURE(has_caught_up);
+    Hosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    network.stop_and_wait(kBehind);
+    publish_evenly(hosts, {0, "t", 1h}, 1, 6min);  // further back than flood.clock_skew_max
+    publish_evenly(hosts, {0, "t", 1h}, 2, 5s);
+    network.forget_state(kBehind);
+    network.restart(kBehind);
+    if (has_caught_up) network.run_for(10s);
+    hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::worker, kBehind, {"t"}});
+    network.run_for(10s);
+    CHECK(hosts.history().jobs.empty());
+    const auto groups = hosts.daemon(kBehind)->messaging().groups().list(true);
+    CHECK(groups.at(0).left_behind == (has_caught_up ? 0 : 2));
+}
+
 TEST_CASE("a crash just after a group's beginning does not move that by an old step of the clock",
           "[sim][programs][catch_up]") {
     Hosts hosts(ethernet(3, base_seed()));
@@ -637,7 +678,7 @@ TEST_CASE("after a crash, a group does the job of a neighbour that is more than 
 }
 
 TEST_CASE("after a crash a durable reader gets nothing older than itself, whatever the clock",
-          "[sim][programs][catch_up][flood]") {
+          "[sim][programs][catch_up]") {
     const std::int64_t ahead_ms = GENERATE(-60'000, 60'000);
     const Duration since = GENERATE(0ms, 2500ms);
     CAPTURE(ahead_ms, since / 1ms);
@@ -649,7 +690,8 @@ TEST_CASE("after a crash a durable reader gets nothing older than itself, whatev
         hosts.add<ReadingProgram>(ReaderHistory{CatchUpKind::durable, kBehind, {"t"}, true, since});
     program.job_time = 1h;  // it confirms nothing, so all that is for it comes again
     network.run_for(1s);
-    publish_evenly(hosts, {0, "t", 1h}, 1, 1s);
+    // A first batch that is dated before its run waits for PublisherOrder::kRestartPatience.
+    publish_evenly(hosts, {0, "t", 1h}, 1, 2s);
     network.kill(kBehind, Stop::power_cut);
     network.restart(kBehind);
     network.run_for(10s);

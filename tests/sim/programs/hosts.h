@@ -27,6 +27,7 @@ public:
     Network& network() { return network_; }
     History& history() { return history_; }
     Judge& judge() { return judge_; }
+    bool has_routes() { return !network_.node(0).settings.config.flood.routed.empty(); }
     crypto::Random& random() { return random_; }
     // Null: it is not running.
     Daemon* daemon(std::size_t host) { return daemons_[host].get(); }

@@ -80,6 +80,11 @@ struct Outage {
     const ReaderHistory& read(const std::string& pattern, ReaderHistory::Kind kind) {
         return hosts.add<ReadingProgram>(ReaderHistory{kind, kSubject, {pattern}}).reader();
     }
+    // A host is owed a routed topic only if it has a reader.
+    void read_logs() {
+        read("logs", ReaderHistory::Kind::durable);
+        network.run_for(1s);
+    }
     std::uint64_t missed() {
         return network.engine(kSubject).counters()[gossip::Counter::batches_missed];
     }
@@ -167,7 +172,7 @@ TEST_CASE("after a power cut of many hosts, a request causes no flood and no new
 }
 
 TEST_CASE("only the readers of what has expired in an outage get a gap",
-          "[sim][programs][positions][flood]") {
+          "[sim][programs][positions]") {
     const Attachment attachment = each_attachment();
     const bool is_alarm_lost = GENERATE(false, true);
     const bool publisher_crashes = GENERATE(false, true);
@@ -202,9 +207,10 @@ TEST_CASE("only the readers of what has expired in an outage get a gap",
 }
 
 TEST_CASE("after a partition, hosts pass on what they have learned of lost topics",
-          "[sim][programs][positions][flood]") {
+          "[sim][programs][positions]") {
     Outage outage(Attachment::neighbour);
     const ReaderHistory& alarms = outage.read("alarm", ReaderHistory::Kind::plain);
+    outage.read_logs();
     outage.network.partition({{Outage::kSubject, 3}});
     outage.hosts.publish({Outage::kSender, "logs", 2s});
     outage.network.run_for(12s);
@@ -218,12 +224,13 @@ TEST_CASE("after a partition, hosts pass on what they have learned of lost topic
 }
 
 TEST_CASE("a host reports what it loses just after it has joined, and nothing older",
-          "[sim][programs][positions][flood]") {
+          "[sim][programs][positions]") {
     const Attachment attachment = each_attachment();
     const int old_messages = GENERATE(0, 20);
     const Duration away = GENERATE(3s, 12s);
     CAPTURE(attachment, old_messages, away / 1s);
     Outage outage(attachment);
+    outage.read_logs();
     const auto publish = [&](int count) {
         for (int i = 0; i < count; ++i) {
             outage.hosts.publish({Outage::kSender, "logs", 1s});
@@ -244,11 +251,12 @@ TEST_CASE("a host reports what it loses just after it has joined, and nothing ol
 }
 
 TEST_CASE("a host reports what it has lost since it joined, however slow its way to the others",
-          "[sim][programs][positions][flood]") {
+          "[sim][programs][positions]") {
     const Duration up = GENERATE(0ms, 200ms, 600ms);
     const Duration down = GENERATE(0ms, 200ms, 600ms);
     CAPTURE(up / 1ms, down / 1ms);
     Outage outage(Attachment::neighbour);
+    outage.read_logs();
     const auto publish = [&] {
         for (int i = 0; i < 3; ++i) {
             outage.network.run_for(50ms);
@@ -267,11 +275,12 @@ TEST_CASE("a host reports what it has lost since it joined, however slow its way
 }
 
 TEST_CASE("a host reports what it has lost since it joined, although the publisher's clock was set",
-          "[sim][programs][positions][flood]") {
+          "[sim][programs][positions]") {
     const std::int64_t ahead_ms = GENERATE(-20'000, 20'000);
     CAPTURE(ahead_ms);
     Outage outage(Attachment::neighbour);
     Network& network = outage.network;
+    outage.read_logs();
     outage.hosts.publish({Outage::kSender, "logs", 1s});
     network.run_for(30s);
     outage.join_apart();

@@ -165,6 +165,70 @@ TEST_CASE("a reader that resumes by id gets what was out of reach when it had th
     CHECK(program.reader().gaps.empty() == (lifetime == 600s));
 }
 
+// Its host has not read the topic meanwhile, so it is not sent the message that expires.
+TEST_CASE("what only a reader that resumes has lost is no gap for the others on its host",
+          "[sim][programs]") {
+    const ReaderKind kind = GENERATE(ReaderKind::plain, ReaderKind::resuming, ReaderKind::durable);
+    const Duration lead = GENERATE(-1s, 1s);  // of the other reader
+    CAPTURE(kind, lead);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 4s});
+    network.run_for(10s);
+    const std::size_t host = host_without(hosts, 0);
+    auto& away = hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"orders"}});
+    const auto set_away = [&](bool is_away) {
+        away.is_stopped = is_away;
+        hosts.wake(host);
+    };
+    network.run_for(1s);
+    hosts.publish({0, "orders", 1h});
+    network.run_for(1s);
+    set_away(true);
+    network.run_for(75s);
+    hosts.publish({0, "orders", 4s});
+    network.run_for(12s);
+    set_away(lead > 0s);
+    network.run_for(1s);
+    const ReaderHistory& other =
+        hosts.add<ReadingProgram>(ReaderHistory{kind, host, {"orders"}}).reader();
+    network.run_for(1s);
+    set_away(false);
+    network.run_for(15s);
+    REQUIRE(away.reader().gaps.size() == 1);
+    CHECK(away.reader().gaps.front().reason == gossip::ReplayGap::never_came);
+    CHECK(other.gaps.empty());
+}
+
+// The subscribers of channels share one cursor once they have read all that is there.
+TEST_CASE("a reader that shares a cursor gets the gap for a past that only it has asked for",
+          "[sim][programs]") {
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    hosts.publish({0, "orders", 1h});
+    network.run_for(10s);
+    const std::size_t host = host_without(hosts, 0);
+    Daemon& daemon = *hosts.daemon(host);
+    const auto ignore = [](std::size_t) {};
+    std::array<Connection, 2> programs{{{daemon, 32, ignore}, {daemon, 32, ignore}}};
+    host::Subscriber asking(daemon.messaging().feed(), programs[0], true);
+    host::Subscriber other(daemon.messaging().feed(), programs[1], true);
+    REQUIRE(!other.subscribe({"orders"}, {{.since = 0s}}));
+    network.run_for(3s);
+    for (const auto& [holder, times] : hosts.history().messages.at(0).delivered)
+        network.kill(holder);
+    network.run_for(10s);
+    REQUIRE(!asking.subscribe({"orders"}, {{.since = 1min}}));
+    for (int turn = 0; turn < 500; ++turn) {
+        for (host::Subscriber* const subscriber : {&asking, &other}) subscriber->follow(100);
+        hosts.wake(host);
+        network.run_for(20ms);
+    }
+    REQUIRE(programs[0].inbox.size() == 1);
+    CHECK(programs[0].inbox.front().gap == gossip::ReplayGap::never_came);
+    CHECK(programs[1].inbox.empty());
+}
+
 TEST_CASE("a reader never gets routed messages from long before it began", "[sim][programs]") {
     const bool does_old_host_join = GENERATE(false, true);
     Hosts hosts(with_routes());
@@ -878,6 +942,58 @@ TEST_CASE("after a crash, a message is not flagged because its publisher's clock
     plug_in(network, 1);
     REQUIRE(reader.receipts.size() == 3);
     CHECK_FALSE(reader.receipts.back().is_out_of_order);
+}
+
+// A host without a battery goes on from the time of its stop, so its reader seems younger.
+TEST_CASE("after a stop and a boot with the clock behind, an expired routed message is a gap",
+          "[sim][programs][routes]") {
+    const bool has_route_before = GENERATE(false, true);
+    Hosts hosts(with_routes());
+    Network& network = hosts.network();
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}}).reader();
+    network.run_for(2s);
+    if (has_route_before) hosts.publish({0, "orders", 4s});
+    network.run_for(2s);
+    network.stop_and_wait(1);
+    hosts.publish({0, "orders", 4s});
+    network.run_for(60s);
+    network.set_clock_offset(1, -60'000);
+    network.restart(1);
+    network.run_for(20s);
+    REQUIRE(hosts.history().messages.back().is_routed);
+    CHECK(reader.gaps.size() == 1);
+}
+
+// Each of 270 topics takes a route, which is more than a name's record has room for.
+TEST_CASE("a durable reader beside hundreds of routes keeps its numbers for the flood",
+          "[sim][programs][routes]") {
+    Options options = with_routes(12);
+    options.config.flood.routed = {"user*"};
+    Hosts hosts(std::move(options));
+    Network& network = hosts.network();
+    const auto topic_of = [](std::size_t user) { return "user" + std::to_string(100 + user); };
+    for (std::size_t host = 0; host < 6; ++host) {
+        std::vector<std::string> topics;
+        for (std::size_t user = 1; user <= 45; ++user)
+            if ((user >> host & 1) != 0) topics.push_back(topic_of(user));
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::plain, host, topics});
+    }
+    for (std::size_t user = 1; user <= 45; ++user) {
+        network.run_for(500ms);
+        for (std::size_t host = 6; host < 12; ++host) hosts.publish({host, topic_of(user), 1h});
+    }
+    network.set_clock_offset(1, 60'000);
+    const std::size_t earlier = hosts.history().messages.size();
+    hosts.publish({1, "orders", 1h});
+    network.run_for(10s);
+    const ReaderHistory& reader =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 0, {"orders"}}).reader();
+    network.run_for(1s);
+    boot_offline(network, 0);
+    plug_in(network, 0);
+    CHECK(reader.gaps.size() == 1);
+    CHECK_FALSE(reader.seen.contains(earlier));
 }
 
 // A step to the right time moves the reader's beginning, and one to a wrong time does not.

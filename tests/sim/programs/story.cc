@@ -95,6 +95,7 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
         plan.episodes.insert(plan.episodes.begin() + place,
                              {"a host's uptime stands still", &Story::freeze_host});
     }
+    plan.works_when_calm = seed % 5 == 2;  // the wait doubles the cost of a story
     return plan;
 }
 
@@ -103,6 +104,7 @@ Story::Story(std::uint64_t seed, Routes routes) : Story(plan_of(seed, routes)) {
 Story::Story(Plan plan)
     : episodes_(std::move(plan.episodes)),
       steps_clocks_(plan.steps_clocks),
+      works_when_calm_(plan.works_when_calm),
       hosts_(std::move(plan.options), Hosts::Start::with_daemons) {}
 
 void Story::tell() {
@@ -131,6 +133,7 @@ void Story::tell() {
         (this->*episode.happen)();
     }
     work_for(1s);
+    if (works_when_calm_) work_when_calm();
     calm_down();
     // The watchers take a last look.
     for (std::size_t host = 0; host < outcast(); ++host) hosts_.wake(host);
@@ -667,6 +670,18 @@ void Story::restart_in_turn() {
 
 // ---- the end ------------------------------------------------------------------------------------
 
+// Other stories end before the rules of a calm network apply again.
+void Story::work_when_calm() {
+    while (!history_.is_calm(network_.time())) network_.run_for(1s);
+    hosts_.trace("work goes on in a calm network");
+    happened_.insert("work goes on in a calm network");
+    for (int i = 0; i < 2; ++i) {
+        work_for(3s);
+        add_any_reader(any_host());
+    }
+    work_for(2s);
+}
+
 void Story::calm_down() {
     hosts_.trace("all is calm");
     network_.run_for(kCalmTime);
@@ -716,6 +731,7 @@ std::set<std::string> Story::all_marks(Routes routes) {
                                 "a job is given up",
                                 "a request is answered",
                                 "a host becomes a leaf",
+                                "work goes on in a calm network",
                                 "dropped",
                                 "restarted",
                                 "never_came"};

@@ -38,6 +38,7 @@ private:
         Options options;
         std::vector<Episode> episodes;
         bool steps_clocks = false;
+        bool works_when_calm = false;
     };
     static std::vector<Episode> all_episodes(Routes routes);
     static Plan plan_of(std::uint64_t seed, Routes routes);
@@ -69,6 +70,7 @@ private:
     void change_readers();
     void run_old_release();
     void restart_in_turn();
+    void work_when_calm();
     void calm_down();
     void check_traffic_ends();
 
@@ -95,6 +97,7 @@ private:
 
     std::vector<Episode> episodes_;
     bool steps_clocks_;
+    bool works_when_calm_;
     Hosts hosts_;
     Network& network_ = hosts_.network();
     History& history_ = hosts_.history();
