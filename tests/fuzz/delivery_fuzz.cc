@@ -198,8 +198,8 @@ private:
     fuzz::Program program_;
     Stage stage_;
     Throttle throttle_{stage_.core};
-    Congestion congestion_{stage_.core, stage_.links, stage_.store,
-                           stage_.tree, stage_.filters, throttle_};
+    Congestion congestion_{stage_.core,    stage_.links, stage_.store,       stage_.tree,
+                           stage_.filters, throttle_,    stage_.backpressure};
     Mixing mixing_{stage_.core,    stage_.links,      stage_.store,
                    stage_.streams, stage_.membership, stage_.keeping};
     FailureReports reports_{stage_.core, stage_.links, stage_.membership};

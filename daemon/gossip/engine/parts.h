@@ -117,7 +117,7 @@ struct Engine::Parts {
     Throttle throttle{core};
     LeafFilters filters{core, links, store, streams, membership, keeping};
     Forbidden forbidden{core, streams, keeping};
-    Congestion congestion{core, links, store, tree, filters, throttle};
+    Congestion congestion{core, links, store, tree, filters, throttle, backpressure};
     QueueWatch queue_watch{links, congestion};
     Mixing mixing{core, links, store, streams, membership, keeping};
     Uncopied uncopied{store, streams, membership, keeping};

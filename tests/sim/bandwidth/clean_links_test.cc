@@ -95,6 +95,25 @@ TEST_CASE("the first fault on clean links delays messages a little and loses non
     }
 }
 
+// The link to that host has a second of the flood queued, and needs 180 ms for it.
+TEST_CASE("a publisher does not wait for the backlog of a neighbour that was paused",
+          "[sim][clean]") {
+    constexpr std::size_t kPaused = 1;
+    Scenario scenario(with_slow_host(kPaused + 1, {60 * kMbit}));
+    Network& network = scenario.network;
+    for (int i = 0; i < 2; ++i) network.add_node({0});
+    network.run_for(10s);
+    const std::size_t flood =
+        scenario.workload.start({.size = 1000, .burst = 10, .interval = 10ms, .duration = 3s});
+    network.run_for(500ms);
+    network.pause(kPaused);
+    network.run_for(900ms);
+    network.resume(kPaused);
+    network.run_for(5s);
+    CHECK(Scenario::show("longest delay", scenario.workload.figures(flood, 2).max_ms) < 50);
+    scenario.check_no_loss();
+}
+
 // Two neighbours may have the same relay and each other as parents.
 TEST_CASE("whichever relay pauses, a lone message is half a second late at most", "[sim][clean]") {
     for (std::uint64_t i = 0; i < number_from_environment("HEARSAY_SIM_CLEAN", 1); ++i) {

@@ -63,8 +63,10 @@ Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask 
     Room room;
     links_.for_each([&](const Link& link) {
         if (!counts(link)) return;
-        const bool is_excused = (stalled == 1 && link.is_stalled(now)) || link.is_catching_up(now);
-        if (is_excused && link.chunks_queued() < kExcusedQueueMax) return;
+        Instant& excused_until = sides_[link.slot()].excused_until;
+        if (stalled == 1 && link.is_stalled(now))
+            excused_until = std::max(excused_until, now + 2 * link.unacknowledged_for(now));
+        if (is_excused(link, now) && link.chunks_queued() < kExcusedQueueMax) return;
         if (link.drain().is_narrow(now) && publisher == core_.self_id) return;
         const std::uint32_t before = std::min(room.queued, room.told);
         const std::size_t left = kQueueMax - std::min(queued_for(link, lane, now), kQueueMax);

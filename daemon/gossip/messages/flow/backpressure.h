@@ -21,9 +21,10 @@ namespace hearsay::gossip {
 // last, and Congestion deals with them.
 //
 // Nothing else waits for credit: relays always pass on, so two nodes cannot wait for each other.
-// Configured leaves and slow links (Link::is_slow) do not count. Nor does a host that has stalled
-// or is catching up, until kExcusedQueueMax: a flood that fills that so soon would also push what
-// the host misses out of the stores.
+// Configured leaves and slow links (Link::is_slow) do not count. Nor does a host that is catching
+// up, or that has stalled, and then for twice as long as the stall has lasted. That ends at
+// kExcusedQueueMax: a flood that fills it so soon would also push what the host misses out of the
+// stores.
 //
 // Credit rides on acks and is told while there is less than half, and once more when there is more
 // again. It is believed for kBelievedFor, so a lost update ends a wait late, not never.
@@ -63,6 +64,10 @@ public:
     void note_published(Instant now) { published_at_ = now; }
     // The neighbour with least room when that was last asked.
     const crypto::NodeId& narrowest() const { return narrowest_; }
+    // Whether that neighbour is catching up, after a stall or an outage.
+    bool is_excused(const Link& link, Instant now) const {
+        return now < sides_[link.slot()].excused_until || link.is_catching_up(now);
+    }
     // Tells the links what has changed, with their next ack. Called before links are flushed.
     void update(Instant now);
 
@@ -84,6 +89,7 @@ private:
         std::vector<Told> brings;   // publishers whose chunks come over this link
         std::vector<Told> credits;  // that its node has told us
         std::map<Lane, Instant> jammed_since;
+        Instant excused_until{};  // after a stall, to take what has queued up meanwhile
     };
 
     // When it is told less than this a publisher waits.

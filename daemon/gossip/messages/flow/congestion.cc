@@ -31,7 +31,7 @@ void Congestion::update(Instant now) {
             peer.backlog_at = now + kBacklogInterval;
             link.queue_extra(wire::Extra::backlog, {static_cast<std::uint8_t>(is_long)});
         }
-        const bool is_waited_for = link.is_waited_for() && !link.is_catching_up(now);
+        const bool is_waited_for = link.is_waited_for() && !backpressure_.is_excused(link, now);
         if (is_waited_for && peer.notice_at <= now && is_long) tell_publishers(link, peer, now);
     });
 }

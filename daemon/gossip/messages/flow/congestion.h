@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/messages/flow/backpressure.h"
 #include "daemon/gossip/messages/flow/leaf_filters.h"
 #include "daemon/gossip/messages/flow/throttle.h"
 #include "daemon/gossip/messages/flow/tree.h"
@@ -13,7 +14,7 @@ namespace hearsay::gossip {
 //   - Each publisher whose chunks wait longer than kWaitMax gets a notice, for its Throttle. Relays
 //     pass it on at once and keep nothing, so notices cannot hold each other up in a circle.
 // Nobody is slowed down for a configured leaf, for what a neighbour catches up on after it was
-// offline, or for that neighbour while it begins to (Link::is_catching_up).
+// offline, or for that neighbour while it begins to (Backpressure::is_excused).
 //
 // Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues;
 // kHopsMax hops; kForwardRate notices a second are passed on.
@@ -28,13 +29,14 @@ public:
     static constexpr double kForwardRate = 500;
 
     Congestion(Core& core, Links& links, ChunkStore& store, Tree& tree, LeafFilters& filters,
-               Throttle& throttle)
+               Throttle& throttle, const Backpressure& backpressure)
         : core_(core),
           links_(links),
           store_(store),
           tree_(tree),
           filters_(filters),
-          throttle_(throttle) {}
+          throttle_(throttle),
+          backpressure_(backpressure) {}
 
     void handle_backlog(Link& from, bool is_long, Instant now);
     void handle_receive_rate(const Link& from, std::uint32_t rate);
@@ -69,6 +71,7 @@ private:
     Tree& tree_;
     LeafFilters& filters_;
     Throttle& throttle_;
+    const Backpressure& backpressure_;
     std::array<Peer, kLinksMax> peers_;
     TokenBucket forwards_{kForwardRate, kForwardRate};
     Instant congested_since_{};
