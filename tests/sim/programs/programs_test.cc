@@ -68,18 +68,15 @@ void tell_stories(Story::Routes routes, const char* tag, const std::vector<CostL
 
 TEST_CASE("programs get what they were promised, whatever befalls their hosts",
           "[sim][programs][flood]") {
-    tell_stories(Story::Routes::none, "[programs]",
-                 {{24, {{80, 2500, 1000, 40}}}});
+    tell_stories(Story::Routes::none, "[programs]", {{24, {{70, 2000, 800, 20}}}});
 }
 
 TEST_CASE("programs get the same when all their topics are routed", "[sim][routed]") {
-    tell_stories(Story::Routes::all, "[routed]",
-                 {{24, {{80, 1400, 1100, 40}}}});
+    tell_stories(Story::Routes::all, "[routed]", {{24, {{70, 1400, 600, 20}}}});
 }
 
 TEST_CASE("programs get the same when random topics are routed", "[sim][routed]") {
-    tell_stories(Story::Routes::random, "[routed]",
-                 {{24, {{40, 750, 200, 40}}}});
+    tell_stories(Story::Routes::random, "[routed]", {{24, {{30, 650, 160, 20}}}});
 }
 
 }  // namespace hearsay::sim
