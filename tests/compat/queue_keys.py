@@ -21,7 +21,7 @@ def downgraded_keys(old: Build, new: Build) -> str:
         a.call("queue.create", queue="work", topics=["jobs/*"])
         eventually(lambda: len(queue_on(a)["holders"]) == 2, "the holders")
         try:
-            a.call("queue.set", queue="work", keyed=True)
+            a.call("queue.create", queue="work", keyed=True)
             raise AssertionError("the queue became keyed while the release held it")
         except Refused as refusal:
             assert refusal.code == "old_hosts", refusal

@@ -223,6 +223,18 @@ TEST_CASE("a holder whose disk was full serves only once it has what it missed",
     CHECK(judge_order(queue.hosts) == 100 * 50);
 }
 
+TEST_CASE("a holder that returns gives no stamp before it has what it missed", "[sim][keys]") {
+    KeyedQueue queue(4);
+    queue.network.set_clock_offset(3, 60'000);
+    queue.hosts.stop_and_wait(2);
+    for (std::size_t i = 0; i < 100; ++i) queue.publish(3, {.size = 50'000, .job_key = "k"});
+    queue.network.restart(2);
+    CHECK_FALSE(queue.publish(2, {.job_key = "k"}).is_unordered);
+    queue.workers.add({.host = 2});
+    queue.finish();
+    CHECK(judge_order(queue.hosts) == 100);
+}
+
 TEST_CASE("a keyed queue whose disks are all full is worked off", "[sim][keys]") {
     KeyedQueue queue(3);
     for (std::size_t i = 0; i < 20; ++i) queue.publish(i % 3, {.job_key = "k"});
