@@ -63,7 +63,8 @@ class Importing(JobsCase):
 
     def test_queues_and_jobs_move_to_a_new_network(self):
         a, b, thief = self.queue_network("a", "b", "thief", max_jobs=500)
-        a.call("queue.set", queue="work", topics=["jobs/*"], attempts=3, max_running=50, max_rate=500.5)
+        a.call("queue.set", queue="work", topics=["jobs/*"], attempts=3, max_running=50, max_rate=500.5,
+               keyed=True)
         publish(a, range(10))
         a.call("publish.sealed", b"10", topic="jobs/a", to=[key_of(b)])
         publish(a, [11], delay=3600)
@@ -79,7 +80,7 @@ class Importing(JobsCase):
         token.write_text(new.command("network", "create", "second", "--from", plan, check=True).stdout)
         self.assertEqual([queue_on(new)[key] for key in ("topics", "max_jobs", "attempts", "fixed_topics")],
                          [["jobs/*"], 500, 3, True])
-        self.assertEqual([queue_on(new)[key] for key in ("max_running", "max_rate")], [50, 500.5])
+        self.assertEqual([queue_on(new)[key] for key in ("max_running", "max_rate", "keyed")], [50, 500.5, True])
         for host in (a, b):
             moved = host.command("network", "join", "--replace", "--token-file", token, "--seed", new.address())
             self.assertIn("queue import", moved.stderr)
