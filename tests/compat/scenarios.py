@@ -32,6 +32,7 @@ from outage_stories import counts_of_repeats, times_of_outages, twins_in_mixed_n
 from planned_network import planned_network
 from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
+from queue_keys import downgraded_keys
 from queue_limits import key_for_old_daemon, limits_beside_release, lookup_beside_release
 from queue_settings import upgraded_queue
 from recalls import recalls
@@ -159,4 +160,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
              upgraded_route_reader, clients_and_drain, recalls, lossless_upgrade,
              times_of_outages, counts_of_repeats, twins_in_mixed_network, limits_beside_release, lookup_beside_release,
-             key_for_old_daemon]
+             key_for_old_daemon, downgraded_keys]
