@@ -166,8 +166,12 @@ void BatchSender::handle_lost(std::span<const ChunkRef> segments) {
 void BatchSender::pass_routed_to(BatchSender& next) {
     const auto pass_from = [&](std::list<DirectLetter>& letters) {
         for (DirectLetter& one : std::exchange(letters, {})) {
-            if (one.routed) bytes_ -= one.size();
-            one.routed ? next.push(std::move(one)) : letters.push_back(std::move(one));
+            if (one.routed) {
+                bytes_ -= one.size();
+                next.push(std::move(one));
+            } else {
+                letters.push_back(std::move(one));
+            }
         }
     };
     for (auto& [number, batch] : open_) pass_from(batch.letters);
