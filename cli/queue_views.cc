@@ -61,9 +61,11 @@ std::string lease_text(const api::QueueLease& lease) {
 
 void print_blocked(const api::Queue& queue, const api::BlockedKeys& blocked) {
     const std::string job = printable(queue.name) + " " + printable(blocked.id);
+    const std::string key =
+        blocked.key.empty() ? "a key" : "the key \"" + printable(blocked.key) + '"';
     print_detail(
         "Blocked",
-        "the key \"" + printable(blocked.key) + "\" waits behind a failed job" +
+        key + " waits behind a failed job" +
             (blocked.keys > 1 ? "; " + std::to_string(blocked.keys) + " keys are blocked" : ""));
     print_detail("To free it",
                  "`hearsay queue retry " + job + "`, or `hearsay queue cancel " + job + "`");

@@ -218,8 +218,8 @@ private:
     }
 
     void note_blocked(const std::string& name, const api::BlockedKeys& blocked) {
-        std::string text =
-            "the key \"" + blocked.key + "\" is blocked by its failed job " + blocked.id;
+        std::string text = blocked.key.empty() ? "a key" : "the key \"" + blocked.key + '"';
+        text += " is blocked by its failed job " + blocked.id;
         if (blocked.keys > 1) text += "; " + std::to_string(blocked.keys) + " keys are blocked";
         note("queue_blocked_key", text,
              {"hearsay queue retry " + name + ' ' + blocked.id,

@@ -98,9 +98,12 @@ bool Caller::may_see_errors(std::string_view pattern) const {
 
 void Caller::hide_errors(std::vector<api::Queue>& queues) const {
     const auto may_see = [&](const std::string& pattern) { return may_see_errors(pattern); };
-    for (api::Queue& queue : queues)
-        if (queue.counts && !std::ranges::all_of(queue.topics, may_see))
-            queue.counts->causes.clear();
+    for (api::Queue& queue : queues) {
+        if (!queue.counts || std::ranges::all_of(queue.topics, may_see)) continue;
+        queue.counts->causes.clear();
+        // A key is a header of its job, and often names a customer.
+        if (queue.counts->blocked) queue.counts->blocked->key.clear();
+    }
 }
 
 }  // namespace hearsay::host

@@ -236,7 +236,7 @@ bool Publisher::publish_payload() {
     if (publish.job.is_job)
         if (auto error = queues.refuse_job(publish.topic, reader_.payload().size(),
                                            publish.job.copies_wanted))
-            return refuse_job(std::move(*error)), true;
+            return refuse_message(std::move(*error)), true;
     if (!has_memory_for_payload()) {
         room_deadline_ = now_().monotonic + kRoomWaitMax;  // this wait never ends in a refusal
         return false;
@@ -347,13 +347,9 @@ void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ti
     });
 }
 
-// A later payload with the same key must not run in the place of this one.
-void Publisher::refuse_job(ApiError error) {
-    if (publish_->job.has_key()) publish_->refusal = error;
-    refuse_message(std::move(error));
-}
-
 void Publisher::refuse_message(ApiError error) {
+    // A later payload with the same key must not run in the place of this one.
+    if (publish_->job.has_key()) publish_->refusal = error;
     publish_->sealed.reset();
     // Whoever asked hears why there is no answer.
     if (publish_->answer)

@@ -133,7 +133,6 @@ private:
     bool has_memory_for_payload() const;
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
     void await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first);
-    void refuse_job(ApiError error);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
     void reply_when_saved(const ApiPublish& publish);

@@ -88,6 +88,15 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
     return step;
 }
 
+// Empty unless all jobs that the command names were cancelled, as a result has only their number.
+JobRanges cancelled_by(const JobCommand& command, const CommandResult& result) {
+    JobRanges jobs;
+    if (command.verb == JobCommand::Verb::cancel && result.count == command.query.ids.size())
+        for (const JobId& id : command.query.ids)
+            append_jobs(jobs, {id, 1, kNever, {.status = JobStatus::finished}});
+    return jobs;
+}
+
 CommandResult list_page(JobStore& store, const JobQuery& query) {
     CommandResult result{.jobs = store.list(query)};
     if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
@@ -126,6 +135,10 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
     if (asked == asked_.end() || asked->second.holder != sender) return;
     if (ask_further(asked->second, result)) return;
     Asked done = std::move(asked_.extract(asked).mapped());
+    // Keyed jobs reach the holders only through this host's database. While that has a copy of a
+    // cancelled job, it would drop a new one with the same job id as a duplicate.
+    if (database_.status().is_keyed)
+        database_.apply(cancelled_by(done.command, result), {}, now_().monotonic);
     done.on_result(done.best ? std::move(done.best) : std::move(result));
 }
 

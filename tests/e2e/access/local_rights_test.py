@@ -82,6 +82,18 @@ class Rights(Case):
                                   if "the database is down" in str(call_as(user, alpha, op, **keys))},
                                  shown_to, (op, config))
 
+    def test_a_blocked_key_is_named_only_to_those_who_see_errors(self):
+        alpha, = self.network_of("alpha", config='[[api.topic]]\nmatch = "jobs/*"\nread = ["ann"]\n')
+        alpha.call("queue.create", queue="work", topics=["jobs/*"], keyed=True)
+        self.addCleanup(Worker(alpha, fail, attempts=1).stop)
+        job, = publish(alpha, [1], job_key="patient 17")["messages"]
+        eventually(lambda: count_on(alpha, "blocked"), "the job to fail")
+        for op, keys in {"queues": {}, "status": {}, "doctor": {},
+                         "queue.jobs": {"queue": "work", "message": job}}.items():
+            self.assertEqual({user for user in ACCOUNTS if "patient 17" in str(call_as(user, alpha, op, **keys))},
+                             {"ann"}, op)
+        self.assertIn(f"a key is blocked by its failed job {job}", str(call_as("bob", alpha, "status")))
+
     def test_who_may_not_publish_does_not_get_the_keeper_key(self):
         alpha, = self.network_of("alpha", config='publishers = ["ann"]\n[discovery]\nbeacon = false\n')
         self.assert_forbidden("bob", alpha, "network.keeper", step="export")

@@ -125,6 +125,25 @@ class Keys(JobsCase):
         a.call("queue.create", queue="audit", topics=["jobs/audited"])
         self.assertRegex(refusal(topic="jobs/audited", job_key="k"), "^not_keyed: the queue audit")
 
+    def test_no_payload_of_a_request_follows_one_that_was_refused(self):
+        a, = self.queue_network("a", keyed=True)
+        payloads = [b"1", b"2" * (2 << 20), b"3"]
+        with self.assertRaisesRegex(Refused, "^payload_too_large"), a.api() as api:
+            api.ask(b"".join(payloads), op="publish", topic="jobs/a", sizes=list(map(len, payloads)), job_key="k")
+        publish(a, [4], job_key="k")
+        self.assert_done([self.worker(a)], [1, 4])
+
+    def test_a_host_that_keeps_a_copy_can_cancel_a_job_and_publish_its_id_again(self):
+        a, b, c = self.queue_network("a", "b", "c", holders=["a", "c"], keyed=True)
+        c.stop()
+        self.await_holders([a, b], 1)
+        for number in range(10):
+            reply = publish(b, [number], job_key="k", job_id="reminder")
+            self.assertNotIn("duplicate", reply)
+            if number < 9:
+                self.assertEqual(b.call("queue.cancel", queue="work", messages=reply["messages"])["count"], 1)
+        self.assert_done([self.worker(a)], [9])
+
     def test_check_names_a_blocked_key_and_its_command_frees_it(self):
         def work(number):
             if number == 0:
