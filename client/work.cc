@@ -34,8 +34,11 @@ std::string Work::join_request() {
 
 // The newest key goes first.
 bool Work::gives_up_keys(std::string_view reply) {
-    return is_unknown_key(reply) &&
-           (std::exchange(has_recalls, false) || std::exchange(has_leases, false));
+    if (!is_unknown_key(reply)) return false;
+    // The next request has to name the jobs of the refused one again.
+    for (auto& [id, job] : jobs_)
+        if (job.lease == Lease::resuming) job.lease = Lease::to_resume;
+    return std::exchange(has_recalls, false) || std::exchange(has_leases, false);
 }
 
 bool Work::note_joined(std::string_view reply) {
