@@ -30,14 +30,17 @@ def read(api):
     return event["id"], int(payload.split(maxsplit=1)[0])
 
 
-def hosts_of(lab, is_routed, **sections):
+def hosts_of(lab, way, **sections):
     """A route has two holders, and needs a further host to spare."""
-    publisher, *_ = add_fast_hosts(lab, 4, flood={"routed": ["t", "probe"]}) if is_routed else add_fast_hosts(lab, 2)
+    routed = {"flood": {"routed": ["t", "probe"]}} if way == "route" else {}
+    publisher, *_ = add_fast_hosts(lab, 2 if way == "flood" else 4, **routed)
     slow = add_lan_host(lab, "slow", **sections)
     lab.start_all()
     wait_until_all_know_all(lab)
     api = publisher.api(30)
-    if is_routed:
+    if way == "queue":
+        api.call("queue.create", queue="work", topics=["t", "probe"], holders=[publisher.name])
+    if way != "flood":
         await_route(api, "probe")
     return api, slow
 
@@ -47,11 +50,11 @@ def restart_behind_slow_link(lab, host):
     host.start().wait_ready(30)
 
 
-def gets_first_what_it_lacks(store, is_routed=False):
+def gets_first_what_it_lacks(store, way="flood"):
     """It counts bytes and not seconds, which depend on the machine's load. The history would take 26 s."""
     count, size = 400, 40_000  # just below the limit of unconfirmed bytes
     with Lab() as lab:
-        publisher, slow = hosts_of(lab, is_routed, limits={"store": store})
+        publisher, slow = hosts_of(lab, way, limits={"store": store})
         with subscribe(slow, ordered=True) as reader:
             for first in range(0, count, 10):
                 publish(publisher, range(first, first + 10), size, 3600)
@@ -70,11 +73,11 @@ def gets_first_what_it_lacks(store, is_routed=False):
             assert [read(reader)[1] for _ in news] == list(news)
 
 
-def keeps_the_order_while_history_comes(is_routed=False):
+def keeps_the_order_while_history_comes(way="flood"):
     """The history takes 12 s, which is over twice the wait for a message that nobody offers."""
     count, size = 500, 15_000
     with Lab() as lab:
-        publisher, slow = hosts_of(lab, is_routed)
+        publisher, slow = hosts_of(lab, way)
         subscribe(slow, ordered=True).close()
         assert slow.stop() == 0
         publish(publisher, range(count), size, 600, pause=0.002)
@@ -89,5 +92,6 @@ if __name__ == "__main__":
     run_cases({"gets_first_what_it_lacks": lambda: gets_first_what_it_lacks("64MiB"),
                "also_with_a_small_store": lambda: gets_first_what_it_lacks("4MiB"),
                "keeps_the_order_while_history_comes": keeps_the_order_while_history_comes,
-               "gets_first_what_it_lacks_of_a_route": lambda: gets_first_what_it_lacks("64MiB", True),
-               "keeps_the_order_of_a_route": lambda: keeps_the_order_while_history_comes(True)})
+               "gets_first_what_it_lacks_of_a_route": lambda: gets_first_what_it_lacks("64MiB", "route"),
+               "gets_first_what_it_lacks_of_a_queue": lambda: gets_first_what_it_lacks("64MiB", "queue"),
+               "keeps_the_order_of_a_route": lambda: keeps_the_order_while_history_comes("route")})
