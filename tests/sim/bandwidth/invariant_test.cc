@@ -10,7 +10,6 @@ namespace hearsay::sim {
 TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim][invariant]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
     ExemptionCounts exemptions;
-    Costs costs;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO(replay_hint(seed) << " '[invariant]'");
         LoadPlan plan(seed);
@@ -21,20 +20,8 @@ TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim
         INFO(plan.describe() << violation.value_or(""));
         CHECK_FALSE(violation.has_value());
         exemptions += plan.exemptions();
-        check_costs(costs += plan.costs(), seed - base_seed() + 1,
-                    {{6, {}}, {500, {{0, 0, 0, 0, 4}}}});
     }
     check_shares(exemptions, count >= 6);
-}
-
-// Without `flood.site_tag` six hosts fetch a copy of 1 MiB each over one link of 2 Mbit/s.
-TEST_CASE("a message that expires before a full link between sites is reported",
-          "[sim][slow_links]") {
-    LoadPlan plan(2972);
-    const auto violation = plan.run();
-    INFO(plan.describe());
-    CHECK(violation.value_or("") == "");
-    CHECK(plan.costs().totals.back() <= 6);
 }
 
 }  // namespace hearsay::sim

@@ -14,7 +14,7 @@ enum class Cost : std::uint8_t {
     early_message,     // from before its reader began
     flagged_disorder,  // a message behind a later one, with `out_of_order`
     needless_flag,     // `out_of_order` on a message that is in order
-    full_link_delay,   // a message that is late, or expires with a gap, behind a full link
+    full_link_delay,   // a message under churn that is late behind a full link
 };
 inline constexpr std::size_t kCostCount = 5;
 

@@ -13,41 +13,6 @@ constexpr std::size_t kPlanBytes = 16'000'000;
 // The most that three hosts publish, 5.3 MB, needs 530 s at 256 kbit/s and 3.2 bytes for each.
 constexpr Duration kSettleLimit = 15min;
 
-// Notes in each second how long the links between sites have been busy.
-class SiteLinkWatch {
-public:
-    explicit SiteLinkWatch(Network& network) : network_(network), began_(network.time()) {
-        for (Duration at{}; at <= kWatchTime; at += 1s) network.at(at, [this] { look(); });
-    }
-
-    // Whether the link between these hosts' sites was busy for 95% of that time.
-    bool was_full(std::size_t from, std::size_t to, Instant since, Duration span) const {
-        const Bottlenecks& links = network_.bottlenecks();
-        const auto busy = busy_.find({links.site_of(from), links.site_of(to)});
-        const auto first = static_cast<std::size_t>((since - began_) / 1s);
-        const std::size_t last = first + static_cast<std::size_t>(span / 1s);
-        return busy != busy_.end() && last < busy->second.size() &&
-               busy->second[last] - busy->second[first] >= span * 95 / 100;
-    }
-
-private:
-    static constexpr Duration kWatchTime = kTrafficTime + kFaultTimeMax + 1min;
-
-    void look() {
-        const Bottlenecks& links = network_.bottlenecks();
-        std::set<std::size_t> sites;
-        for (std::size_t node = 0; node < network_.size(); ++node)
-            sites.insert(links.site_of(node));
-        for (const std::size_t from : sites)
-            for (const std::size_t to : sites)
-                if (from != to) busy_[{from, to}].push_back(links.site_link(from, to).busy_for());
-    }
-
-    Network& network_;
-    Instant began_;
-    std::map<std::pair<std::size_t, std::size_t>, std::vector<Duration>> busy_;
-};
-
 }  // namespace
 
 LoadPlan::LoadPlan(std::uint64_t seed)
@@ -210,11 +175,6 @@ std::optional<std::string> LoadPlan::run() try {
     text_ << "  +0 is at " << in_seconds(network.elapsed()) << " s\n";
 
     Workload workload(network);
-    SiteLinkWatch watch(network);
-    workload.was_way_full = [&](const Workload::Message& message, std::size_t node) {
-        const Flow& flow = workload.flow_of(message);
-        return watch.was_full(flow.publisher, node, message.accepted_at, flow.lifetime);
-    };
     for (const Flow& flow : flows_) workload.start(flow);
     for (const Outage& outage : outages_) {
         network.at(outage.from, [&workload, outage] { workload.kill(outage.node, outage.stop); });
@@ -234,7 +194,6 @@ std::optional<std::string> LoadPlan::run() try {
     if (!violation && !network.run_until([&] { return network.is_connected(); }, kSettleLimit))
         violation = "the network never reconnected";
     exemptions_ = workload.exemptions();
-    costs_ = workload.costs();
     text_ << workload.summary();
     return violation ? violation : workload.flapping();
 } catch (const std::runtime_error& breach) {

@@ -10,8 +10,7 @@ namespace hearsay::sim {
 //
 // A plan without partition, crash or small store, whose links all carry 2 Mbit/s or more, is
 // benign: there a gap does not excuse a message that lives for a minute or longer. Otherwise an
-// engine that delivers nothing and reports everything would pass. Only if the link between two
-// sites was full for all of that minute is such a gap a cost.
+// engine that delivers nothing and reports everything would pass.
 class LoadPlan {
 public:
     explicit LoadPlan(std::uint64_t seed);
@@ -21,7 +20,6 @@ public:
     // The plan, and after run() its figures.
     std::string describe() const { return text_.str(); }
     const ExemptionCounts& exemptions() const { return exemptions_; }
-    const Costs& costs() const { return costs_; }
 
 private:
     // Times count from the start of the traffic.
@@ -66,7 +64,6 @@ private:
     std::optional<Partition> partition_;
     std::ostringstream text_;
     ExemptionCounts exemptions_;
-    Costs costs_;
 };
 
 }  // namespace hearsay::sim

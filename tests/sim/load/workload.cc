@@ -244,18 +244,15 @@ std::optional<std::string> Workload::violation(Duration must_arrive_from) {
             return "never accepted: " + source.flow.topic + " of " + node.name();
     }
     exemptions_ = {};
-    costs_ = {};
     for (const Message& message : messages_)
         for (std::size_t node = 0; node < hosts_.size(); ++node) {
             if (!network_.is_running(node) || !is_wanted_by(message, node)) continue;
             const bool must_arrive = flow_of(message).lifetime >= must_arrive_from;
-            if (!exemptions_.judge(Check::host_delivery, excuse_loss(node, message, must_arrive),
-                                   network_.ledger().deliveries(message.id, node) == 0))
-                continue;
-            if (!is_reported(node, message)) return "silent loss: " + describe(node, message);
-            if (!was_way_full || !was_way_full(message, node))
-                return "a gap in place of delivery: " + describe(node, message);
-            ++costs_[Cost::full_link_delay];
+            if (exemptions_.judge(Check::host_delivery, excuse_loss(node, message, must_arrive),
+                                  network_.ledger().deliveries(message.id, node) == 0))
+                return (is_reported(node, message) ? "a gap in place of delivery: "
+                                                   : "silent loss: ") +
+                       describe(node, message);
         }
     return std::nullopt;
 }

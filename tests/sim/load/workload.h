@@ -3,7 +3,6 @@
 #include <deque>
 #include <iosfwd>
 
-#include "tests/sim/load/costs.h"
 #include "tests/sim/load/exemptions.h"
 #include "tests/sim/world/network.h"
 
@@ -107,9 +106,6 @@ public:
     // left after `limit`.
     std::optional<std::string> settle(Duration limit, Duration must_arrive_from = Duration::max());
     // Those that the last violation() has applied.
-    // A gap for a message that must arrive is a cost if this says that its way was full.
-    std::function<bool(const Message&, std::size_t node)> was_way_full;
-    const Costs& costs() const { return costs_; }
     const ExemptionCounts& exemptions() const { return exemptions_; }
 
     // A process that has become a leaf twice within AutoLeaf::kSwitchPause.
@@ -161,7 +157,6 @@ private:
     std::map<crypto::Uid, BatchNumber> signed_;
     std::size_t events_read_ = 0;
     ExemptionCounts exemptions_;
-    Costs costs_;
 };
 
 }  // namespace hearsay::sim

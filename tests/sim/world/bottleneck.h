@@ -37,7 +37,6 @@ public:
     std::optional<Instant> pass(std::size_t frame_bytes, Instant now);
 
     std::uint64_t bytes_passed() const { return bytes_passed_; }
-    Duration busy_for() const { return time_to_send(bytes_passed_); }
     std::uint64_t bytes_dropped() const { return bytes_dropped_; }  // by the full queue
 
 private:
