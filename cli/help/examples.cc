@@ -228,13 +228,13 @@ hearsay queue show mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0)"},
 hearsay queue create mail 'mail/*'
 # Create a smaller queue, which also takes the messages of the last minute
 hearsay queue create resize 'images/*' --max-jobs 10000 --since 1min
-# Run the jobs of each account in order, and those of different accounts side by side
+# Run the jobs of each account in order, and different accounts side by side
 hearsay queue create accounts 'accounts/*' --keyed
 hearsay publish accounts/update 'address changed' --job-key account-17)"},
     {"queue set", R"(
 # Mark a job as failed after three attempts, whatever its worker asks for
 hearsay queue set mail --attempts 3
-# On all hosts together, run at most 4 jobs at once, and start at most 10 a second
+# On all hosts together, run at most 4 jobs at once, and start 10 a second
 hearsay queue set mail --max-running 4 --max-rate 10/s
 # Fix the queue's topics, so that no worker can add others by mistake
 hearsay queue set mail 'mail/*')"},

@@ -336,7 +336,8 @@ export interface QueueOptions extends Abortable {
 }
 
 /** What is left out stays as it is. */
-export interface QueueSettings extends Omit<QueueOptions, "holders" | "sinceMs"> {
+export interface QueueSettings
+  extends Pick<QueueOptions, "maxJobs" | "maxBytes" | "maxRunning" | "maxRate" | "keyed" | "signal"> {
   /** They replace those that the queue has. */
   topics?: string | string[];
   /** It takes the place of the workers' own; 0 lets them decide again. */
