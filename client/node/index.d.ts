@@ -336,8 +336,7 @@ export interface QueueOptions extends Abortable {
 }
 
 /** What is left out stays as it is. */
-export interface QueueSettings
-  extends Pick<QueueOptions, "maxJobs" | "maxBytes" | "maxRunning" | "maxRate" | "keyed" | "signal"> {
+export interface QueueSettings extends Pick<QueueOptions, Exclude<keyof QueueOptions, "holders" | "sinceMs">> {
   /** They replace those that the queue has. */
   topics?: string | string[];
   /** It takes the place of the workers' own; 0 lets them decide again. */
