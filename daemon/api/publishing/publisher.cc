@@ -47,6 +47,7 @@ void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids
     JsonWriter& json = reply.json();
     json.key("accepted").number(publish.ids.size() - publish.refused);
     json.key("refused").number(publish.refused);
+    if (publish.is_brief) return;
     json.key("messages").begin_array();
     for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
     json.end_array();
@@ -88,6 +89,7 @@ void Publisher::publish_messages(PublishRequest request) {
     if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
         return;
     publish_->lifetime = request.lifetime;
+    publish_->is_brief = request.brief;
     if (const auto& queue = request.job.to_queue)
         if (auto error = shared_.uses().queues.refuse_topic(*queue, publish_->topic))
             return finish_head(request, std::move(error));

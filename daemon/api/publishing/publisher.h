@@ -27,6 +27,7 @@ struct PublishRequest : TypedRequest {
     SendRequest send{*this};
     Time lifetime = time("lifetime");
     JobOptions job{*this};
+    bool brief = flag("brief");
 };
 struct AskRequest : TypedRequest {
     SendRequest send{*this};
@@ -44,6 +45,7 @@ struct ReplyRequest : TypedRequest {
 struct ApiPublish {
     std::string id;
     bool is_many = false;
+    bool is_brief = false;  // the reply to "sizes" lists no ids
     bool may_wait = true;
     std::optional<Duration> lifetime;
     std::string topic;

@@ -42,6 +42,14 @@ TEST_CASE("many messages of one publish are answered together, in their order") 
     CHECK(reply["messages"][2] == "00000000000000000000000000000003/0");
 }
 
+TEST_CASE("a brief reply counts the messages and lists no ids") {
+    Fixture f;
+    f.send("{\"op\":\"publish\",\"topic\":\"t\",\"brief\":true,\"sizes\":[1,1]}\nab");
+    f.accept(1);
+    f.accept(2);
+    CHECK(f.reply() == Json::parse(R"({"ok":true,"accepted":2,"refused":0})"));
+}
+
 TEST_CASE("ids in a list are whole, whether they share a batch or not") {
     MessageIdWriter ids;
     gossip::MessageId id;
