@@ -48,6 +48,7 @@ void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids
     json.key("accepted").number(publish.ids.size() - publish.refused);
     json.key("refused").number(publish.refused);
     if (publish.is_brief) return;
+    json.key("takes_brief").flag(true);  // an older daemon would refuse that key, or warn of it
     json.key("messages").begin_array();
     for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
     json.end_array();

@@ -40,6 +40,7 @@ TEST_CASE("many messages of one publish are answered together, in their order") 
     CHECK(reply["refused"] == 0);
     CHECK(reply["messages"][1] == "00000000000000000000000000000002/0");
     CHECK(reply["messages"][2] == "00000000000000000000000000000003/0");
+    CHECK(reply["takes_brief"] == true);
 }
 
 TEST_CASE("a brief reply counts the messages and lists no ids") {
