@@ -64,8 +64,13 @@ class Native(unittest.TestCase):
     def test_the_go_tests_pass_without_a_race(self):
         self.assertIn("--- PASS", self.typed(f"cd '{ROOT}/client/go' && go test -race -v ./..."))
 
-    def test_the_go_module_and_its_tests_compile_for_macos_and_windows(self):
-        for system, processor in (("darwin", "arm64"), ("windows", "amd64")):
+    def test_the_go_tests_pass_with_and_without_raw_system_calls(self):
+        for tags in ("", "hearsay_portable"):
+            said = self.typed(f"cd '{ROOT}/client/go' && go test -tags '{tags}' -v ./...")
+            self.assertIn("--- PASS: TestARequestAndItsAnswerAllocateLittle", said)
+
+    def test_the_go_module_and_its_tests_compile_for_other_platforms(self):
+        for system, processor in (("darwin", "arm64"), ("windows", "amd64"), ("linux", "386"), ("linux", "arm64")):
             self.typed(f"cd '{ROOT}/client/go' && GOOS={system} GOARCH={processor} go vet ./...")
 
     def test_the_node_tests_pass(self):

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -56,9 +57,20 @@ type Responder struct {
 type openQuestions struct {
 	on      *conn
 	mutex   sync.Mutex
-	cancels map[string]context.CancelFunc
+	byID    map[string]*openQuestion // nil for a failure that is being sent
 	hasLeft bool
 	pings   int // without a reply
+
+	overdue   *time.Timer // calls failOverdue; one for all, since setting a timer may wake a thread
+	overdueAt time.Time   // zero unless it is set
+}
+
+type openQuestion struct {
+	Question
+	timeout    float64
+	ctx        lazyContext
+	isAlone    bool        // no other question was open or waiting when it came
+	isAnswered atomic.Bool // by its handler, or as overdue
 }
 
 // Answer returns once the daemon has registered the patterns. It calls the handler in a new
@@ -77,7 +89,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler,
 	topics = append([]string{}, topics...)
 	r.stream = stream{client: c, handle: r.handle, optional: [][]string{{"limit"}}, request: func() request {
 		return request{"op": "answer", "topics": topics, "limit": limit}
-	}, takesShortLines: true}
+	}, onLoss: func() { r.open.stopWatching() }, takesShortLines: true}
 	if err := r.stream.start(ctx); err != nil {
 		return nil, err
 	}
@@ -119,7 +131,7 @@ func (r *Responder) Close() error {
 
 func (r *Responder) handle(on *conn, f *frame) error {
 	if r.open == nil || r.open.on != on {
-		r.open = &openQuestions{on: on, cancels: map[string]context.CancelFunc{}}
+		r.open = &openQuestions{on: on, byID: map[string]*openQuestion{}}
 	}
 	open := r.open
 	open.mutex.Lock()
@@ -128,33 +140,28 @@ func (r *Responder) handle(on *conn, f *frame) error {
 	case "":
 		r.noteReply(open, f)
 	case "question":
-		event := &questionEvent{Question: Question{ID: f.Question, Payload: f.payload, Publisher: f.peer.ID,
+		q := &openQuestion{Question: Question{ID: f.Question, Payload: f.payload, Publisher: f.peer.ID,
 			Host: f.peer.Host, ReplyHeaders: Headers{}}}
-		if err := readMembers(f.line, event.target); err != nil {
+		if err := readMembers(f.line, q.target); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(on.ctx, time.Duration(event.timeout*float64(time.Second)))
-		open.cancels[event.ID] = cancel
+		q.ctx.parent, q.ctx.deadline = on.ctx, time.Now().Add(time.Duration(q.timeout*float64(time.Second)))
+		q.isAlone = len(open.byID) == 0 && on.reader.Buffered() == 0
+		open.byID[q.ID] = q
+		if r.running == nil { // handlers that never return must not use up the default places
+			open.watch(q)
+		}
 		r.handlers.Add(1)
-		go func() {
-			defer r.handlers.Done()
-			defer cancel()
-			r.respond(ctx, open, &event.Question)
-		}()
+		go r.respond(open, q)
 	case "cancelled":
-		if cancel := open.cancels[f.Question]; cancel != nil {
-			cancel()
+		if q := open.byID[f.Question]; q != nil {
+			q.ctx.cancel()
 		}
 	}
 	return nil
 }
 
-type questionEvent struct {
-	Question
-	timeout float64
-}
-
-func (q *questionEvent) target(key []byte) any {
+func (q *openQuestion) target(key []byte) any {
 	switch string(key) {
 	case "topic":
 		return &q.Topic
@@ -182,56 +189,94 @@ func (r *Responder) noteReply(open *openQuestions, f *frame) {
 		open.hasLeft = true
 		open.pingIfDone()
 	case id == pingID:
-		if open.pings--; open.pings == 0 && len(open.cancels) == 0 {
+		if open.pings--; open.pings == 0 && len(open.byID) == 0 {
 			r.stream.cancel()
 		}
 	case isRefused && id != "" && !strings.HasPrefix(id, failurePrefix): // the asker would wait until its timeout
-		open.cancels[failurePrefix+id] = nil
-		go func() {
-			defer open.remove(failurePrefix + id)
-			fail(open.on, id, f.Error.err())
-		}()
+		open.byID[failurePrefix+id] = nil
+		go open.failAndRemove(id, failurePrefix+id, f.Error.err())
 	}
 }
 
 func (o *openQuestions) remove(id string) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	delete(o.cancels, id)
+	delete(o.byID, id)
 	o.pingIfDone()
 }
 
 // pingIfDone needs the mutex. It never blocks, as the daemon may wait for the reader.
 func (o *openQuestions) pingIfDone() {
-	if o.hasLeft && len(o.cancels) == 0 {
+	if o.hasLeft && len(o.byID) == 0 {
 		o.pings++
 		// This fails only when the connection has ended, which ends the drain too.
 		go func() { _ = o.on.send(o.on.ctx, request{"op": "ping", "id": pingID}, nil) }()
 	}
 }
 
-// respond replies exactly once, also to a cancelled question, since only that frees its place.
-func (r *Responder) respond(ctx context.Context, open *openQuestions, question *Question) {
-	id := question.ID
-	var overdue *time.Timer
-	if r.running == nil { // handlers that never return must not use up the default places
-		deadline, _ := ctx.Deadline()
-		overdue = time.AfterFunc(time.Until(deadline)+overdueAfter, func() {
-			fail(open.on, id, context.DeadlineExceeded)
-			open.remove(id)
-		})
+// watch needs the mutex. It sets the timer unless that ends before the question is overdue.
+func (o *openQuestions) watch(q *openQuestion) {
+	at := q.ctx.deadline.Add(overdueAfter)
+	if !o.overdueAt.IsZero() && !at.Before(o.overdueAt) {
+		return
 	}
-	answer, err := r.run(ctx, question)
-	if overdue != nil && !overdue.Stop() {
+	if o.overdue != nil {
+		o.overdue.Stop()
+	}
+	o.overdue, o.overdueAt = time.AfterFunc(time.Until(at), o.failOverdue), at
+}
+
+// stopWatching keeps the timer from holding on to a connection that has ended.
+func (o *openQuestions) stopWatching() {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if o.overdue != nil {
+		o.overdue.Stop()
+	}
+}
+
+func (o *openQuestions) failOverdue() {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	o.overdueAt = time.Time{}
+	for id, q := range o.byID {
+		switch {
+		case q == nil:
+		case time.Since(q.ctx.deadline) < overdueAfter:
+			o.watch(q)
+		case !q.isAnswered.Swap(true):
+			go o.failAndRemove(id, id, context.DeadlineExceeded)
+		}
+	}
+}
+
+func (o *openQuestions) failAndRemove(id, key string, err error) {
+	fail(o.on, id, err)
+	o.remove(key)
+}
+
+// respond replies exactly once, also to a cancelled question, since only that frees its place.
+func (r *Responder) respond(open *openQuestions, q *openQuestion) {
+	defer r.handlers.Done()
+	defer q.ctx.cancel()
+	id := q.ID // the handler may change the question
+	answer, err := r.run(&q.ctx, &q.Question)
+	if q.isAnswered.Swap(true) {
 		return
 	}
 	if err == nil && len(answer) > payloadMax {
 		err = fmt.Errorf("an answer has at most 1 MiB, not %d bytes", len(answer))
 	}
 	if err == nil {
-		reply := request{"op": "reply", "id": id, "question": id, "size": len(answer)}
-		reply.setHeaders(question.ReplyHeaders)
-		err = open.on.send(open.on.ctx, reply, answer)
+		d := newDraft()
+		d.addText("op", "reply")
+		d.addText("id", id)
+		d.addText("question", id)
+		d.addInt("size", len(answer))
+		if len(q.ReplyHeaders) > 0 {
+			d.add("headers", q.ReplyHeaders)
+		}
+		err = open.on.sendDraft(open.on.ctx, d, answer, q.isAlone)
 	}
 	if err != nil {
 		fail(open.on, id, err)

@@ -64,13 +64,13 @@ type Answers struct {
 // timed out. With an error it returns the answers so far. If ctx ends, the responders are told.
 // A client can have 16,384 questions or 32 MiB of them open; further calls wait for their turn.
 func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answers, error) {
-	return c.ask(ctx, request{"topic": topic}, payload, orZero(options))
+	return c.ask(ctx, &inquiry{orZero(options), topic, payload, false})
 }
 
 // AskOne puts a question to one responder of many, chosen by load. If there is none, it fails at
 // once with the code "no_responders". An answer that is not "ok" is an *AnswerError.
 func (c *Client) AskOne(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answer, error) {
-	answers, err := c.ask(ctx, request{"topic": topic, "one": true}, payload, orZero(options))
+	answers, err := c.ask(ctx, &inquiry{orZero(options), topic, payload, true})
 	if err != nil && (len(answers.Answers) == 0 || answers.Answers[0].Status != "ok") {
 		return Answer{}, err
 	}
@@ -84,17 +84,23 @@ func (c *Client) AskOne(ctx context.Context, topic string, payload []byte, optio
 	return answer, nil
 }
 
-func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOptions) (Answers, error) {
-	r["op"], r["size"] = "ask", len(payload)
-	r.setHeaders(o.Headers)
-	if o.Retry {
-		r["retry"] = true
-	}
-	if err := r.setRecipients(o.To, o.Sealed); err != nil {
+// inquiry has the arguments of Ask or AskOne.
+type inquiry struct {
+	AskOptions
+	topic    string
+	payload  []byte
+	isForOne bool
+}
+
+func (c *Client) ask(ctx context.Context, q *inquiry) (Answers, error) {
+	r := request{"op": "ask"}
+	r.setHeaders(q.Headers)
+	setNonZero(r, "retry", q.Retry)
+	if err := r.setRecipients(q.To, q.Sealed); err != nil {
 		return Answers{}, err
 	}
 	for {
-		if answers, err := c.tryToAsk(ctx, r, payload, o); err != errUnsent {
+		if answers, err := c.tryToAsk(ctx, r, q); err != errUnsent {
 			return answers, err
 		}
 	}
@@ -103,15 +109,18 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 // errUnsent says that a question is for the next daemon.
 var errUnsent = errors.New("not sent")
 
-func (c *Client) tryToAsk(ctx context.Context, r request, payload []byte, o AskOptions) (Answers, error) {
+func (c *Client) tryToAsk(ctx context.Context, r request, q *inquiry) (Answers, error) {
 	var answers Answers
-	m, release, err := c.placeFor(ctx, len(payload))
+	m, release, err := c.placeFor(ctx, len(q.payload))
 	if err != nil {
 		return answers, c.explain(ctx, err)
 	}
-	timeout, isDeadline := timeoutFor(ctx, o.Timeout, r["one"] == true)
-	r.setSeconds("timeout", timeout)
-	frames, err := collect(ctx, m, r, payload, release)
+	d := r.draft()
+	timeout, isDeadline := timeoutFor(ctx, q.Timeout, q.isForOne)
+	if timeout != 0 {
+		d.addSeconds("timeout", timeout)
+	}
+	frames, err := collect(ctx, m, d, q, release)
 	for _, f := range frames {
 		if err := c.note(f, &answers); err != nil {
 			return answers, err
@@ -144,7 +153,10 @@ func (c *Client) note(f *frame, answers *Answers) error {
 		return err
 	}
 	if f.Event != "answer" && f.number == nil {
-		return f.decode(answers)
+		decoded := *answers // so that only this case moves them to the heap
+		err := f.decode(&decoded)
+		*answers = decoded
+		return err
 	}
 	answers.Answers = append(answers.Answers, Answer{Payload: f.payload, HostID: f.peer.ID, Host: f.peer.Host})
 	return readMembers(f.line, answers.Answers[len(answers.Answers)-1].target)
@@ -166,11 +178,16 @@ func (a *Answer) target(key []byte) any {
 
 // collect returns the reply to a question and its events; with an error, those so far. It calls
 // release once the question no longer counts in the daemon.
-func collect(ctx context.Context, m *mux, r request, payload []byte, release func()) ([]*frame, error) {
-	if m.canCancel {
-		r["while_connected"] = true
+func collect(ctx context.Context, m *mux, d *draft, q *inquiry, release func()) ([]*frame, error) {
+	d.addText("topic", q.topic)
+	d.addInt("size", len(q.payload))
+	if q.isForOne {
+		d.add("one", true)
 	}
-	x, err := m.begin(ctx, r, payload, !m.isShort || r["one"] == nil)
+	if m.canCancel {
+		d.add("while_connected", true)
+	}
+	x, err := m.begin(ctx, d, q.payload, !m.isShort || !q.isForOne)
 	if err != nil {
 		release()
 		return nil, err
@@ -226,8 +243,11 @@ func (c *Client) placeFor(ctx context.Context, size int) (*mux, func(), error) {
 // whether that lasts until the context's deadline.
 func timeoutFor(ctx context.Context, timeout time.Duration, isForOne bool) (time.Duration, bool) {
 	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		return timeout, false
+	}
 	switch left := time.Until(deadline); {
-	case !hasDeadline || timeout != 0 && timeout < left:
+	case timeout != 0 && timeout < left:
 		return timeout, false
 	case left < timeoutMin:
 		return timeoutMin, true

@@ -108,7 +108,7 @@ func (ch *channel) Read(into []byte) (int, error) {
 
 // Write takes one whole request.
 func (ch *channel) Write(data []byte) (int, error) {
-	return len(data), ch.mux.sendBytes(ch.mux.ctx, data)
+	return len(data), ch.mux.sendBytes(ch.mux.ctx, data, nil, false)
 }
 
 func (ch *channel) Close() error {

@@ -40,7 +40,7 @@ type Client struct {
 	ctx     context.Context // ends with Close
 	close   context.CancelFunc
 	// Backpressure stalls a whole connection, so publishing and asking have their own.
-	publishing, asking, control, listening lane
+	publishing, asking, control, listening *lane
 
 	outbox  outbox
 	turns   turns
@@ -49,8 +49,21 @@ type Client struct {
 	lossLogged atomic.Int64
 }
 
-// lane holds the current connection of a kind, or nil. Taking it from the channel locks it.
-type lane chan *mux
+// lane holds the current connection of a kind, or nil.
+type lane struct {
+	current atomic.Pointer[mux]
+	dialing chan struct{} // held by the caller that replaces it
+}
+
+func newLane() *lane { return &lane{dialing: make(chan struct{}, 1)} }
+
+// ifOpen returns nil unless the connection lasts.
+func (l *lane) ifOpen() *mux {
+	if m := l.current.Load(); m != nil && m.ctx.Err() == nil {
+		return m
+	}
+	return nil
+}
 
 // Connect returns a client once the daemon has answered.
 func Connect(ctx context.Context, options *Options) (*Client, error) {
@@ -61,10 +74,10 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 	c := &Client{
 		options:    orZero(options),
 		naming:     naming,
-		publishing: make(lane, 1),
-		control:    make(lane, 1),
-		asking:     make(lane, 1),
-		listening:  make(lane, 1),
+		publishing: newLane(),
+		control:    newLane(),
+		asking:     newLane(),
+		listening:  newLane(),
 		turns:      newTurns(),
 		sockets:    make(chan struct{}, socketsMax),
 	}
@@ -80,10 +93,7 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 	}
 	first, err := c.dial(ctx, c.ctx, c.options.StartWait)
 	if err == nil {
-		c.publishing <- nil
-		c.asking <- nil
-		c.listening <- nil
-		c.control <- newMux(first)
+		c.control.current.Store(newMux(first))
 		err = c.Call(ctx, "ping", nil, nil)
 	}
 	if err != nil {
@@ -108,14 +118,6 @@ func (c *Client) Close() error {
 // Headers travel with a payload, such as "traceparent" and "content-type". Names arrive in lower
 // case. There can be 16, of 2,048 bytes together, or 12,288 with "baggage" and "tracestate".
 type Headers map[string]string
-
-func (h Headers) clone() Headers {
-	copied := make(Headers, len(h))
-	for name, value := range h {
-		copied[name] = value
-	}
-	return copied
-}
 
 // PublishOptions configures Publish and Post.
 type PublishOptions struct {
@@ -229,10 +231,11 @@ func (c *Client) Call(ctx context.Context, op string, keys map[string]any, reply
 	for key, value := range keys {
 		r[key] = value
 	}
+	delete(r, "id") // the mux chooses it
 	return c.call(ctx, c.control, r, nil, reply)
 }
 
-func (c *Client) call(ctx context.Context, l lane, r request, payload []byte, reply any) error {
+func (c *Client) call(ctx context.Context, l *lane, r request, payload []byte, reply any) error {
 	f, err := c.exchange(ctx, l, r, payload)
 	if err != nil {
 		return c.explain(ctx, err)
@@ -246,13 +249,13 @@ func (c *Client) call(ctx context.Context, l lane, r request, payload []byte, re
 }
 
 // exchange returns the reply. A request that a stopping daemon has not taken goes to the next.
-func (c *Client) exchange(ctx context.Context, l lane, r request, payload []byte) (*frame, error) {
+func (c *Client) exchange(ctx context.Context, l *lane, r request, payload []byte) (*frame, error) {
 	for {
 		m, err := c.muxOf(ctx, l)
 		if err != nil {
 			return nil, err
 		}
-		x, err := m.begin(ctx, r, payload, false)
+		x, err := m.begin(ctx, r.draft(), payload, false)
 		if err != nil {
 			return nil, err
 		}
@@ -267,28 +270,30 @@ func (c *Client) exchange(ctx context.Context, l lane, r request, payload []byte
 	}
 }
 
-func (c *Client) muxOf(ctx context.Context, l lane) (*mux, error) {
-	began := time.Now()
-	var m *mux
-	select {
-	case m = <-l:
-		defer func() { l <- m }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+func (c *Client) muxOf(ctx context.Context, l *lane) (*mux, error) {
+	if m := l.ifOpen(); m != nil {
+		return m, ctx.Err()
 	}
-	if m == nil || m.ctx.Err() != nil {
-		fresh, err := c.dial(ctx, c.ctx, c.options.RestartWait-time.Since(began))
-		if err != nil {
+	began := time.Now()
+	if err := acquire(ctx, l.dialing); err != nil {
+		return nil, err
+	}
+	defer func() { <-l.dialing }()
+	if m := l.ifOpen(); m != nil {
+		return m, nil
+	}
+	fresh, err := c.dial(ctx, c.ctx, c.options.RestartWait-time.Since(began))
+	if err != nil {
+		return nil, err
+	}
+	m := newMux(fresh)
+	if l == c.asking {
+		if err := m.probe(ctx); err != nil {
+			m.close()
 			return nil, err
 		}
-		m = newMux(fresh)
-		if l == c.asking {
-			if err := m.probe(ctx); err != nil {
-				m.close()
-				return nil, err
-			}
-		}
 	}
+	l.current.Store(m)
 	return m, nil
 }
 
@@ -301,7 +306,7 @@ func (c *Client) dial(ctx, life context.Context, wait time.Duration) (*conn, err
 			if c.naming != nil {
 				_, _ = socket.Write(c.naming) // the reader meets the same failure
 			}
-			return newConn(life, socket, 64<<10), nil
+			return newConn(life, withRawCalls(socket), 64<<10), nil
 		}
 		if ctx.Err() == nil && !time.Now().Before(deadline) {
 			return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -82,6 +83,12 @@ func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
 // stops never gets half of such a request.
 const wholeWriteMax = 32 << 10
 
+// directWriter is a socket that can also be written without waiting.
+type directWriter interface {
+	// tryWrite returns the number of bytes that the socket has taken.
+	tryWrite(data []byte) int
+}
+
 // conn is one connection. One goroutine may read, and any number may send.
 type conn struct {
 	socket  io.ReadWriteCloser
@@ -95,11 +102,12 @@ type conn struct {
 	mutex             sync.Mutex
 	unsent            []byte
 	cuts              []int // where one write of unsent ends and the next begins
+	isWriting         bool  // the writer has taken bytes that it has yet to write
+	written           int64 // bytes that the socket has taken
 	hasUnsent, isRoom signal
 	first             chan struct{} // held by the sender that is next, while there is no room
 
 	added      atomic.Int64 // bytes, to unsent
-	written    int64        // of those; belongs to the writer until it has ended
 	writerDone chan struct{}
 }
 
@@ -139,39 +147,60 @@ func (c *conn) write() {
 		case <-c.ctx.Done():
 			return
 		}
+		runtime.Gosched() // senders that are ready to run add their requests to this write
 		c.mutex.Lock()
-		data, c.unsent = c.unsent, data[:0]
+		data, c.unsent, c.isWriting = c.unsent, data[:0], true
 		cuts, c.cuts = append(c.cuts, len(data)), cuts[:0]
 		c.mutex.Unlock()
 		c.isRoom.raise()
-		begin := 0
+		begin, written := 0, 0
 		for _, end := range cuts {
 			// The reader meets the same failure, after any reason that the daemon has sent.
 			count, _ := c.socket.Write(data[begin:end])
-			c.written, begin = c.written+int64(count), end
+			written, begin = written+count, end
 		}
-		if cap(data) > 2*unsentMax { // a large payload does not stay for good
+		c.mutex.Lock()
+		c.written, c.isWriting = c.written+int64(written), false
+		c.mutex.Unlock()
+		if cap(data) > 4*unsentMax { // a large payload does not stay for good
 			data = nil
 		}
 	}
 }
 
+// bytesWritten waits until the connection has ended.
+func (c *conn) bytesWritten() int64 {
+	<-c.writerDone
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.written
+}
+
 // send blocks while the daemon applies backpressure.
 func (c *conn) send(ctx context.Context, r request, payload []byte) error {
-	setNonZero(r, "channel", c.channel)
-	data, err := r.encode(payload)
+	return c.sendDraft(ctx, r.draft(), payload, false)
+}
+
+// sendDraft frees the draft. A request is alone if no other is likely to share its write. The
+// caller then tries to write it, which saves waking the writer.
+func (c *conn) sendDraft(ctx context.Context, d *draft, payload []byte, isAlone bool) error {
+	defer d.free()
+	if c.channel != 0 {
+		d.addInt("channel", c.channel)
+	}
+	line, err := d.finish()
 	if err != nil {
 		return err
 	}
-	return c.sendBytes(ctx, data)
+	return c.sendBytes(ctx, line, payload, isAlone)
 }
 
-func (c *conn) sendBytes(ctx context.Context, data []byte) error {
+func (c *conn) sendBytes(ctx context.Context, line, payload []byte, isAlone bool) error {
 	if c.ctx.Err() != nil {
 		return ErrDisconnected
 	}
 	// The first round waits for its turn, and the later ones for room.
-	for turn, room := c.first, signal(nil); !c.add(data); turn, room = nil, c.isRoom {
+	for turn, room := c.first, signal(nil); !c.add(line, payload, isAlone); turn, room = nil, c.isRoom {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-c.first }()
@@ -186,25 +215,33 @@ func (c *conn) sendBytes(ctx context.Context, data []byte) error {
 }
 
 // add reports whether there was room.
-func (c *conn) add(data []byte) bool {
+func (c *conn) add(line, payload []byte, isAlone bool) bool {
 	c.mutex.Lock()
-	before := len(c.unsent)
-	if before < unsentMax {
-		lastCut := 0
-		if len(c.cuts) > 0 {
-			lastCut = c.cuts[len(c.cuts)-1]
-		}
-		if before > lastCut && before-lastCut+len(data) > wholeWriteMax {
-			c.cuts = append(c.cuts, before)
-		}
-		c.unsent = append(c.unsent, data...)
-		c.added.Add(int64(len(data)))
+	defer c.mutex.Unlock()
+	before, size := len(c.unsent), len(line)+len(payload)
+	if before >= unsentMax {
+		return false
 	}
-	c.mutex.Unlock()
-	if before == 0 {
+	lastCut := 0
+	if len(c.cuts) > 0 {
+		lastCut = c.cuts[len(c.cuts)-1]
+	}
+	if before > lastCut && before-lastCut+size > wholeWriteMax {
+		c.cuts = append(c.cuts, before)
+	}
+	c.unsent = append(append(c.unsent, line...), payload...)
+	c.added.Add(int64(size))
+	if before > 0 { // the writer has been woken
+		return true
+	}
+	if socket, can := c.socket.(directWriter); can && isAlone && !c.isWriting && size <= wholeWriteMax {
+		count := socket.tryWrite(c.unsent)
+		c.written, c.unsent = c.written+int64(count), append(c.unsent[:0], c.unsent[count:]...)
+	}
+	if len(c.unsent) > 0 {
 		c.hasUnsent.raise()
 	}
-	return before < unsentMax
+	return true
 }
 
 // askForShortLines waits for no reply: read understands both forms.

@@ -11,6 +11,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 	"unicode/utf8"
 )
 
@@ -22,43 +24,102 @@ var errNoObject = errors.New("not a JSON object")
 // request has the keys of one operation of docs/reference/API.md.
 type request map[string]any
 
-// encode puts "op" first. A daemon reports the first thing that it does not know, and an older one
+// draft is the line of a request while it is being written. Its buffer serves one request after
+// the other, and the keys that every question, answer or post has are added without a map.
+type draft struct {
+	line []byte // a comma precedes each member
+	err  error  // of a value that cannot be written
+}
+
+var spareDrafts = sync.Pool{New: func() any { return new(draft) }}
+
+func newDraft() *draft { return spareDrafts.Get().(*draft) }
+
+func (d *draft) free() {
+	d.line, d.err = d.line[:0], nil
+	spareDrafts.Put(d)
+}
+
+// draft puts "op" first. A daemon reports the first thing that it does not know, and an older one
 // has to say "unknown_op" of a new operation, not "bad_request" of one of its keys.
-func (r request) encode(payload []byte) (line []byte, err error) {
-	keys := append(make([]string, 0, len(r)), "op")
+func (r request) draft() *draft {
+	d := newDraft()
+	if d.add("op", r["op"]); len(r) == 1 {
+		return d
+	}
+	keys := make([]string, 0, len(r))
 	for key := range r {
 		if key != "op" {
 			keys = append(keys, key)
 		}
 	}
-	sort.Strings(keys[1:])
-	line = make([]byte, 0, 128+len(payload)) // enough for the usual line
+	sort.Strings(keys)
 	for _, key := range keys {
-		value := r[key]
-		if !isUTF8(value) { // encoding/json would change such text without a word
-			return nil, &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
-		}
-		if line, err = appendValue(append(appendText(append(line, ','), key), ':'), value); err != nil {
-			return nil, err
-		}
+		d.add(key, r[key])
 	}
-	if line[0] = '{'; len(line) >= lineMax {
-		return nil, &Error{"line_too_long", "a request has at most 64 KiB without its payload"}
-	}
-	return append(append(line, "}\n"...), payload...), nil
+	return d
 }
 
-func appendValue(line []byte, value any) ([]byte, error) {
+// finish returns the line, which is valid until the draft is freed.
+func (d *draft) finish() ([]byte, error) {
+	if d.err == nil && len(d.line) >= lineMax {
+		d.err = &Error{"line_too_long", "a request has at most 64 KiB without its payload"}
+	}
+	d.line[0] = '{'
+	d.line = append(d.line, "}\n"...)
+	return d.line, d.err
+}
+
+func (d *draft) withKey(key string) []byte {
+	return append(appendText(append(d.line, ','), key), ':')
+}
+
+func (d *draft) add(key string, value any) {
 	switch value := value.(type) {
 	case string:
-		return appendText(line, value), nil
+		d.addText(key, value)
 	case int:
-		return strconv.AppendInt(line, int64(value), 10), nil
+		d.addInt(key, value)
 	case bool:
-		return strconv.AppendBool(line, value), nil
+		d.line = strconv.AppendBool(d.withKey(key), value)
+	default:
+		text, err := json.Marshal(value)
+		if d.line = append(d.withKey(key), text...); !isUTF8(value) {
+			d.refuseText(key)
+		} else if err != nil {
+			d.err = err
+		}
 	}
-	text, err := json.Marshal(value)
-	return append(line, text...), err
+}
+
+func (d *draft) addText(key, text string) {
+	if d.line = appendText(d.withKey(key), text); !utf8.ValidString(text) {
+		d.refuseText(key)
+	}
+}
+
+// refuseText is for text that is not UTF-8, which encoding/json would change without a word.
+func (d *draft) refuseText(key string) {
+	d.err = &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
+}
+
+func (d *draft) addInt(key string, number int) {
+	d.line = strconv.AppendInt(d.withKey(key), int64(number), 10)
+}
+
+func (d *draft) addInts(key string, numbers []int) {
+	line := append(d.withKey(key), '[')
+	for i, number := range numbers {
+		if i > 0 {
+			line = append(line, ',')
+		}
+		line = strconv.AppendInt(line, int64(number), 10)
+	}
+	d.line = append(line, ']')
+}
+
+func (d *draft) addSeconds(key string, duration time.Duration) {
+	d.line = strconv.AppendFloat(d.withKey(key), duration.Seconds(), 'f', -1, 64)
 }
 
 func appendText(line []byte, text string) []byte {
@@ -74,8 +135,6 @@ func appendText(line []byte, text string) []byte {
 func isUTF8(value any) bool {
 	var texts []string
 	switch value := value.(type) {
-	case string:
-		return utf8.ValidString(value)
 	case []string:
 		texts = value
 	case Headers:
@@ -111,10 +170,14 @@ func readMembers(line []byte, target func(key []byte) any) error {
 	return nil
 }
 
+// isStructural marks the bytes at which cutValue has to look.
+var isStructural = [256]bool{'"': true, '{': true, '[': true, '}': true, ']': true, ',': true, ':': true}
+
 // cutValue cuts before the comma, colon or brace that follows the first value.
 func cutValue(text []byte) (value, rest []byte) {
 	for at, depth := 0, 0; at < len(text); at++ {
 		switch c := text[at]; {
+		case !isStructural[c]:
 		case c == '"':
 			for at++; at < len(text) && text[at] != '"'; at++ {
 				if text[at] == '\\' {
@@ -125,8 +188,11 @@ func cutValue(text []byte) (value, rest []byte) {
 			depth++
 		case depth > 0 && (c == '}' || c == ']'):
 			depth--
-		case depth == 0 && (c == ',' || c == ':' || c == '}'):
-			return bytes.TrimSpace(text[:at]), text[at:]
+		case depth == 0 && c != ']':
+			if value = text[:at]; at > 0 && (value[0] <= ' ' || value[at-1] <= ' ') { // the daemon writes no spaces
+				value = bytes.TrimSpace(value)
+			}
+			return value, text[at:]
 		}
 	}
 	return nil, nil

@@ -53,7 +53,7 @@ func FuzzLinesAgreeWithEncodingJSON(f *testing.F) {
 			t.Fatalf("%s is read as %v, %v", line, got, err)
 		}
 		got, want["op"] = nil, "ping"
-		written, err := request(want).encode(nil)
+		written, err := request(want).draft().finish()
 		if err != nil || json.Unmarshal(written, &got) != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%s is written as %s, %v", line, written, err)
 		}

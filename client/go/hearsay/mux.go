@@ -16,22 +16,26 @@ type mux struct {
 	*conn
 	canCancel bool // set by probe
 	isShort   bool // likewise
-	mutex     sync.Mutex
-	lastID    int
-	open      map[string]*exchange
-	channels  map[int]*channel
-	done      chan struct{}
-	err       error // set before done is closed
+	// The daemon can leave the ids out of a reply. This belongs to the sender of posted messages.
+	takesBrief bool
+	mutex      sync.Mutex
+	lastID     int
+	open       map[string]*exchange
+	channels   map[int]*channel
+	done       chan struct{}
+	err        error // set before done is closed
 }
 
 // exchange is one request and what has come for it. The mutex of its mux guards it.
 type exchange struct {
 	key        string // the id of the request, and after the reply that of its question
 	isQuestion bool   // events follow its reply
-	offset     int64  // its request begins here in the connection, or later
+	isComplete bool
+	offset     int64 // its request begins here in the connection, or later
 	frames     []*frame
+	first      [1]*frame     // holds frames while there is only one
 	replied    chan struct{} // of a question
-	complete   chan struct{}
+	ended      chan struct{} // is closed when the exchange is complete, or its connection has ended
 }
 
 func newMux(c *conn) *mux {
@@ -39,9 +43,12 @@ func newMux(c *conn) *mux {
 	go func() {
 		m.err = m.dispatch()
 		m.close()
-		close(m.done)
 		m.mutex.Lock()
 		defer m.mutex.Unlock()
+		close(m.done)
+		for _, x := range m.open {
+			close(x.ended)
+		}
 		for _, ch := range m.channels {
 			ch.deliver(nil)
 		}
@@ -88,22 +95,30 @@ func (m *mux) route(f *frame) {
 		x.key, m.open[f.Question] = f.Question, x
 	} else if isReply || f.Event == "asked" {
 		delete(m.open, key)
-		close(x.complete)
+		x.isComplete = true
+		close(x.ended)
 	}
 }
 
 // begin sends a request. Unless the exchange completes, the caller must forget or cancel it.
-func (m *mux) begin(ctx context.Context, r request, payload []byte, isQuestion bool) (*exchange, error) {
-	x := &exchange{isQuestion: isQuestion, offset: m.added.Load(), complete: make(chan struct{})}
-	if isQuestion {
+func (m *mux) begin(ctx context.Context, d *draft, payload []byte, isQuestion bool) (*exchange, error) {
+	x := &exchange{isQuestion: isQuestion, offset: m.added.Load(), ended: make(chan struct{})}
+	if x.frames = x.first[:0]; isQuestion {
 		x.replied = make(chan struct{})
 	}
 	m.mutex.Lock()
 	m.lastID++
-	x.key = strconv.Itoa(m.lastID)
-	r["id"], m.open[x.key] = m.lastID, x
+	id, isAlone := m.lastID, len(m.open) == 0
+	x.key = strconv.Itoa(id)
+	m.open[x.key] = x
+	select {
+	case <-m.done:
+		close(x.ended)
+	default:
+	}
 	m.mutex.Unlock()
-	if err := m.send(ctx, r, payload); err != nil && err != ErrDisconnected { // wait has the reason
+	d.addInt("id", id)
+	if err := m.sendDraft(ctx, d, payload, isAlone); err != nil && err != ErrDisconnected { // wait has the reason
 		m.forget(x)
 		return nil, err
 	}
@@ -113,16 +128,16 @@ func (m *mux) begin(ctx context.Context, r request, payload []byte, isQuestion b
 // wait returns the frames of an exchange; with an error, those so far.
 func (m *mux) wait(ctx context.Context, x *exchange) (frames []*frame, err error) {
 	select {
-	case <-x.complete:
+	case <-x.ended: // so it no longer changes
+		if !x.isComplete {
+			err = m.err
+		}
 	case <-ctx.Done():
-		err = ctx.Err()
-	case <-m.done:
-		err = m.err
-	}
-	m.mutex.Lock()
-	defer m.mutex.Unlock()
-	if m.open[x.key] != x { // it is complete, whatever else has happened
-		err = nil
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		if !x.isComplete {
+			err = ctx.Err()
+		}
 	}
 	return x.frames, err
 }
@@ -131,11 +146,7 @@ func (m *mux) wait(ctx context.Context, x *exchange) (frames []*frame, err error
 // first byte of this request. That is never so for the first of a connection, or a daemon that
 // closes each would be dialled for ever.
 func (m *mux) isForNextDaemon(x *exchange, err error) bool {
-	if err != ErrDisconnected {
-		return false
-	}
-	<-m.writerDone
-	return x.offset > 0 && x.offset >= m.written
+	return err == ErrDisconnected && x.offset > 0 && x.offset >= m.bytesWritten()
 }
 
 // isCutOff reports whether the daemon has stopped in the middle of the request's payload.
@@ -181,7 +192,7 @@ func (m *mux) cancel(x *exchange) {
 }
 
 func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, error) {
-	x, err := m.begin(ctx, r, payload, false)
+	x, err := m.begin(ctx, r.draft(), payload, false)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package hearsay
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -11,7 +12,7 @@ const (
 	batchMax = 1024 // messages of one request, in the daemon
 	// Of a request, unless a single message has more. The rest of a whole write is for its sizes.
 	batchBytes = wholeWriteMax - 6*batchMax
-	// Post waits while so many messages or bytes are waiting. As many again can be under way.
+	// Post waits while so many messages or bytes are waiting. One and a half times as many can be under way.
 	postedMax      = 8 * batchMax
 	postedBytesMax = 4 << 20
 	// Close waits so long for the daemon to answer for the posted messages.
@@ -79,25 +80,33 @@ func (c *Client) Flush(ctx context.Context) error {
 }
 
 // outbox has the messages of Post. One goroutine at a time sends all that wait, and takes the next
-// when the daemon has answered. So a lone message leaves at once, and a loop fills its requests.
+// when the daemon has answered, or sooner by takeEarly. So a lone message leaves at once, and a
+// loop fills its requests.
 type outbox struct {
-	mutex               sync.Mutex
-	waiting             []*batch
-	count, bytes        int    // of the waiting messages
-	posted, answered    uint64 // of all messages so far
-	isSending, isClosed bool
-	failure             *PostError
-	changed             chan struct{} // nil unless somebody waits
+	mutex                sync.Mutex
+	waiting              []*batch
+	count, bytes         int    // of the waiting messages
+	sentCount, sentBytes int    // of the messages that have been taken and have no answer
+	posted, answered     uint64 // of all messages so far
+	isSending, isClosed  bool
+	failure              *PostError
+	changed              chan struct{} // nil unless somebody waits
 }
 
 // batch is messages in a row with one topic and the same options, which share a request.
 type batch struct {
-	request  request
-	topic    string
-	options  string // the encoded request; empty without options
-	sizes    []int
-	payloads []byte
+	head       []byte // the line of a draft, without id and sizes
+	topic      string
+	hasOptions bool
+	sizes      []int
+	payloads   []byte
+
+	sent *exchange
+	err  error // why it has not been sent
 }
+
+// spareBatches keeps the buffers of answered batches for the next ones.
+var spareBatches = sync.Pool{New: func() any { return new(batch) }}
 
 // batchFor needs the mutex.
 func (o *outbox) batchFor(topic string, options *PublishOptions, size int) (*batch, error) {
@@ -105,31 +114,34 @@ func (o *outbox) batchFor(topic string, options *PublishOptions, size int) (*bat
 	if len(o.waiting) > 0 {
 		last = o.waiting[len(o.waiting)-1]
 	}
-	hasRoom := last != nil && len(last.sizes) < batchMax &&
-		len(last.topic)+len(last.options)+len(last.payloads)+size <= batchBytes
-	if hasRoom && options == nil && last.options == "" && last.topic == topic {
+	hasRoom := last != nil && len(last.sizes) < batchMax && len(last.head)+len(last.payloads)+size <= batchBytes
+	if hasRoom && options == nil && !last.hasOptions && last.topic == topic {
 		return last, nil
 	}
-	b, chosen := &batch{request: request{"topic": topic}, topic: topic}, orZero(options)
-	chosen.Headers = chosen.Headers.clone() // the caller may change them before they are sent
-	if err := b.request.setPublishing(chosen); err != nil {
+	r := request{"topic": topic}
+	if err := r.setPublishing(orZero(options)); err != nil {
 		return nil, err
 	}
-	line, err := b.request.encode(nil)
-	if err != nil {
-		return nil, err
-	}
-	if options != nil {
-		b.options = string(line)
-	}
-	if hasRoom && options != nil && last.options == b.options && chosen.JobID == "" { // an id is for one message
+	d := r.draft()
+	defer d.free()
+	if hasRoom && options != nil && options.JobID == "" && bytes.Equal(last.head, d.line) { // an id is for one message
 		return last, nil
 	}
-	if last != nil && !hasRoom && len(last.sizes) > 1 { // a loop will fill this one too
-		b.sizes, b.payloads = make([]int, 0, len(last.sizes)), make([]byte, 0, len(last.payloads))
+	b := spareBatches.Get().(*batch)
+	*b = batch{head: append(b.head[:0], d.line...), topic: topic, hasOptions: options != nil,
+		sizes: b.sizes[:0], payloads: b.payloads[:0]}
+	if _, err := d.finish(); err != nil {
+		return nil, err
 	}
 	o.waiting = append(o.waiting, b)
 	return b, nil
+}
+
+// take needs the mutex.
+func (o *outbox) take() (batches []*batch) {
+	o.sentCount, o.sentBytes = o.sentCount+o.count, o.sentBytes+o.bytes
+	batches, o.waiting, o.count, o.bytes = o.waiting, nil, 0, 0
+	return batches
 }
 
 // await needs the mutex, and lets go of it while it waits.
@@ -175,7 +187,7 @@ func (c *Client) sendPosted() {
 	for o := &c.outbox; ; {
 		var batches []*batch
 		o.change(func() {
-			batches, o.waiting, o.count, o.bytes = o.waiting, nil, 0, 0
+			batches = o.take()
 			o.isSending = len(batches) > 0
 		})
 		if len(batches) == 0 {
@@ -191,49 +203,73 @@ func (c *Client) sendPosted() {
 // It returns those that are for the next daemon.
 func (c *Client) sendBatches(batches []*batch) []*batch {
 	m, dialErr := c.muxOf(c.ctx, c.publishing)
-	exchanges, errs := make([]*exchange, len(batches)), make([]error, len(batches))
-	for i, b := range batches {
-		if errs[i] = dialErr; dialErr == nil {
-			exchanges[i], errs[i] = b.begin(c.ctx, m)
+	for _, b := range batches {
+		if b.err = dialErr; dialErr == nil {
+			b.begin(c.ctx, m)
 		}
 	}
-	for i, b := range batches {
+	for ; len(batches) > 0; batches = batches[1:] {
+		if dialErr == nil && m.ctx.Err() == nil {
+			for _, b := range c.outbox.takeEarly() {
+				b.begin(c.ctx, m)
+				batches = append(batches, b)
+			}
+		}
 		var reply *frame
-		err := errs[i]
+		b, err := batches[0], batches[0].err
 		if err == nil {
-			if reply, err = m.reply(c.ctx, exchanges[i]); m.isForNextDaemon(exchanges[i], err) {
-				return batches[i:]
+			if reply, err = m.reply(c.ctx, b.sent); m.isForNextDaemon(b.sent, err) {
+				return batches
 			}
 		}
 		// Of several messages, those before the cut would be published twice.
 		if err == nil && len(b.sizes) == 1 && isCutOff(reply) {
 			<-m.done
-			return batches[i:]
+			return batches
 		}
 		failed := len(b.sizes)
 		if err == nil {
-			failed, err = c.countFailed(failed, reply)
+			failed, err = c.countFailed(m, failed, reply)
 		} else {
 			err = c.explain(c.ctx, err)
 		}
-		c.noteAnswer(len(b.sizes), failed, err)
+		c.noteAnswer(b, failed, err)
+		if b.sent = nil; cap(b.payloads) <= 2*batchBytes { // a large payload does not stay for good
+			spareBatches.Put(b)
+		}
 	}
 	return nil
 }
 
-func (b *batch) begin(ctx context.Context, m *mux) (*exchange, error) {
-	if len(b.sizes) == 1 {
-		b.request["size"] = b.sizes[0]
-	} else {
-		b.request["sizes"] = b.sizes
+// takeEarly returns the waiting batches before the last answer has come, if one of them is complete.
+// The daemon holds the last messages of a round back for others to join them, and would be idle.
+func (o *outbox) takeEarly() (batches []*batch) {
+	o.mutex.Lock()
+	isDue := len(o.waiting) > 1 && o.sentCount <= postedMax/2 && o.sentBytes <= postedBytesMax/2
+	o.mutex.Unlock()
+	if isDue {
+		o.change(func() { batches = o.take() })
 	}
-	return m.begin(ctx, b.request, b.payloads, false)
+	return batches
 }
 
-func (c *Client) noteAnswer(count, failed int, err error) {
+func (b *batch) begin(ctx context.Context, m *mux) {
+	d := newDraft()
+	if d.line = append(d.line, b.head...); len(b.sizes) == 1 {
+		d.addInt("size", b.sizes[0])
+	} else {
+		if d.addInts("sizes", b.sizes); m.takesBrief {
+			d.add("brief", true)
+		}
+	}
+	b.sent, b.err = m.begin(ctx, d, b.payloads, false)
+}
+
+func (c *Client) noteAnswer(b *batch, failed int, err error) {
 	o := &c.outbox
 	o.change(func() {
-		o.answered += uint64(count)
+		o.answered += uint64(len(b.sizes))
+		o.sentCount, o.sentBytes = o.sentCount-len(b.sizes), o.sentBytes-len(b.payloads)
 		if err == nil {
 			return
 		}
@@ -245,10 +281,11 @@ func (c *Client) noteAnswer(count, failed int, err error) {
 	})
 }
 
-func (c *Client) countFailed(count int, f *frame) (int, error) {
+// countFailed also notes whether the daemon takes the key "brief".
+func (c *Client) countFailed(m *mux, count int, f *frame) (int, error) {
 	var refused int
 	var tooOld []string
-	targets := map[string]any{"refused": &refused, "too_old": &tooOld}
+	targets := map[string]any{"refused": &refused, "too_old": &tooOld, "takes_brief": &m.takesBrief}
 	if err := readMembers(f.line, func(key []byte) any { return targets[string(key)] }); err != nil {
 		return count, err
 	}

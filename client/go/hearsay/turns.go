@@ -10,16 +10,21 @@ const (
 // turns bounds the open questions of a client by number and size, so that a burst waits here
 // instead of being refused. It is a weighted semaphore, first come first served.
 type turns struct {
-	first chan struct{} // held by the caller that is next
-	units chan struct{}
+	first   chan struct{} // held by the caller that is next
+	units   chan struct{}
+	freeOne func()
 }
 
 func newTurns() turns {
-	return turns{first: make(chan struct{}, 1), units: make(chan struct{}, openMax)}
+	units := make(chan struct{}, openMax)
+	return turns{first: make(chan struct{}, 1), units: units, freeOne: func() { <-units }}
 }
 
 // take waits until there is room for a payload of this size.
 func (t turns) take(ctx context.Context, size int) (release func(), err error) {
+	if size <= turnUnit && len(t.first) == 0 { // it overtakes nobody, and needs no more than one unit
+		return t.freeOne, acquire(ctx, t.units)
+	}
 	if size > payloadMax { // the daemon will refuse it
 		size = payloadMax
 	}

@@ -1,0 +1,101 @@
+package hearsay
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"testing"
+	"time"
+)
+
+// postsTo returns a client whose publishing connection leads to a mock, and each of its requests.
+func postsTo(t *testing.T) (*Client, net.Conn, <-chan mockRequest) {
+	near, far := net.Pipe()
+	c := &Client{options: Options{Logger: log.New(io.Discard, "", 0)}, publishing: newLane()}
+	c.ctx, c.close = context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(c.close)
+	c.publishing.current.Store(newMux(newConn(c.ctx, near, 1<<10)))
+	requests := make(chan mockRequest, 100)
+	go func() {
+		defer close(requests)
+		for reader := bufio.NewReader(far); ; {
+			var r mockRequest
+			if line, err := reader.ReadBytes('\n'); err != nil || json.Unmarshal(line, &r) != nil {
+				return
+			}
+			requests <- r
+		}
+	}()
+	return c, far, requests
+}
+
+// mockRequest has only empty payloads.
+type mockRequest struct {
+	ID    int
+	Sizes []int
+	Brief bool
+}
+
+func (r mockRequest) answer(to io.Writer, members string) {
+	fmt.Fprintf(to, `{"id":%d,%s}`+"\n", r.ID, members)
+}
+
+// postTogether keeps the messages back until the last has been posted, unless others are under way.
+func postTogether(t *testing.T, c *Client, count int) {
+	wasSending := false
+	c.outbox.change(func() { wasSending, c.outbox.isSending = c.outbox.isSending, true })
+	for i := 0; i < count; i++ {
+		if err := c.Post(c.ctx, "t", nil, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !wasSending {
+		go c.sendPosted()
+	}
+}
+
+func TestPostsAreBriefOnceTheDaemonHasAgreed(t *testing.T) {
+	for members, isBrief := range map[string]bool{`"ok":true,"takes_brief":true`: true, `"ok":true`: false} {
+		c, daemon, requests := postsTo(t)
+		postTogether(t, c, batchMax+2)
+		first, last := <-requests, <-requests
+		if first.Brief || last.Brief {
+			t.Fatal("brief before the daemon has agreed")
+		}
+		first.answer(daemon, members)
+		postTogether(t, c, batchMax+3)
+		last.answer(daemon, members)
+		third, fourth := <-requests, <-requests
+		if len(third.Sizes) != batchMax || len(fourth.Sizes) != 3 || third.Brief != isBrief {
+			t.Fatal(len(third.Sizes), len(fourth.Sizes), third.Brief)
+		}
+		third.answer(daemon, members)
+		fourth.answer(daemon, members)
+		if err := c.Flush(c.ctx); err != nil || c.outbox.sentCount != 0 {
+			t.Fatal(err, c.outbox.sentCount)
+		}
+	}
+}
+
+func TestFullBatchesLeaveBeforeTheLastAnswer(t *testing.T) {
+	c, daemon, requests := postsTo(t)
+	postTogether(t, c, batchMax+2)
+	first, _ := <-requests, <-requests
+	postTogether(t, c, batchMax+3)
+	first.answer(daemon, `"ok":true`)
+	if third := <-requests; len(third.Sizes) != batchMax {
+		t.Fatal("no further request has come")
+	}
+}
+
+func TestFewPostsAreUnderWayWhileTheDaemonIsSilent(t *testing.T) {
+	for _, o := range []*outbox{{sentCount: postedMax/2 + 1}, {sentBytes: postedBytesMax/2 + 1}} {
+		if o.waiting = make([]*batch, 2); o.takeEarly() != nil {
+			t.Error("more are sent behind", o.sentCount, "messages of", o.sentBytes, "bytes")
+		}
+	}
+}
