@@ -7,6 +7,10 @@ Two hosts on loopback have a program each, which is a driver in ../calls. Payloa
   lone  One request after the other, to a responder on the other host.
   many  256 requests in flight. Python's blocking calls take no part.
 
+The network is in use. Before each case a loop of posts fills the stores, and then the other host publishes. The trials
+begin when that is no longer recent, so they do not include the slow start of a burst. A trial that ends with an error
+is printed and repeated, twice at most.
+
 All servers run throughout, and take turns within each of HEARSAY_BENCH_ROUNDS (5). A ratio is the median of those of
 the rounds. `cpu_us` is the time of both servers for a message or request, and `programs_us` that of both programs.
 
@@ -47,8 +51,14 @@ NATS_JS = "nats@2.29.3"
 SCALE = times("SCALE", 1.0)
 ROUNDS = times("ROUNDS", 5 if SCALE >= 1 else 1)
 TRIAL_SECONDS = 0.5 * SCALE
+FILL_MESSAGES = 700_000 * SCALE  # more than the default store of 64 MiB holds
+RECENT_SECONDS = 2.5 * min(SCALE, 1)  # a publisher starts slowly for two seconds after a message of another host
 ANSWER_SECONDS = 60
+TRIES = 3
 CALLS_IN_A_STEP = {"five": 5, "post": 1000, "lone": 1, "many": 1}
+# The targets, as multiples of the rate of NATS.
+RATES_MIN = {"post": 0.5, "many": 0.5}
+GO_RATES_MIN = {"post": 1.1, "many": 1.3, "lone": 1.0}
 
 Row = dict[str, Any]
 
@@ -152,13 +162,26 @@ def subscribe(lab: Lab, namespace: str, system: System) -> None:
     threading.Thread(target=read, args=(sock,), daemon=True).start()
 
 
-def trial(system: System, programs: list[Program], case: str) -> Row:
+def use_network(running: list[tuple[System, list[Program]]], library: str) -> None:
+    for system, programs in running:
+        posted = 0.0
+        while system.tree and system.takes_part(library, "post") and posted < FILL_MESSAGES:
+            posted += trial(system, programs, "post")["rate"] * TRIAL_SECONDS
+        trial(system, programs[::-1], "five", 0.01)
+    time.sleep(RECENT_SECONDS)
+
+
+def trial(system: System, programs: list[Program], case: str, seconds: float = TRIAL_SECONDS) -> Row:
     meters = system.servers.pids(), [program.process.pid for program in programs]
-    before = list(map(process_seconds, meters))
-    found = programs[0].measure(case, TRIAL_SECONDS)
-    if "error" in found:
-        raise RuntimeError(f"{case} with {system.name}: {found['error']}")
-    await_calm(system)
+    for _ in range(TRIES):
+        before = list(map(process_seconds, meters))
+        found = programs[0].measure(case, seconds)
+        await_calm(system)
+        if "error" not in found:
+            break
+        print(f"  a trial of {case} with {system.name} has failed: {found['error']}", flush=True)
+    else:
+        raise RuntimeError(f"{case} with {system.name} has failed {TRIES} times")
     calls = found["steps"] * CALLS_IN_A_STEP[case]
     servers, drivers = (1e6 * (process_seconds(pids) - earlier) / calls for pids, earlier in zip(meters, before))
     return {"p50_us": 1e6 * found["p50"] if case in ("five", "lone") else None,
@@ -193,6 +216,7 @@ def rows_of(lab: Lab, namespace: str, systems: list[System], library: str) -> It
     for case in times("CASES", ",".join(CALLS_IN_A_STEP)).split(","):
         turns = [(system, programs) for system, programs in running if system.takes_part(library, case)]
         trials: dict[str, list[Row]] = {system.name: [] for system, _ in turns}
+        use_network(turns, library)
         for number in range(ROUNDS + 1):
             for system, programs in turns[::-1] if number % 2 else turns:
                 trials[system.name].append(trial(system, programs, case))
@@ -224,10 +248,12 @@ def run(lab: Lab, namespace: str) -> list[Row]:
 def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     for row in rows:
         library, case, system = row["library"], row["case"], row["system"]
+        rates_min = GO_RATES_MIN if library == "go" else RATES_MIN
         if system == "hearsay" and case == "five":
             yield f"{library}: five publishes in 3 ms: {row['p50_us'] / 1000:.1f}", row["p50_us"] <= 3000
-        elif system.startswith("nats") and case in ("post", "many"):
-            yield f"{library}, {case}: half the rate of {system}: {row['x_rate']:.2f}", row["x_rate"] >= 0.5
-        elif system.startswith("nats") and case == "lone":
+        elif system.startswith("nats") and case in rates_min:
+            least = rates_min[case]
+            yield f"{library}, {case}: {least} times the rate of {system}: {row['x_rate']:.2f}", row["x_rate"] >= least
+        if system.startswith("nats") and case == "lone":
             yield f"{library}, lone: the p50 of {system}: {row['x_p50']:.2f} times", row["x_p50"] <= 1
             yield f"{library}, lone: 0.9 of the CPU time of {system}: {row['x_cpu']:.2f}", row["x_cpu"] <= 0.9

@@ -1,7 +1,11 @@
 """celery: Celery's tasks a second on hearsay, beside Redis.
 
-hearsay has 3 nodes and Redis one server, both with default settings: hearsay syncs each task to two disks before the
-sender goes on, and Redis has it in memory. There are three workers with two processes each. The rounds alternate.
+hearsay has 3 nodes with default settings, and syncs each task to two disks before the sender goes on. There are three
+workers with two processes each. The rounds alternate.
+
+  redis         One server with default settings, which has a task only in memory.
+  redis synced  A server and two replicas, all with `appendfsync always`. The sender waits for the disk of the first
+                server alone, since Redis replicates in the background.
 
   throughput  Four processes send tasks with late acknowledgement. It ends when all have run.
   round trip  One task after the other, each waiting for its result: by rpc:// on hearsay, and in Redis on Redis.
@@ -10,6 +14,7 @@ HEARSAY_BENCH_SCALE=0.02 makes it a short test of function."""
 import multiprocessing
 import os
 import statistics
+import subprocess
 import time
 
 from support.documents import ROOT
@@ -20,6 +25,7 @@ SCALE = float(os.environ.get("HEARSAY_BENCH_SCALE", "1"))
 NODES = 3
 SENDERS = 4
 ROUNDS = 3
+REDIS_PORT = 6379  # in the benchmark's namespace; a replica can only connect by TCP
 FORK = multiprocessing.get_context("fork")
 
 
@@ -67,15 +73,34 @@ def apart(function, urls):
         return process.apply(function, (urls,))
 
 
+def start_redis(lab, namespace, name, *settings):
+    """Returns its socket."""
+    folder = lab.folder / name
+    folder.mkdir()
+    lab.start_program(namespace, "redis-server", "--port", "0", "--unixsocket", folder / "sock", "--dir", folder,
+                      *settings)
+    eventually((folder / "sock").exists, name)
+    return folder / "sock"
+
+
+def start_synced_redis(lab, namespace):
+    syncs = "--appendonly", "yes", "--appendfsync", "always"
+    primary = start_redis(lab, namespace, "primary", *syncs, "--bind", "127.0.0.1", "--port", str(REDIS_PORT))
+    for number in range(1, NODES):
+        start_redis(lab, namespace, f"replica{number}", *syncs, "--replicaof", "127.0.0.1", str(REDIS_PORT))
+    command = ["redis-cli", "-s", primary, "info", "replication"]
+    eventually(lambda: subprocess.check_output(command).count(b"state=online") == NODES - 1, "the replicas", 60)
+    return primary
+
+
 def run(lab, namespace):
     from support import python_client, celery_app  # noqa: F401
     network = Hearsay(lab, namespace, NODES)
     network.start()
-    notes, redis = lab.folder / "notes", lab.folder / "redis.sock"
-    lab.start_program(namespace, "redis-server", "--port", "0", "--unixsocket", redis, "--dir", lab.folder)
-    eventually(redis.exists, "Redis")
+    notes = lab.folder / "notes"
+    servers = {"redis": start_redis(lab, namespace, "redis"), "redis synced": start_synced_redis(lab, namespace)}
     systems = {"hearsay": [(f"hearsay://{host.socket}", "rpc://") for host in network.hosts],
-               "redis": [(f"redis+socket://{redis}",) * 2] * NODES}
+               **{name: [(f"redis+socket://{path}",) * 2] * NODES for name, path in servers.items()}}
     for nodes in systems.values():
         for number, (broker, backend) in enumerate(nodes):
             lab.start_program(namespace, "env", f"BROKER={broker}", f"BACKEND={backend}", f"NOTES={notes}",
@@ -95,5 +120,6 @@ def run(lab, namespace):
 
 def targets(rows):
     rates = {row["system"]: row["median"] for row in rows if row["case"] == "throughput"}
-    ratio = rates["hearsay"] / rates["redis"]
-    yield f"at least 0.75 times the tasks a second of Redis: {ratio:.2f}", ratio >= 0.75
+    for name in ("redis", "redis synced"):
+        ratio = rates["hearsay"] / rates[name]
+        yield f"at least 0.75 times the tasks a second of {name}: {ratio:.2f}", ratio >= 0.75
