@@ -259,7 +259,8 @@ hearsay queue retry mail)"},
     {"queue cancel", R"(
 # Delete one job, and stop its command if that is running
 hearsay queue cancel mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0 --stop
-# Call off a job that was published with --job-id order-17
+# Publish a reminder with an id of your own, and call it off
+hearsay publish mail/reminder 'pay now' --delay 1h --job-id order-17
 hearsay queue cancel mail --job-id order-17 --topic mail/reminder)"},
     {"queue purge", R"(
 # Delete the failed jobs, and keep the others

@@ -85,6 +85,7 @@ class Requests:
             "queue.create": lambda _: {"queue": (name := queue()), "topics": [f"t/{name[1:]}"]},
             "queue.set": lambda _: {"queue": queue(), "attempts": 3},
             "queue.cancel": lambda _: {"queue": queue(), "messages": [f"{n:032x}/0" for n in range(1000)]},
+            "queue.find": lambda _: {"queue": queue(), "job_id": "reminder"},
             "queue.release": lambda _: {"queue": queue(), "member": "other"},
             "queue.retire": lambda _: {"on": False},
             "import.page": lambda _: {"queue": queue()},
