@@ -81,6 +81,7 @@ std::optional<Patch> DeliveredQuestions::take_patch() {
     const std::optional<Slots> changed = std::exchange(changed_, std::nullopt);
     if (!changed) return std::nullopt;
     Patch patch;
+    patch.bytes.reserve(kQuestionsHeaderSize);  // g++ 12 -O2 warns falsely without it
     ByteWriter writer(patch.bytes);
     if (changed->first == 0) {
         writer.bytes(bytes_of(kQuestionsMagic));
