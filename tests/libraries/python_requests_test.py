@@ -5,6 +5,7 @@ import dataclasses
 import json
 import os
 import pickle
+import select
 import signal
 import socket
 import subprocess
@@ -175,6 +176,32 @@ class Requests(unittest.IsolatedAsyncioTestCase):
         self.assertTrue([answer.payload for answer in answers] == payloads)
         questions.drain()
         running.result(PATIENCE)
+
+    def test_a_question_that_is_read_while_a_reply_waits_for_room_is_answered(self):
+        def poll(descriptor, events, seconds):
+            if events == select.POLLIN and threading.current_thread() is reader[0]:
+                time.sleep(0.1)  # a handler that waits to write sees the input first
+            return plain_poll(descriptor, events, seconds)
+
+        def run():
+            reader[0] = threading.current_thread()
+            questions.run(answer)
+
+        def answer(question):
+            if question.payload != b"large":
+                return "small"
+            later.append(self.threads.submit(self.ask))
+            time.sleep(0.03)
+            return bytes(1 << 20)
+
+        questions, reader, later, plain_poll = self.questions(limit=2), [None], [], hearsay._connection._poll
+        with unittest.mock.patch("hearsay._connection._poll", poll):
+            running = self.threads.submit(run)
+            for _ in range(3):
+                self.ask("large")
+                self.assertEqual(later.pop().result(PATIENCE / 4), "small")
+            questions.drain()
+            running.result(PATIENCE)
 
     def test_an_interrupted_call_is_cancelled(self):
         def interrupt():

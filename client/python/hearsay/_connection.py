@@ -37,7 +37,8 @@ _NO_SIGPIPE: int = getattr(socket, "MSG_NOSIGNAL", 0)
 _process = os.getpid()
 
 _SHORT = _line_of({"op": "short", "id": "short"})
-_NAMING_ID = "client.name"  # of the request that names a connection
+_IGNORED_ID = "client.name"  # of the requests whose replies nobody waits for, such as the one that names a connection
+_WAKING_PING = _line_of({"id": _IGNORED_ID, "op": "ping"})
 _naming = b""  # that request; empty: this program has no name
 
 
@@ -52,7 +53,7 @@ def set_program_name(name: str | None) -> None:
         raise TypeError(f"a program's name is a str, not {type(name).__name__}")
     if name is not None and (not 0 < len(name.encode()) <= 64 or any(c < " " or c == "\x7f" for c in name)):
         raise ValueError("a program's name has 1 to 64 bytes without control characters")
-    _naming = b"" if name is None else _line_of({"id": _NAMING_ID, "op": "client.name", "name": name})
+    _naming = b"" if name is None else _line_of({"id": _IGNORED_ID, "op": "client.name", "name": name})
 
 
 def _this_process() -> int:
@@ -132,7 +133,6 @@ class _Connection:
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
         _reached.add(path)
         if naming := _naming:  # nobody waits for its reply, which is `unknown_op` from an old daemon
-            self._items = lambda line, payloads: [] if line.get("id") == _NAMING_ID else items(line, payloads)
             self.send_some(memoryview(naming))
 
     def __del__(self) -> None:
@@ -178,6 +178,16 @@ class _Connection:
             # It reads no further while its replies are not read.
             if ready & _READABLE and self.has_ended():
                 return
+
+    def send_beside_reader(self, data: bytes, patience: float | None) -> None:
+        """Like send(), while another thread may be waiting for input. If send() has taken that input from the socket,
+        the reply to a ping wakes the thread."""
+        while True:
+            parts = len(self._came)
+            self.send(data, patience)
+            if len(self._came) == parts or self._came[-1:] == [b""]:  # the end of the input wakes it too
+                return
+            data = _WAKING_PING
 
     def send_some(self, data: memoryview) -> memoryview:
         """Without waiting. Returns what there was no room for."""
@@ -280,7 +290,8 @@ class _Connection:
             for size in sizes:
                 payloads.append(data[begin:begin + size])
                 begin += size
-            items += self._items(line, payloads)
+            if line.get("id") != _IGNORED_ID:
+                items += self._items(line, payloads)
             at = next_at
         self._needed = 0  # whatever happens between here and the end of the next line
         self._came[first:] = [*items, data[at:]]

@@ -162,7 +162,7 @@ class _Responder(_Feed[Question]):
                 self._is_sending = True
                 if self._unsent:
                     connection, data = self._unsent.popleft()
-                    connection.send(data, self._timeout)
+                    connection.send_beside_reader(data, self._timeout)
             except BaseException:  # half of it is on its way
                 connection.end()
                 raise

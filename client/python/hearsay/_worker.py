@@ -165,7 +165,7 @@ class _Worker(_Feed["Job"]):
     def _write(self, line: bytes) -> None:
         if (connection := self._connection) is not None:
             try:
-                connection.send(line, self._timeout)
+                connection.send_beside_reader(line, self._timeout)
             except BaseException:  # half of it is on its way
                 connection.end()
                 raise
