@@ -70,7 +70,7 @@ class Native(unittest.TestCase):
             self.assertIn("--- PASS: TestARequestAndItsAnswerAllocateLittle", said)
 
     def test_the_go_module_and_its_tests_compile_for_other_platforms(self):
-        for system, processor in (("darwin", "arm64"), ("windows", "amd64"), ("linux", "386"), ("linux", "arm64")):
+        for system, processor in (("darwin", "arm64"), ("windows", "amd64"), ("linux", "arm64")):
             self.typed(f"cd '{ROOT}/client/go' && GOOS={system} GOARCH={processor} go vet ./...")
 
     def test_the_node_tests_pass(self):

@@ -1,4 +1,4 @@
-//go:build !linux || race || hearsay_portable
+//go:build !linux || !(amd64 || arm64) || race || hearsay_portable
 
 package hearsay
 
