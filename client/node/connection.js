@@ -310,7 +310,8 @@ function encode(request) {
 function isPlain(value) {
   if (typeof value === "string") return !SURROGATE.test(value);
   if (typeof value !== "object") return value === undefined || typeof value === "boolean" || Number.isFinite(value);
-  if (value?.constructor !== Object && !Array.isArray(value)) return false;
+  if (Array.isArray(value)) return value.every(isPlain);
+  if (value?.constructor !== Object) return false;
   for (const key in value) if (!isPlain(/** @type {Line} */ (value)[key])) return false;
   return true;
 }

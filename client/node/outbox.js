@@ -27,6 +27,8 @@ class Outbox {
   #warn;
   /** @type {Batch | undefined} */
   #batch;
+  /** @type {Buffer | undefined} Holds the payloads of one batch after the other. */
+  #buffer;
   #count = 0; // of the messages without an answer
   #bytes = 0;
   /** @type {Set<Promise<void>>} */
@@ -39,6 +41,7 @@ class Outbox {
 
   /**
    * @param {(request: Line, payload: Buffer, onReply: (reply: Line) => void) => Promise<unknown>} call
+   *   copies the payload before it returns
    * @param {(text: string) => void} warn
    */
   constructor(call, warn) {
@@ -56,9 +59,6 @@ class Outbox {
     let batch = this.#batch;
     if (!batch || batch.request.topic !== topic || batch.options !== options || payload.length > batch.room) {
       batch = this.#begin({ op: "publish", topic, ...keys }, options, payload.length);
-    }
-    if (batch.length + payload.length > batch.bytes.length) {
-      batch.bytes = Buffer.concat([batch.bytes], Math.min(BATCH_BYTES, 8 * (batch.length + payload.length)));
     }
     batch.bytes.set(payload, batch.length);
     batch.length += payload.length;
@@ -111,7 +111,8 @@ class Outbox {
     /** @type {number[]} */
     const sizes = [];
     const room = BATCH_BYTES - KEYS_BYTES - Buffer.byteLength(JSON.stringify(request.topic ?? "") + (options ?? ""));
-    return this.#batch = { request, options, sizes, bytes: Buffer.allocUnsafe(size), length: 0, room };
+    const bytes = size > BATCH_BYTES ? Buffer.allocUnsafe(size) : this.#buffer ??= Buffer.allocUnsafe(BATCH_BYTES);
+    return this.#batch = { request, options, sizes, bytes, length: 0, room };
   }
 
   #hasRoom() {

@@ -228,15 +228,26 @@ class CuttingDaemon(OldDaemon):
     """Like a daemon that stops under load: after 2 MB it lets the socket fill up, and takes no more than that holds."""
     bytes_left = 2_000_000
 
+    def __init__(self, host):
+        self.requests = [bytearray(), bytearray()]  # to this daemon, and to the next
+        super().__init__(host)
+
+    def reply_of_next(self, data, _):
+        return data
+
     def finish_request(self, program, _):
         with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
             daemon.connect(self.target)
-            sources = [program, daemon]
+            sources, is_next = [program, daemon], self.bytes_left <= 0
             while True:
                 source = select.select(sources, [], [])[0][0]
                 data = source.recv(1 << 16)
                 if source is daemon and not data:
                     return
+                if source is daemon and is_next:
+                    data = self.reply_of_next(data, daemon)
+                elif source is program:
+                    self.requests[is_next] += data
                 (daemon if source is program else program).sendall(data)
                 if not data:
                     sources.remove(program)
@@ -247,6 +258,16 @@ class CuttingDaemon(OldDaemon):
                     if self.bytes_left <= 0:
                         time.sleep(0.3 * SLACK)
                         program.shutdown(socket.SHUT_RD)
+
+
+class DowngradedDaemon(CuttingDaemon):
+    """The next daemon does not offer brief replies, as 0.5.0."""
+    bytes_left = 500_000
+
+    def reply_of_next(self, data, daemon):
+        while not data.endswith(b"\n") and (more := daemon.recv(1 << 16)):
+            data += more
+        return data.replace(b'"takes_brief":true,', b"")
 
 
 def setUpModule():
@@ -771,6 +792,14 @@ class Posts(Hosts):
         self.assertLessEqual(cutting.bytes_left, 0)
         self.assertEqual(self.published(6000), [("t/a", number) for number in range(6000)])
         self.assertNotIn("may not have been published", program.log)
+
+    @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
+    def test_only_a_daemon_that_offers_it_is_asked_for_brief_replies(self):
+        downgraded = self.old_daemon(DowngradedDaemon)
+        self.obeying(downgraded, "pour t/a 90000 8", "flush")
+        self.assertEqual([(b'"sizes"' in requests, b'"brief"' in requests) for requests in downgraded.requests],
+                         [(True, True), (True, False)])
+        self.assertTrue(self.published(90_000) == [("t/a", number) for number in range(90_000)])
 
     def test_restart_in_the_middle_of_a_loop_loses_and_repeats_nothing(self):
         for topic, count, size in ("t/a", 40_000, 8), ("t/#", 20_000, 8), ("t/a", 10_000, 1000), ("t/a", 60, 300_000):
