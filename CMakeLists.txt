@@ -155,7 +155,7 @@ if(HEARSAY_QUICK OR HEARSAY_PACKAGE)
   set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP api)
 endif()
 if(HEARSAY_PACKAGE OR HEARSAY_BENCH)
-  target_compile_options(hearsay_crypto PRIVATE -O3)  # unrolls the hashing of four leaves
+  target_compile_options(hearsay_crypto PRIVATE -O3)  # unrolls the hashing in vector lanes
   # g++ 12 then takes an insert into an empty vector for an overflow.
   target_compile_options(hearsay_crypto PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overflow>)
   foreach(NAME hearsay_config hearsay-codec-check hearsay-handlers hearsay-dns)

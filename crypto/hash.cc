@@ -10,12 +10,6 @@
 
 namespace hearsay::crypto {
 
-namespace {
-
-constexpr std::uint8_t kNodePrefix = 1;
-
-}  // namespace
-
 Hash blake2b(std::initializer_list<ByteView> parts) {
     Hash hash;
     crypto_generichash_state state;
@@ -44,7 +38,7 @@ Hash leaf_hash(const LeafPosition& position, ByteView bytes) {
 }
 
 Hash merkle_node(const Hash& left, const Hash& right) {
-    return blake2b({ByteView(&kNodePrefix, 1), left.view(), right.view()});
+    return blake2b({kNodeHead, left.view(), right.view()});
 }
 
 std::size_t merkle_path_size(std::size_t index, std::size_t count) {

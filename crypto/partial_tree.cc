@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/insist.h"
+#include "crypto/leaves/leaf_hashes.h"
 
 namespace hearsay::crypto {
 namespace {
@@ -47,14 +48,11 @@ PartialTree::PartialTree(std::span<const Hash> leaves)
     : nodes_(nodes_below_root(leaves.size())), count_(leaves.size()) {
     INSIST(!leaves.empty());
     std::copy(leaves.begin(), leaves.end(), count_ == 1 ? &root_ : nodes_.data());
-    for (Climber level{0, count_}; !level.is_root(); level.climb())
-        for (Climber low = level; low.index < low.size; low.index += 2) {
-            Climber parent = low;
-            parent.climb();
-            Hash& above = parent.is_root() ? root_ : nodes_[parent.place()];
-            above = low.has_sibling() ? low.above(nodes_[low.place()], nodes_[low.sibling()])
-                                      : nodes_[low.place()];
-        }
+    for (Climber level{0, count_}; !level.is_root();) {
+        const std::span<const Hash> below(&nodes_[level.begin], level.size);
+        level.climb();
+        hash_level(below, {level.is_root() ? &root_ : &nodes_[level.begin], level.size});
+    }
 }
 
 std::optional<PartialTree> PartialTree::from_path(const Hash& leaf, std::size_t index,
@@ -116,9 +114,10 @@ bool PartialTree::climb_range(std::span<const Hash> leaves, std::size_t first,
         for (std::size_t i = 0; i < row.size(); ++i) found.emplace_back(low.place() + i, row[i]);
         if (end % 2 == 1 && end < low.size && !take_sibling(low.begin + end)) return false;
         row.clear();
-        for (std::size_t i = begin; i < found.size(); i += 2)
-            row.push_back(i + 1 < found.size() ? merkle_node(found[i].second, found[i + 1].second)
-                                               : found[i].second);
+        for (std::size_t i = begin; i < found.size(); ++i) row.push_back(found[i].second);
+        const std::size_t parents = (row.size() + 1) / 2;
+        hash_level(row, std::span(row).first(parents));
+        row.resize(parents);
     }
 }
 

@@ -4,6 +4,9 @@
 
 namespace hearsay::crypto {
 
+// What is hashed before the two children of a node.
+inline constexpr std::array<std::uint8_t, 1> kNodeHead{0x01};
+
 // What is hashed before a leaf's bytes: 0x00 | index u16 | first_message u32 | lead u16.
 inline constexpr std::size_t kLeafHeadSize = 9;
 

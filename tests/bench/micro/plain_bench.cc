@@ -27,15 +27,17 @@ void seal_vector(benchmark::State& state) {
 }
 
 void hash_vector(benchmark::State& state) {
-    const std::vector<Leaf> leaves(4, {{}, kChunk});
+    const auto lanes = static_cast<std::size_t>(state.range(0));
+    if (lanes > hash_lanes()) state.SkipWithError("this processor has fewer lanes");
+    const std::vector<Leaf> leaves(8, {{}, kChunk});
     std::vector<Hash> hashes(leaves.size());
-    while (state.KeepRunningBatch(4)) hash_leaves(leaves, hashes);
+    while (state.KeepRunningBatch(8)) hash_leaves(leaves, hashes, lanes);
 }
 
 BENCHMARK(seal_plain);
 BENCHMARK(hash_plain);
 BENCHMARK(seal_vector);
-BENCHMARK(hash_vector);
+BENCHMARK(hash_vector)->Arg(4)->Arg(8);
 
 }  // namespace
 }  // namespace hearsay::crypto
