@@ -62,6 +62,12 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
     acked_ = 0;
 }
 
+std::size_t DelayWindow::floor_for(Duration queue_time) const {
+    if (queue_time == kQueueTimeNarrow) return floor_;
+    if (floor_ < kFloor) return kFloor;
+    return std::clamp(peak_rate_.weight_in(kFloorTime), kFloor, kFloorMax);
+}
+
 void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_flight,
                                const RoundTrip& round_trip, Instant now) {
     least_ = std::min(least_, took);
@@ -89,8 +95,7 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
     if (quickest > allowed) {
         const auto percent = static_cast<std::size_t>(100 * allowed / quickest);
         // Half of the way there: the next round still meets this queue.
-        const std::size_t floor = queue_time == kQueueTimeNarrow ? floor_ : kFloor;
-        size_ = std::max(floor, std::min(size_, most) * (100 + percent) / 200);
+        size_ = std::max(floor_for(queue_time), std::min(size_, most) * (100 + percent) / 200);
     } else if (most >= size_) {
         size_ = std::min(size_ + size_ / 4, CongestionWindow::kMax);
     }
@@ -151,16 +156,18 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
     progress_at_ = now;
     const bool was_full = 2 * weight_ >= window_.size();
     const auto settled = static_cast<std::size_t>(sent_.rend() - newest);
-    window_.handle_acked(take_acked(ack, settled), was_full);
+    const PeakRate::Acked acked = take_acked(ack, settled);
+    window_.handle_acked(acked.weight, was_full);
+    delay_window_.peak_rate().note_acked(acked, now);
     find_lost(round_trip, now, lost);
 }
 
-// Of the first `count` packets, those the ack names; returns their weight. Mostly all are, so the
-// few that stay move and not the many behind them.
-std::size_t LossRecovery::take_acked(const wire::Ack& ack, std::size_t count) {
+// Of the first `count` packets, those the ack names. Mostly all are, so the few that stay move and
+// not the many behind them.
+PeakRate::Acked LossRecovery::take_acked(const wire::Ack& ack, std::size_t count) {
     auto range = ack.ranges.begin();
     std::size_t kept = 0;
-    std::size_t weight = 0;
+    PeakRate::Acked acked;
     for (std::size_t i = count; i-- > 0;) {  // both fall
         while (range != ack.ranges.end() && range->first > sent_[i].number) ++range;
         const bool is_acked = range != ack.ranges.end() && sent_[i].number <= range->last;
@@ -168,16 +175,18 @@ std::size_t LossRecovery::take_acked(const wire::Ack& ack, std::size_t count) {
             sent_[count - ++kept] = sent_[i];
             continue;
         }
-        weight += weight_of(sent_[i].size);
+        acked.first_sent_at = sent_[i].sent_at;
+        acked.bytes += sent_[i].size;
+        acked.weight += weight_of(sent_[i].size);
         const auto first = first_chunk_of(sent_[i]);
         std::copy_if(first, first + sent_[i].chunk_count, std::back_inserter(own_acked_),
                      [](const ChunkRef& chunk) { return chunk.is_own; });
         fates_.largest_acked = std::max<std::size_t>(fates_.largest_acked, sent_[i].size);
         fates_.has_acked_segment |= sent_[i].is_segment;
     }
-    weight_ -= weight;
+    weight_ -= acked.weight;
     forget_first(count - kept);
-    return weight;
+    return acked;
 }
 
 // They are settled.

@@ -9,6 +9,7 @@
 #include "daemon/gossip/neighbour/cross_traffic.h"
 #include "daemon/gossip/neighbour/flow_control.h"
 #include "daemon/gossip/neighbour/loss_meter.h"
+#include "daemon/gossip/neighbour/peak_rate.h"
 #include "daemon/gossip/store/chunk_ref.h"
 #include "wire/frame.h"
 #include "wire/limits.h"
@@ -98,7 +99,8 @@ private:
 // CoDel). Ways that are long or uneven by themselves, as by radio, are allowed as much more.
 //
 // Short queues cost hosts that lack processors a third of their rate, as each turn has less to
-// do. So they are kept that short only where somebody gains by it.
+// do. So they are kept that short only where somebody gains by it. A wait for a processor looks
+// like a queue, so a fast path always keeps what it delivers in kFloorTime.
 //
 // A queue that others keep (CrossTraffic) may be made half as long again. A queue is served in the
 // order of arrival, so that is a third of the link, less the pauses.
@@ -108,6 +110,9 @@ public:
     static constexpr Duration kQueueTimeStrict = std::chrono::microseconds(200);
     // Twice what makes a neighbour acknowledge at once, so that the way is never empty.
     static constexpr std::size_t kFloor = 16;
+    static constexpr Duration kFloorTime = std::chrono::milliseconds(1);
+    // A larger window saves no more system calls: see Outbox::kDatagramsMax.
+    static constexpr std::size_t kFloorMax = 256;
     // Sixteen packets of eight links take 0.6 s at 2 Mbit/s, so a narrow link may go lower. But
     // only for a long delay: a busy host answers tens of milliseconds late, whatever is sent.
     static constexpr Duration kQueueTimeNarrow = std::chrono::milliseconds(150);
@@ -121,6 +126,7 @@ public:
     // Other traffic keeps a queue, and that decides the size.
     bool is_sharing() const { return is_sharing_; }
     CrossTraffic& others() { return others_; }
+    PeakRate& peak_rate() { return peak_rate_; }
     void set_strict(bool is_strict) { is_strict_ = is_strict; }
     void set_narrow(bool is_narrow) {
         floor_ = is_narrow ? kFloorNarrow : kFloor;
@@ -131,6 +137,8 @@ public:
                       const RoundTrip& round_trip, Instant now);
 
 private:
+    std::size_t floor_for(Duration queue_time) const;
+
     std::size_t size_ = CongestionWindow::kMax;
     bool is_strict_ = false;
     std::size_t floor_ = kFloor;
@@ -139,6 +147,7 @@ private:
     std::size_t round_most_ = 0;  // in flight
     Instant round_since_{};
     CrossTraffic others_;
+    PeakRate peak_rate_;
     bool is_sharing_ = false;
 };
 
@@ -247,7 +256,7 @@ private:
     void give_up(const Sent& packet, std::vector<ChunkRef>& lost);
     std::deque<ChunkRef>::const_iterator first_chunk_of(const Sent& packet) const;
     void copy_chunks(const Sent& packet, std::vector<ChunkRef>& chunks) const;
-    std::size_t take_acked(const wire::Ack& ack, std::size_t count);
+    PeakRate::Acked take_acked(const wire::Ack& ack, std::size_t count);
     void forget_first(std::size_t count);
 
     CongestionWindow window_;
