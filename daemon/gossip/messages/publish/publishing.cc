@@ -85,7 +85,8 @@ void PublishPace::end_step_if_due(Instant now) {
         const double share = std::max(kShareMin, seconds(kLateAfter) / late_);
         rate_ = std::max(kRateMin, share * std::min(taken, rate_.value_or(taken)));
     } else if (rate_) {
-        *rate_ *= has_slowed_ ? kGrowth : kFirstGrowth;
+        const double first_growth = heard_at_ <= step_since_ ? kSilentGrowth : kFirstGrowth;
+        *rate_ *= has_slowed_ ? kGrowth : first_growth;
     }
     has_heard_ = false;
     step_since_ = now;
