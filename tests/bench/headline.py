@@ -1,36 +1,41 @@
 """headline: the loads that users have, with the shipped configuration, beside NATS and Zenoh.
 
-  1 many topics   2 many publishers   3 latency   4 and 5 slow links   6 highest rate   7 memory
+  1 many topics   2 many publishers   3 latency   4 and 5 slow links   6 highest rate   7 memory   8 a burst
+  sockets: the highest rate with Debian's stock socket buffers, and without offload
   growth: what a host pays with 4 to 100 publishing hosts   four: four publishers at half of their highest rate
 
-headline_rows.py measures them. HEARSAY_BENCH_ROWS chooses some, as 1,2,growth. Each system gets new networks in each of
-HEARSAY_BENCH_ROUNDS (5), and the order alternates; with HEARSAY_BENCH_BEFORE that hearsayd takes its turn too. Growth
-takes minutes, so it is measured in the first round only, unless it is chosen by name. Four is measured only by name."""
+headline_rows.py measures them. HEARSAY_BENCH_ROWS chooses some, as 1,2,growth. Each system gets a new network for each
+row in each of HEARSAY_BENCH_ROUNDS (5), on which another host has published. The order alternates; with
+HEARSAY_BENCH_BEFORE that hearsayd takes its turn too. Growth takes minutes, so it is measured in the first round only,
+unless it is chosen by name. Four and sockets are measured only by name."""
 import functools
 import time
 
 import headline_rows as measures
 from cases import shown
 from load import median, times
-from nats_mesh import NatsMesh
+from nats_mesh import NatsMesh, NatsTlsMesh
 from rivals import present
 from settings import Setting, daemons_in_turn
-from systems import Hearsay
+from systems import Hearsay, HearsayWithoutOffload, HearsayWithStockBuffers
 from zenoh import Zenoh
 
-# The rows that share a network. A flood comes last, because it fills the stores.
-NETWORKS = [
-    (Setting("3"), {"1": measures.topics}),
-    (Setting("16"), {"2": measures.chatter, "3": measures.quiet, "6": measures.loopback_rate}),
-    (Setting("16@100"), {"4": measures.large, "5": measures.slow_rate}),
-    (Setting("4"), {"7": measures.lone_memory, "6": measures.loopback_rate}),
-    *((Setting(str(hosts)), {"growth": measures.growth}) for hosts in (4, 16, 64, 100)),
-    *((Setting(where), {"four": functools.partial(measures.four_publishers, where)})
+MEASURES = [
+    ("1", Setting("3"), measures.topics),
+    ("2", Setting("16"), measures.chatter),
+    ("3", Setting("16"), measures.quiet),
+    ("4", Setting("16@100"), measures.large),
+    ("5", Setting("16@100"), measures.slow_rate),
+    *((row, Setting(hosts), measures.loopback_rate) for row in ("6", "sockets") for hosts in ("4", "16")),
+    ("7", Setting("4"), measures.lone_memory),
+    ("8", Setting("4"), measures.burst),
+    *(("growth", Setting(str(hosts)), measures.growth) for hosts in (4, 16, 64, 100)),
+    *(("four", Setting(where), functools.partial(measures.four_publishers, where))
       for where in ("4", "4@1000", "4@100", "16")),
 ]
-ROWS = sorted({row for _, rows in NETWORKS for row in rows})
-# Neither stores messages, and an unpaced run tells nothing of a broker, which queues it.
-RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7", "four"}, Zenoh: {"6"}}
+ROWS = sorted({row for row, _, _ in MEASURES})
+# No rival stores messages, and an unpaced run tells nothing of a broker, which queues it.
+RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7", "four", "sockets"}, NatsTlsMesh: set("1234568"), Zenoh: {"6"}}
 RIVAL_HOSTS_MAX = 16  # a full mesh of 64 NATS servers had not formed after 30 s on two cores
 
 AT_MOST, AT_LEAST = "at most", "at least"
@@ -44,7 +49,8 @@ GOALS = [
     (measures.LARGE, AT_MOST, 230, None),
     (measures.SLOW_RATE, AT_LEAST, 4, (measures.SLOW_RATE, "nats")),
     *((measures.rate_label(hosts), AT_LEAST, goal, (measures.rate_label(hosts), rival))
-      for hosts in (4, 16) for rival, goal in (("zenoh", 1), ("nats", 1.5))),
+      for hosts, rival, goal in ((4, "zenoh", 1.1), (4, "nats", 1.3), (16, "zenoh", 1.1), (16, "nats", 1.5))),
+    (measures.BURST, AT_MOST, 0.3, None),
     (measures.LONE_BYTES, AT_MOST, 300, None),
 ]
 
@@ -53,13 +59,14 @@ def chosen_rows(turn):
     named = set(times("ROWS", "").replace(",", " ").split())
     if unknown := named.difference(ROWS):
         raise RuntimeError(f"no row {', '.join(sorted(unknown))}; there are: {', '.join(ROWS)}")
-    return named or set(ROWS) - ({"four", "growth"} if turn else {"four"})
+    return named or set(ROWS) - {"four", "sockets"} - ({"growth"} if turn else set())
 
 
-def contenders(rivals, turn):
+def contenders(row, rivals, turn):
     """(name, class) of each."""
-    others = ((rival.name, rival) for rival in rivals)
-    own = ((daemon, Hearsay) for daemon in daemons_in_turn(turn))
+    others = ((rival.name, rival) for rival in rivals if row in RIVAL_ROWS[rival])
+    variants = (HearsayWithStockBuffers, HearsayWithoutOffload) if row == "sockets" else (Hearsay,)
+    own = ((make.name.replace("hearsay", daemon), make) for daemon in daemons_in_turn(turn) for make in variants)
     for group in (others, own) if turn % 2 else (own, others):
         yield from group
 
@@ -76,19 +83,16 @@ def run(lab, namespace):
     rivals = present(namespace, list(RIVAL_ROWS))
     found = {}
     for turn in range(times("ROUNDS", 5)):
-        for setting, all_rows in NETWORKS:
-            for name, make in contenders(rivals, turn):
-                wanted = chosen_rows(turn).intersection(all_rows, RIVAL_ROWS.get(make, ROWS))
-                if not wanted or make is not Hearsay and setting.nodes > RIVAL_HOSTS_MAX:
-                    continue
+        for row, setting, measure in (each for each in MEASURES if each[0] in chosen_rows(turn)):
+            for name, make in contenders(row, rivals if setting.nodes <= RIVAL_HOSTS_MAX else [], turn):
                 started = time.monotonic()
                 with setting.network(make, lab, namespace) as system:
-                    figures = [(row, figure) for row, measure in all_rows.items() if row in wanted
-                               for figure in measure(system, namespace)]
-                for row, figure in figures:
+                    measures.publish_elsewhere(system, namespace)
+                    figures = list(measure(system, namespace))
+                for figure in figures:
                     found.setdefault((row, figure.what, name), []).append(figure)
-                print(f"  round {turn + 1}, {setting.name} hosts, {name} ({time.monotonic() - started:.0f} s): "
-                      + ", ".join(f"[{row}] {shown(figure.value)}" for row, figure in figures), flush=True)
+                print(f"  round {turn + 1}, {setting.name} hosts, {name} ({time.monotonic() - started:.0f} s): [{row}] "
+                      + ", ".join(shown(figure.value) for figure in figures), flush=True)
     return sorted((summary(row, name, figures) for (row, _, name), figures in found.items()),
                   key=lambda each: each["row"])
 

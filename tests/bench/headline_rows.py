@@ -5,7 +5,7 @@ a delivery is a message at a subscriber, also at that of the publisher's host.""
 import dataclasses
 import time
 
-from load import load, median, memory_mb, times
+from load import family_of, load, median, memory_mb, times
 from meters import cost_of
 from rate_search import PAYLOAD, highest, highest_quickly
 from systems import Hearsay
@@ -25,11 +25,15 @@ GROWTH_RATE = 0.2  # of each host; with 100 hosts, the 2,000 deliveries a second
 SETTLING_DELIVERIES = 5000  # a second
 SETTLING_MESSAGES = 12  # a link is pruned after eight late copies of a publisher's messages
 DRAIN_SECONDS = 20
+STORE_MESSAGES = 700_000  # more than the default store of 64 MiB holds
+BURST_COUNT = 50_000
+BURST_REST_SECONDS = 12  # so long a publisher counts as busy after it has filled the stores
 
 CHATTER_CPU, CHATTER_BYTES = "16 hosts at 10/s each: CPU for a delivery, us", "the same: bytes for a delivery"
 QUIET_P50 = "16 hosts, one at 50/s: p50, ms"
 LARGE = "16 hosts at 100 Mbit/s: 1 MiB to all, ms"
 SLOW_RATE = "16 hosts at 100 Mbit/s: highest rate, 1/s"
+BURST = f"{BURST_COUNT:,} at once to 4 hosts after another host's message, s"
 LONE_BYTES = "memory for a stored lone message, bytes"
 
 
@@ -60,6 +64,17 @@ def publish(system, namespace, hosts, rate, seconds):
     return load(system, namespace, plans_of(hosts, rate, seconds), size=PAYLOAD, seconds=seconds, drain=DRAIN_SECONDS)
 
 
+def publish_elsewhere(system, namespace):
+    """One message from the last host, as in any network that is in use. Links then keep their queues short."""
+    load(system, namespace, [f"{system.nodes - 1}:0:1"], size=PAYLOAD, seconds=1, drain=DRAIN_SECONDS)
+
+
+def fill_stores(system, namespace):
+    """New memory costs more than the memory of a forgotten message, so filling is not measured."""
+    if isinstance(system, Hearsay):
+        load(system, namespace, [f"0:0:{STORE_MESSAGES}"], size=PAYLOAD, seconds=60, drain=DRAIN_SECONDS)
+
+
 def chatter_cost(system, namespace, rate, seconds):
     return cost_of(system, namespace, plans_of(system.nodes, rate, seconds), system.loopback_bytes, size=PAYLOAD,
                    seconds=seconds, drain=DRAIN_SECONDS, timeout=seconds + 120)
@@ -70,6 +85,7 @@ def topics(system, namespace):
         return cost_of(system, namespace, [f"0:{TOPICS_RATE}"], topics=count, size=PAYLOAD, seconds=seconds,
                        window=TOPICS_WINDOW, drain=DRAIN_SECONDS)
 
+    fill_stores(system, namespace)
     offer(1, trial_seconds() / 2)
     for count in TOPIC_COUNTS:
         cost = offer(count, 1.5 * trial_seconds())
@@ -85,7 +101,7 @@ def chatter(system, namespace):
 
 
 def quiet(system, namespace):
-    publish(system, namespace, 1, QUIET_RATE, 0.5)  # makes the tree
+    publish(system, namespace, 1, QUIET_RATE, 3 if isinstance(system, Hearsay) else 0.5)  # as in chatter()
     found = publish(system, namespace, 1, QUIET_RATE, 2 * trial_seconds())
     yield Figure(QUIET_P50, found["p50_ms"], found["ratio_min"])
     yield Figure("the same: p99, ms", found["p99_ms"])
@@ -102,13 +118,22 @@ def large(system, namespace):
 
 
 def slow_rate(system, namespace):
-    first, step = SLOW_SEARCH[system.name]
+    first, step = SLOW_SEARCH[family_of(system)]
     publish(system, namespace, 1, first / 3, 0.5)  # makes the tree of a busy publisher
     yield Figure(SLOW_RATE, highest(system, namespace, trial_seconds(), first, step))
 
 
 def loopback_rate(system, namespace):
+    fill_stores(system, namespace)
     yield Figure(rate_label(system.nodes), highest_quickly(system, namespace, trial_seconds()))
+
+
+def burst(system, namespace):
+    fill_stores(system, namespace)
+    time.sleep(BURST_REST_SECONDS if isinstance(system, Hearsay) else 0)
+    publish_elsewhere(system, namespace)
+    found = load(system, namespace, [f"0:0:{BURST_COUNT}"], size=PAYLOAD, seconds=10, drain=DRAIN_SECONDS)
+    yield Figure(BURST, found["seconds"], found["ratio_min"])
 
 
 def four_publishers(where, system, namespace):

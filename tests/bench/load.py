@@ -11,6 +11,11 @@ from support.host import BUILD
 PROGRAM = BUILD / "tests/bench/hearsay_load"
 
 
+def family_of(system):
+    """A variant, such as nats-tls, has the clients of the system that it is named after."""
+    return system.name.partition("-")[0]
+
+
 def load(system, namespace, plans, timeout=120, at_pauses=(), **options):
     """What the program prints, as a dictionary. `plans`: strings ENDPOINT:RATE:COUNT; options are
     its own, with _ for -, and a list for one that is repeated. `at_pauses`: two functions, called
@@ -18,7 +23,7 @@ def load(system, namespace, plans, timeout=120, at_pauses=(), **options):
     if not PROGRAM.exists():
         raise RuntimeError(f"{PROGRAM} is not built: build it with -DHEARSAY_BENCH=ON")
     prefix = ["ip", "netns", "exec", namespace] if namespace else []
-    arguments = prefix + [str(PROGRAM), "--system", system.name]
+    arguments = prefix + [str(PROGRAM), "--system", family_of(system)]
     arguments += ["--pause"] if at_pauses else []
     for name, values in {"publish": list(plans), **options}.items():
         flag = "--" + name.replace("_", "-")

@@ -99,13 +99,14 @@ class Hearsay:
     """hearsayd on 127.0.0.1 to 127.0.0.N of the lab's namespace, or at these places."""
 
     name = "hearsay"
+    listen = {}
 
     def __init__(self, lab, namespace, nodes, places=None, **sections):
         self.lab = lab
         self.nodes = nodes
         places = places or on_loopback(namespace, nodes)
         for number, (place, address, _) in enumerate(places):
-            lab.add_host(f"n{number}", place, listen={"addresses": [address]},
+            lab.add_host(f"n{number}", place, listen={"addresses": [address], **self.listen},
                          discovery={"beacon": False, "seeds": [places[0][1]] if number else []},
                          **sections, **self.sections_of(number))
         self.hosts = list(lab.hosts.values())
@@ -203,6 +204,18 @@ class Hearsay:
                 process.wait(max(0, deadline - time.monotonic()))
         for host in self.hosts:
             self.lab.remove_host(host)
+
+
+class HearsayWithStockBuffers(Hearsay):
+    """What Debian grants a socket if the package has not raised the limit."""
+
+    name = "hearsay-208KiB"
+    listen = {"receive_buffer": "208KiB", "send_buffer": "208KiB"}
+
+
+class HearsayWithoutOffload(Hearsay):
+    name = "hearsay-no-offload"
+    listen = {"offload": False}
 
 
 class SerfAgent:

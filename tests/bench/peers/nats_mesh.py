@@ -44,7 +44,7 @@ class NatsMesh:
             config.write_text(
                 f'listen: "{for_clients}:4222"\nserver_name: "n{number}"\nmax_payload: {PAYLOAD_MAX}\n'
                 f'cluster {{ name: "bench", listen: "{ip}:6222", advertise: "{ip}:6222"\n'
-                f'    no_advertise: true, routes: [{routes}] }}\n')
+                f'    no_advertise: true, routes: [{routes}]\n{self.route_security()} }}\n')
             with open(self.lab.folder / f"nats{number}.log", "wb") as log:
                 self.processes.append(subprocess.Popen(
                     prefix + [self.program, "--config", str(config)], stdin=subprocess.DEVNULL,
@@ -52,6 +52,9 @@ class NatsMesh:
         deadline = time.monotonic() + FORM_SECONDS
         for number in range(self.nodes):
             self.wait_for(number, deadline)
+
+    def route_security(self):
+        return ""
 
     def wait_for(self, number, deadline):
         while True:
@@ -82,3 +85,19 @@ class NatsMesh:
             process.kill()
         for process in self.processes:
             process.wait(10)
+
+
+class NatsTlsMesh(NatsMesh):
+    """Servers authenticate each other and encrypt, as hearsay's daemons do. Their local clients do neither."""
+
+    name = "nats-tls"
+
+    def __init__(self, lab, namespace, nodes, places=None):
+        super().__init__(lab, namespace, nodes, places)
+        self.key, self.certificate = lab.folder / "nats.key", lab.folder / "nats.pem"
+        names = ",".join(f"IP:{ip}" for _, ip, _ in self.places)
+        run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-days", "1", "-subj", "/CN=bench",
+            "-addext", f"subjectAltName={names}", "-keyout", self.key, "-out", self.certificate)
+
+    def route_security(self):
+        return f'tls {{ cert_file: "{self.certificate}", key_file: "{self.key}", ca_file: "{self.certificate}" }}'
