@@ -153,21 +153,48 @@ Instant Fetch::due_at(const Source& source) const {
     const Duration patience = std::clamp<Duration>(3 * round_trip, kPatience, kPatienceMax);
     const Instant due =
         std::min(source.heard_at + std::min<Duration>(patience * doubled, kPatienceMax),
-                 source.piece_since + kPieceTime * doubled);
+                 source.piece_since + kPieceTime * (source.is_relay ? 1 : doubled));
     if (link == nullptr) return due;
     return std::max(due, std::min(link->backlog_until, source.piece_since + kBacklogPatience));
+}
+
+void Fetch::choose_relay(Fetching& fetching, Instant now) {
+    Duration farthest{};
+    for (Source& source : fetching.sources) {
+        if (source.is_relay) return;
+        const Link* const link = links_.at(source.slot);
+        if (link == nullptr) continue;
+        source.was_slow |= link->backlog_until > now || source.failures > 0;
+        if (source.was_slow) farthest = std::max(farthest, link->round_trip().value_or(Duration{}));
+    }
+    if (farthest < kPatience) return;
+    const Link* relay = nullptr;
+    links_.for_each([&](const Link& link) {
+        const Source* const source = fetching.source(link.slot());
+        const bool is_fit = !link.is_leaf() &&
+                            (link.id() < core_.self_id || links_.acts_as_leaf()) &&
+                            link.round_trip().value_or(farthest) * kRelayNearerBy < farthest &&
+                            (source == nullptr || source->failures < kRelayFailuresMax);
+        if (is_fit && (relay == nullptr || link.id() < relay->id())) relay = &link;
+    });
+    if (relay == nullptr) return;
+    add_source(*store_.find(fetching.batch), *relay, false);
+    for (Source& source : fetching.sources) free_chunks(fetching, source);
+    fetching.source(relay->slot())->is_relay = true;
 }
 
 void Fetch::handle_timeout(Instant now) {
     if (fetches_.empty()) return;
     std::erase_if(fetches_, [&](const auto& gone) { return store_.find(gone.batch) == nullptr; });
-    for (Fetching& fetching : fetches_)
+    for (Fetching& fetching : fetches_) {
         for (Source& source : fetching.sources) {
             if (source.asked == 0 || due_at(source) > now) continue;
-            ++source.failures;
+            if (++source.failures >= kRelayFailuresMax) source.is_relay = false;
             core_.count(Counter::sources_failed);
             free_chunks(fetching, source);
         }
+        choose_relay(fetching, now);
+    }
     if (!std::exchange(is_due_, false)) return;
     for (Fetching& fetching : fetches_) ask(fetching, *store_.find(fetching.batch), now);
 }
@@ -175,9 +202,11 @@ void Fetch::handle_timeout(Instant now) {
 void Fetch::ask(Fetching& fetching, const StoredBatch& batch, Instant now) {
     unsigned least = UINT_MAX;
     for (const Source& source : fetching.sources) least = std::min(least, source.failures);
+    const bool has_relay = std::ranges::any_of(fetching.sources, &Source::is_relay);
     std::vector<Source*> asked;
     for (Source& source : fetching.sources)
-        if (source.failures == least && source.asked <= kWindow / 2) asked.push_back(&source);
+        if ((has_relay ? source.is_relay : source.failures == least) && source.asked <= kWindow / 2)
+            asked.push_back(&source);
     while (!asked.empty()) {
         for (Source* source : asked) {
             const auto piece = take_piece(fetching, batch);

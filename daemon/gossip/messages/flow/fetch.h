@@ -19,6 +19,10 @@ namespace hearsay::gossip {
 //    its chunks are asked for again, of those that have failed least. That may be the same: wants
 //    are not acknowledged. Neighbours that showed only later that they know the message may
 //    themselves wait for this node; they count as having failed once.
+// 5. Hosts behind one narrow link share a copy. When a distant source has a backlog or has failed,
+//    a much nearer neighbour becomes the relay, and is alone asked for the rest. It has a lower key
+//    than this host, so relays form no circle. It may have to wait for its own source, so it is
+//    replaced only after kRelayFailuresMax failures.
 //
 // Whoever has all of it announces it (Repair), and is a source from then on for those who still
 // lack some. So the promise rests on repair here too, and a neighbour that promises and does not
@@ -37,6 +41,10 @@ public:
     static constexpr Duration kPieceTime = std::chrono::seconds(2);
     // For a source that says that it has a queue for us: another would only add to the congestion.
     static constexpr Duration kBacklogPatience = std::chrono::seconds(30);
+    // In round trips, which a queue before this host's own link lengthens all alike. A guess.
+    static constexpr int kRelayNearerBy = 4;
+    // They take about five seconds of silence, or 16 s if the relay sends too little.
+    static constexpr unsigned kRelayFailuresMax = 8;
     static constexpr std::size_t kFetchesMax = 64;
     static constexpr std::size_t kPerPublisherMax = 8;
     static constexpr Duration kStalledAfter = std::chrono::seconds(1);
@@ -83,6 +91,8 @@ private:
     struct Source {
         std::size_t slot = 0;
         unsigned failures = 0;
+        bool was_slow = false;  // it has had a backlog or a failure
+        bool is_relay = false;
         std::size_t asked = 0;  // chunks that have not come
         std::size_t came = 0;   // of the piece that is timed
         Instant heard_at{};     // or asked, when it owed nothing
@@ -102,6 +112,7 @@ private:
 
     Fetching* find(const StoredBatch& batch);
     Instant due_at(const Source& source) const;
+    void choose_relay(Fetching& fetching, Instant now);
     void free_chunks(Fetching& fetching, Source& source);
     void ask(Fetching& fetching, const StoredBatch& batch, Instant now);
     static std::optional<wire::WantedChunks> take_piece(Fetching& fetching,
