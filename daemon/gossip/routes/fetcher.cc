@@ -66,11 +66,13 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
     if (arrived || (start.is_resuming && !start.after))
         demand.owed_since = demand.resumed_since = began;
     bool is_more = false;
+    Instant oldest = began;
     for (const std::string& pattern : patterns) {
         // What was published before its last message may not have been within reach yet.
         Demand whole = arrived ? wants_.former_demand(pattern, *arrived) : Demand{};
         whole.add(demand);
         is_more |= wants_.add(pattern, whole, now);
+        oldest = std::min(oldest, whole.since);
     }
     has_early_ordered_reader_ |= start.in_order && progress_.was_joining(now);
     follow_changes(now);
@@ -84,6 +86,7 @@ bool RouteFetcher::look_back(std::span<const std::string> patterns, const Replay
         if (!have_overlap(patterns, search.topics)) continue;
         if (!search.looks_back_since) ++looking_back_;
         search.looks_back_since = search.looks_back_since.value_or(now);
+        search.looks_back_to = std::min(search.looks_back_to, oldest);
         if (start.in_order) hold_order(key, search);
     }
     return is_more && demand.resumed_since < now && may_have_passed_over(patterns, began, now);
@@ -144,13 +147,16 @@ bool RouteFetcher::may_live(const StreamKey& key, const Route& route, Instant no
                std::chrono::milliseconds(route.says.lifetime_ms) + kHeadDelayMax;
 }
 
+Instant RouteFetcher::corrected_for_lag(Instant since) const {
+    return since != Instant::min() && since <= started_.monotonic ? since - clock_lag_ : since;
+}
+
 Demand RouteFetcher::demand_for(const StreamKey& key, const Route& route, Instant now) const {
     Demand demand;
     if (!core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) != 0 ||
         have_overlap(filter_, route.says.topics))
         demand = wants_.demand_for(route.says.topics);
-    if (demand.since != Instant::min() && demand.since <= started_.monotonic)
-        demand.since -= clock_lag_;
+    demand.since = corrected_for_lag(demand.since);
     // A reader that has been there from the start is owed what this host is. The members date that.
     if (demand.resumed_since == Instant::max())
         demand.owed_since = std::max(demand.owed_since, progress_.covered_since(now));
@@ -511,18 +517,20 @@ void RouteFetcher::take_stock(Search& search, const RouteReply& reply, Instant n
 
 // The host was not owed what is older than its readers, so Gaps says nothing of that. But the
 // reader that has asked for it would have had it from the flood, unless it had expired by then.
+// What this host wants as a member of the route, or for other readers, may reach further back.
 void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, Instant now) {
     const Progress::Entry* const entry = progress_.find(key);
     if (entry == nullptr) return;
-    const Instant expiring = *search.looks_back_since - search.lifetime + 2 * kExpiryMargin;
-    std::uint64_t expired_to = entry->last_before(expiring).number;
+    const Instant before = std::max(*search.looks_back_since - search.lifetime + 2 * kExpiryMargin,
+                                    corrected_for_lag(search.looks_back_to));
+    std::uint64_t spared_to = entry->last_before(before).number;
     if (const Stream* const stream = parts_.streams.find(key);
         stream != nullptr && !stream->slots.empty()) {
         const auto& [seq, slot] = *stream->slots.begin();
-        if (parts_.store.at(slot).published_by() < expiring) expired_to = std::max(expired_to, seq);
+        if (parts_.store.at(slot).published_by() < before) spared_to = std::max(spared_to, seq);
     }
     RangeSet lost;
-    for (wire::NumberRange rest{expired_to + 1, entry->excused_to}; lost.is_empty();) {
+    for (wire::NumberRange rest{spared_to + 1, entry->excused_to}; lost.is_empty();) {
         const std::vector<wire::NumberRange> page = missing(key, search, rest);
         if (page.empty()) return;
         for (const wire::NumberRange& range : page) lost.add(range);
@@ -546,6 +554,7 @@ void RouteFetcher::release_order(const StreamKey& key, Search& search) {
 
 void RouteFetcher::stop_looking_back(const StreamKey& key, Search& search) {
     if (std::exchange(search.looks_back_since, std::nullopt)) --looking_back_;
+    search.looks_back_to = Instant::max();
     search.stock.reset();
     release_order(key, search);
 }

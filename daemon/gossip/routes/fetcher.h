@@ -117,6 +117,7 @@ private:
         RangeSet copies{};  // that rounds leave out until it is their turn
         bool is_turn_of_copies = false;
         std::uint64_t wanted_count = 0;  // of Refetch, when the round began
+        Instant looks_back_to = Instant::max();  // the earliest that those who look back ask for
 
         // What is older is not wanted, or had expired before it was asked for and is no loss.
         Instant oldest(Instant now) const {
@@ -128,6 +129,8 @@ private:
     using Route = RouteTable::Route;
 
     void follow_route(const StreamKey& key, Instant now);
+    // When a reader has begun, if the wall clock has dated that: see follow_clock().
+    Instant corrected_for_lag(Instant since) const;
     Demand demand_for(const StreamKey& key, const Route& route, Instant now) const;
     bool lacks_copies_since(const StreamKey& key, const Search& search, Instant since,
                             Instant now) const;

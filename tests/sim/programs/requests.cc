@@ -124,9 +124,9 @@ void Asker::ask_all(Connection& connection, const host::SelectionWords& words) {
     std::vector<crypto::NodeId> named;
     if (!plan_.to.empty())
         std::ranges::transform(meant, std::back_inserter(named), &host::MeantHost::id);
-    const Instant selected_at = around_.network.time();
+    const Instant selected_at = connection.daemon().now().monotonic;
     const auto on_sent = [this, &connection, meant, selected_at](const gossip::Event& accepted) {
-        const Instant now = around_.network.time();
+        const Instant now = connection.daemon().now().monotonic;
         connection.daemon().messaging().questions().asked().begin(
             accepted.id, kRequestTopic, connection, meant, now,
             {selected_at, now + plan_.timeout, !plan_.to.empty(), !accepted.is_direct});
