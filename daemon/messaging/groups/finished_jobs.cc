@@ -15,6 +15,7 @@ std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now)
          range != known.end() && range->first <= added.last; ++range)
         count -= std::min(range->last, added.last) - std::max(range->first, added.first) + 1;
     batch.indexes.add(added);
+    if (count > 0) batch.heard_ms = now.ms;
     if (count > 0 && jobs.state.status != JobStatus::confirmed) batch.are_all_confirmed = false;
     if (jobs.state.status != JobStatus::finished && (count > 0 || !is_durable_))
         batch.news_ms = now.ms;
@@ -31,6 +32,8 @@ bool FinishedJobs::contains(const JobId& job) const {
 void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const {
     for (const auto& [uid, batch] : batches_) {
         if (!is_all && !batch.has_own && batch.news_ms + kRecentMs < now.ms) continue;
+        // Or hosts that join one after another would pass it on for ever.
+        if (batch.ends_ms + kMarginMs <= batch.heard_ms) continue;
         const JobStatus status =
             is_durable_ && batch.are_all_confirmed ? JobStatus::confirmed : JobStatus::finished;
         for (const NumberRanges::Range& range : batch.indexes.all())
@@ -46,12 +49,13 @@ void FinishedJobs::forget_expired(WallTime now) {
     if (batches_.size() > batches_max_) {
         std::vector<std::uint64_t> ends;
         ends.reserve(batches_.size());
-        for (const auto& [uid, batch] : batches_) ends.push_back(batch.ends_ms);
+        for (const auto& [uid, batch] : batches_) ends.push_back(batch.kept_from_ms());
         const auto last_forgotten = ends.end() - static_cast<std::ptrdiff_t>(batches_max_) - 1;
         std::ranges::nth_element(ends, last_forgotten);
         until_ms = std::max(until_ms, *last_forgotten);
     }
-    std::erase_if(batches_, [&](const auto& entry) { return entry.second.ends_ms <= until_ms; });
+    std::erase_if(batches_,
+                  [&](const auto& entry) { return entry.second.kept_from_ms() <= until_ms; });
 }
 
 }  // namespace hearsay::host

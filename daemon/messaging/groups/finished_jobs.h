@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 
 #include "daemon/messaging/durable/reader.h"
@@ -35,8 +36,13 @@ private:
         NumberRanges indexes;
         std::uint64_t ends_ms = 0;
         std::uint64_t news_ms = 0;  // when the last of them was finished
+        // When this host first heard of the last of them. A clock that is ahead must not make it
+        // forget them before it has read their messages.
+        std::uint64_t heard_ms = 0;
         bool has_own = false;
         bool are_all_confirmed = true;
+
+        std::uint64_t kept_from_ms() const { return std::max(ends_ms, heard_ms); }
     };
 
     bool is_durable_;

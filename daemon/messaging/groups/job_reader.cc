@@ -146,8 +146,9 @@ void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts,
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
                            one.letter != nullptr && !one.letter->to.empty(),
                            one.letter != nullptr && one.letter->is_sealed};
-        const std::uint64_t ends_ms =
-            std::max(one.created.ms + one.lifetime_ms, now.wall.ms + kJobLifetimeMsMin);
+        const std::uint64_t dated_end_ms = one.created.ms + one.lifetime_ms;
+        const std::uint64_t ends_ms = std::max(dated_end_ms, now.wall.ms + kJobLifetimeMsMin);
+        message.is_overdue = dated_end_ms + JobTable::kExpiryMarginMs <= now.wall.ms;
         if (!accepts || accepts(message)) jobs_.add(one.id, std::move(message), ends_ms, now);
     }
 }

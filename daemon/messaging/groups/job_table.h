@@ -29,6 +29,8 @@ struct JobMessage {
     std::uint64_t publisher = 0;                         // first_bytes_of() it, in a durable queue
     bool is_outline = false;  // the batch is fetched once the job has been granted to this host
     std::uint64_t line = 0;   // the hash of its key, if it has one
+    // It was read so long after its end that the group may have started it and forgotten that.
+    bool is_overdue = false;
 
     bool is_readable() const { return place || batch != nullptr || is_outline; }
     // This host has had it, and has it no longer.

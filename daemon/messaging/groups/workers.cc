@@ -564,8 +564,9 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
             else
                 jobs_.hand_back(*job, Return::unstarted, now);
         } else {
-            lease(*worker, *job, job->state.is_repeat || job->message.created_ms <= doubt_until.ms,
-                  now);
+            const bool is_in_doubt =
+                job->message.is_overdue || job->message.created_ms <= doubt_until.ms;
+            lease(*worker, *job, job->state.is_repeat || is_in_doubt, now);
         }
     }
 }
