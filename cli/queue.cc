@@ -77,6 +77,15 @@ void tell_changed(const QueueOptions& options, const ChangedJobs& changed, const
                " --now` skips it.\n");
 }
 
+void advise_of_overlap(Visit& visit, const QueueOptions& options, const ChangedJobs& changed) {
+    if (changed.running == 0) return;
+    const api::Queue queue = find_queue(visit, options.queue);
+    if (queue.is_keyed)
+        advise("The next job of the same key does not wait for a cancelled one to end.\n");
+    if (queue.max_running > 0)
+        advise("A cancelled job no longer counts towards --max-running, even while it runs.\n");
+}
+
 api::JobRate rate_argument(const std::string& text) {
     const auto per_day = config::parse_job_rate(text);
     if (per_day && api::JobRate{*per_day}.per_second() <= api::JobRate::kPerSecondMax)
@@ -193,8 +202,7 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
         changed.add(visit.ask(op, request));
     } while (next != ids.end());
     tell_changed(options, changed, done);
-    if (changed.running > 0 && find_queue(visit, options.queue).is_keyed)
-        advise("The next job of the same key does not wait for a cancelled one to end.\n");
+    advise_of_overlap(visit, options, changed);
     if (changed.count >= ids.size()) return;
     const std::string rest = jobs_text(ids.size() - changed.count);
     if (options.stops)
@@ -230,6 +238,7 @@ void purge_queue(const Globals& globals, const QueueOptions& options) {
     else
         changed.add(visit.ask("queue.purge", request));
     tell_changed(options, changed, "Deleted");
+    advise_of_overlap(visit, options, changed);
 }
 
 void retire_host(const Globals& globals, const QueueOptions& options) {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <set>
 
+#include "api/queues.h"
 #include "api/saved_queues.h"
 #include "api/status.h"
 #include "cli/backup/contents.h"
@@ -14,6 +15,7 @@
 #include "cli/backup/file_kind.h"
 #include "cli/backup/transfer.h"
 #include "cli/shared/sending.h"
+#include "config/text/duration.h"
 #include "os/signals.h"
 
 namespace hearsay::client {
@@ -156,7 +158,28 @@ private:
         const auto saved =
             api::decode_saved_queues(bytes_of(queues_file.substr(queues_file.find('\n') + 1)));
         if (!saved) return;
-        for (const auto& queue : saved->queues) networks_.insert(crypto::base32(queue.network));
+        for (const auto& queue : saved->queues) {
+            networks_.insert(crypto::base32(queue.network));
+            records_[queue.name] = queue.record;
+        }
+    }
+
+    // The backlog would hit at once whatever those limits have protected.
+    void warn_of_lost_limits(const std::string& name) {
+        const api::QueueRecord& had = records_[name];
+        if (had.max_running == 0 && had.max_rate.per_day == 0) return;
+        for (const api::Queue& queue : session_.visit.ask<api::Queues>().queues) {
+            std::string lost;
+            if (had.max_running > 0 && queue.max_running == 0)
+                lost += " --max-running " + std::to_string(had.max_running);
+            if (had.max_rate.per_day > 0 && queue.max_rate.per_day == 0)
+                lost += " --max-rate " + config::format_job_rate(had.max_rate.per_day);
+            if (queue.name == name && !lost.empty())
+                warn_once(
+                    "an import brings no settings; to restore the limits that the queue had, "
+                    "run `hearsay queue set " +
+                    printable(name) + lost + '`');
+        }
     }
 
     // Returns the size of each with its log, by the name of its entry.
@@ -233,6 +256,7 @@ private:
         const std::string label = printable(queue) + ": ";
         api::ImportedJobs all;
         try {
+            warn_of_lost_limits(queue);
             do {
                 const auto page = session_.visit.ask<api::ImportedJobs>(
                     {{"queue", queue}, {"networks", networks_}});
@@ -275,6 +299,7 @@ private:
     DiskRoom room_{session_.state.descriptor(), session_.state.path(), true};
     SlowProgress progress_;
     std::set<std::string> networks_;
+    std::map<std::string, api::QueueRecord> records_;  // by name; the file's override this host's
     os::FileDescriptor copy_;
     Json results_ = Json::array();
     std::string problems_;

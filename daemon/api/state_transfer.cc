@@ -293,7 +293,7 @@ void StateTransfer::store(const std::shared_ptr<Step>& step) {
     const auto finish = [this, step](const std::optional<ApiError>& error) {
         const std::shared_ptr<JobScanner> source = std::move(step->source);
         // The source is gone after the last page.
-        if (!step->is_look && (error || !source)) queues_.note_import(step->queue, false);
+        if (!step->is_look && !error && !source) queues_.note_import(step->queue, false);
         if (error) return step->reply.finish(error);
         if (const auto session = step->session.lock()) session->source = source;
         step->reply.send(step->counts);

@@ -43,6 +43,10 @@ void JobLines::create() {
     if (!std::exchange(exist_, true)) database_.run_script(kLinesTable);
 }
 
+bool JobLines::has_followers() {
+    return exist_ && database_.number("SELECT 1 FROM jobs WHERE place = ? LIMIT 1", kFollowerPlace);
+}
+
 void JobLines::add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
     const JobLine& line = *job.line;
     create();

@@ -29,6 +29,7 @@ public:
     bool exist() const { return exist_; }
     // No open job has a higher stamp.
     std::uint64_t highest_stamp() const { return highest_stamp_; }
+    bool has_followers();
 
     // The job has just been inserted. `stream` orders jobs with equal stamps.
     void add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);

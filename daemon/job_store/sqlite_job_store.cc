@@ -114,7 +114,8 @@ void SqliteJobStore::open() {
     database_.run(
         "SELECT created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done, "
         "done_floor, keys_floor, open_bytes, checked FROM totals");  // their names are intact
-    if (has_keyed_jobs()) last_undecided_ = totals_.last_batch;
+    may_have_twins_ = has_keyed_jobs();
+    if (may_have_twins_) last_undecided_ = totals_.last_batch;
 }
 
 std::uint64_t SqliteJobStore::Totals::checksum() const {
@@ -276,7 +277,48 @@ bool SqliteJobStore::has_keyed_jobs() {
 }
 
 bool SqliteJobStore::is_kept_back(bool has_key, std::uint64_t version) const {
-    return has_key && version == 0 && twin_role_ != TwinRole::alone;
+    return has_key && version == 0 &&
+           (twin_role_ == TwinRole::follower || twin_role_ == TwinRole::arbiter);
+}
+
+// Any of them may be chosen, and no later job of its key may pass it meanwhile.
+bool SqliteJobStore::keeps_undecided_twins() const {
+    return twin_role_ == TwinRole::follower && lines_.exist();
+}
+
+void SqliteJobStore::set_twin_role(TwinRole role) {
+    if (std::exchange(twin_role_, role) == role || role == TwinRole::abstaining || !may_have_twins_)
+        return;
+    may_have_twins_ = keeps_undecided_twins();
+    std::vector<crypto::Uid> keys;
+    for (SqliteRows row = database_.query("SELECT key FROM jobs WHERE key IS NOT NULL GROUP BY key "
+                                          "HAVING count(*) > 1 AND (max(version) > 0 OR NOT ?)",
+                                          keeps_undecided_twins());
+         row.next();)
+        keys.push_back(row.fixed<crypto::Uid>(0));
+    for (const crypto::Uid& key : keys) drop_twins(key, 1);
+}
+
+std::vector<std::pair<BatchRow, std::uint32_t>> SqliteJobStore::twins_of(const crypto::Uid& key) {
+    std::vector<std::pair<Batch, std::uint32_t>> twins;
+    for (SqliteRows job = database_.query(
+             "SELECT idx, batches.* FROM jobs JOIN batches ON number = batch WHERE key = ? "
+             "ORDER BY version = 0, created, stream, seq, idx",
+             key.view());
+         job.next();)
+        twins.emplace_back(tables_.batch_in(job, 1), static_cast<std::uint32_t>(job.number(0)));
+    for (const auto& [batch, index] : twins) tables_.check_key(batch, index, key);
+    return twins;
+}
+
+void SqliteJobStore::drop_twins(const crypto::Uid& key, std::size_t kept) {
+    for (std::size_t seen = 0; const auto& [batch, index] : twins_of(key))
+        if (++seen > kept) erase(batch, index, index, Erasure::dropped);
+}
+
+void SqliteJobStore::drop_twin(const JobId& id) {
+    if (const auto batch = tables_.find(id.uid))
+        erase(*batch, id.index, id.index, Erasure::dropped);
 }
 
 // Of two open jobs with one key each host keeps the chosen one, or else the older, unless workers
@@ -288,18 +330,20 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
         note_done(batch.head, job.index, job.index);
         return true;
     }
-    Batch twins;
-    std::uint32_t index = 0;
     {
         SqliteRows twin = database_.query(
             "SELECT idx, place, created, version, batches.* FROM jobs LEFT JOIN batches "
             "ON number = batch WHERE key = ?",
             job.key->view());
         if (!twin.next()) return false;
+        if (twin_role_ == TwinRole::abstaining ||
+            (keeps_undecided_twins() && job.state.version == 0 && twin.number(3) == 0)) {
+            may_have_twins_ = true;
+            return false;
+        }
         const bool is_offered =
             twin.number(1) > 0 && twin.number(1) <= read_to_ && !is_kept_back(true, twin.number(3));
-        twins = tables_.batch_in(twin, 4);
-        index = static_cast<std::uint32_t>(twin.number(0));
+        const Batch twins = tables_.batch_in(twin, 4);
         const auto rank_of = [](std::uint64_t version, std::uint64_t ms, const BatchHead& head) {
             return std::tuple(version == 0, ms, head.stream, head.seq);
         };
@@ -307,8 +351,7 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
                               rank_of(job.state.version, batch.created_ms, batch.head))
             return true;
     }
-    tables_.check_key(twins, index, *job.key);
-    erase(twins, index, index, Erasure::dropped);
+    drop_twins(*job.key, 0);
     return false;
 }
 
@@ -391,7 +434,8 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
         if (job.number(0) < first || job.number(4) != batch.number)
             throw SqliteError::damage("its jobs are out of order");
         --count_of(!job.is_null(1), job.number(2));
-        if (why == Erasure::confirmed && !job.is_null(3)) keys.push_back(job.fixed<crypto::Uid>(3));
+        if ((why == Erasure::confirmed || why == Erasure::cancelled) && !job.is_null(3))
+            keys.push_back(job.fixed<crypto::Uid>(3));
         if (is_finished && !job.is_null(1) && job.number(1) <= read_to_)
             append_jobs(news_, {{batch.uid, static_cast<std::uint32_t>(job.number(0))},
                                 1,
@@ -421,7 +465,14 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
                                                             : ended;
         ends_.add(batch.uid, first, std::min(last, batch.head.count - 1), {how, now_ms_});
     }
-    for (const crypto::Uid& key : keys) use_key(key, batch.created_ms);
+    for (const crypto::Uid& key : keys) {
+        if (why == Erasure::confirmed) {
+            use_key(key, batch.created_ms);
+            continue;
+        }
+        if (may_have_twins_) drop_twins(key, 0);
+        last_choice_ = totals_.revision + 1;  // at which finish() notes the job as done
+    }
     return count;
 }
 
@@ -469,6 +520,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
     JobState before;
     bool was_kept_back = false;
     bool has_lifetime = false;
+    std::optional<crypto::Uid> undecided;  // its key, if it may have twins that lose by this
     {
         SqliteRows job = database_.query(
             "SELECT place, version, attempts, flags, due, key, expires FROM jobs "
@@ -480,6 +532,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         before = tables_.state_of(batch.number, index, job, 1);
         was_kept_back = is_kept_back(!job.is_null(5), before.version);
         has_lifetime = !job.is_null(6);
+        if (was_kept_back && may_have_twins_) undecided = job.fixed<crypto::Uid>(5);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
     const bool is_passed = has_place && place <= read_to_;
@@ -500,6 +553,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         state.flags(), state.due_ms, state.is_retried, has_place);
     if (line) lines_.follow_state(batch.number, index, *line, state, has_lifetime);
     if (failure != nullptr && !failure->error.empty()) note_failure({batch.uid, index}, *failure);
+    if (undecided) drop_twins(*undecided, 1);
 }
 
 void SqliteJobStore::note_failure(const JobId& id, const JobFailure& failure) {
@@ -585,18 +639,8 @@ void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
     if (key_used_at(key) >= at_ms) return;
     database_.run("INSERT OR REPLACE INTO keys VALUES (?, ?, ?)", key.view(), at_ms,
                   ++totals_.revision);
-    Batch batch;
-    std::uint32_t index = 0;
-    {
-        SqliteRows twin = database_.query(
-            "SELECT idx, batches.* FROM jobs JOIN batches ON number = batch WHERE key = ?",
-            key.view());
-        if (!twin.next()) return;
-        index = static_cast<std::uint32_t>(twin.number(0));
-        batch = tables_.batch_in(twin, 1);
-    }
-    tables_.check_key(batch, index, key);
-    if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
+    for (const auto& [batch, index] : twins_of(key))
+        if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
 }
 
 // After a restart holders send each other all their keys, and hand out no job meanwhile. One scan
@@ -752,6 +796,10 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             tables_.check_expiry(job.number(1), job.number(2), job.number(4));
         } else if (is_kept_back(!job.is_null(9), job.number(5))) {
             // It gets a new place when it is chosen.
+        } else if (may_have_twins_ && !job.is_null(9) &&
+                   database_.number("SELECT 1 FROM jobs WHERE key = ? AND (batch, idx) < (?, ?)",
+                                    job.bytes(9), job.number(1), job.number(2))) {
+            // It is kept only for the holders, in case its twin has been cancelled there.
         } else if (auto outline =
                        outline_of(job.number(1), static_cast<std::uint32_t>(job.number(2)))) {
             outline->topic = job.text(3);
@@ -871,7 +919,8 @@ StoreStatus SqliteJobStore::status() {
             last_undecided_,
             last_choice_,
             lines_.exist(),
-            lines_.highest_stamp()};
+            lines_.highest_stamp(),
+            lines_.has_followers()};
 }
 
 // ---- what time asks of a database ---------------------------------------------------------------

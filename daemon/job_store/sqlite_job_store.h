@@ -55,10 +55,11 @@ public:
     void release_cache() { database_.release_cache(); }
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
-    void set_twin_role(TwinRole role) override { twin_role_ = role; }
+    void set_twin_role(TwinRole role) override;
     void make_keyed() override { lines_.create(); }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
+    void drop_twin(const JobId& id) override;
     Chosen choose(const UndecidedJobs& jobs) override;
     bool has(const BatchHead& head) override;
     std::optional<JobBatch> load(const BatchHead& head) override;
@@ -120,7 +121,11 @@ private:
     std::uint64_t& count_of(bool has_place, std::uint64_t due_ms);
     bool has_keyed_jobs();
     bool is_kept_back(bool has_key, std::uint64_t version) const;
+    bool keeps_undecided_twins() const;
     bool is_duplicate(const JobBatch& batch, const StoredJob& job);
+    // The open jobs with this key, each as its batch and index. The one to keep is the first.
+    std::vector<std::pair<Batch, std::uint32_t>> twins_of(const crypto::Uid& key);
+    void drop_twins(const crypto::Uid& key, std::size_t kept);
     // For a job that becomes due. A keyed one gets its real place from JobLines::reorder().
     std::uint64_t new_place(bool has_line);
     void insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
@@ -157,9 +162,10 @@ private:
     JobLines lines_{database_, totals_.last_place};
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
-    std::uint64_t read_to_ = 0;  // the highest place that read() has passed
-    TwinRole twin_role_ = TwinRole::alone;
-    std::uint64_t last_undecided_ = 0;  // see StoreStatus
+    std::uint64_t read_to_ = 0;          // the highest place that read() has passed
+    std::optional<TwinRole> twin_role_;  // it acts as `alone` until it is told
+    bool may_have_twins_ = false;        // several open jobs with one key
+    std::uint64_t last_undecided_ = 0;   // see StoreStatus
     std::uint64_t last_choice_ = 0;
     std::uint64_t trimmed_at_revision_ = 0;
     std::uint64_t shrink_below_ = UINT64_MAX;  // pages in use, after it has failed

@@ -4,6 +4,7 @@
 
 #include "config/text/hint.h"
 #include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/queues/completeness.h"
 
 namespace hearsay::host {
 namespace {
@@ -63,7 +64,7 @@ public:
                    "workers here leave the backlog alone, as " + queue.withheld_here,
                    {"hearsay queue resume " + queue.name + "   # if no other host works on it"});
         judge_copies(queue);
-        judge_disks(queue);
+        judge_problems(queue);
         if (!queue.counts) return;
         if (queue.counts->blocked) note_blocked(queue.name, *queue.counts->blocked);
         if (!queue.is_paused) judge_backlog(queue, *queue.counts);
@@ -177,10 +178,14 @@ private:
                {"hearsay queue show " + queue.name});
     }
 
-    void judge_disks(const api::Queue& queue) {
+    void judge_problems(const api::Queue& queue) {
         const std::vector<std::string> commands{config::hint::show_daemon_log() + "   # there"};
         for (const api::QueueHolder& holder : queue.holders)
-            if (!holder.problem.empty())
+            if (holder.problem.starts_with(kOrderProblem))
+                note("queue_order", "on " + holder.label + ": " + holder.problem,
+                     {"hearsay queue show " + queue.name,
+                      "hearsay queue pause " + queue.name + "   # until all holders work"});
+            else if (!holder.problem.empty())
                 note("queue_disk", "on " + holder.label + ": " + holder.problem, commands);
         if (!queue.problem.empty() &&
             std::ranges::count(queue.holders, queue.problem, &api::QueueHolder::problem) == 0)

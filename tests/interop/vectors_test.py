@@ -254,6 +254,8 @@ def queue_key_vectors():
             "jobs": message(3, queue_keys.outlined_job(5, 6, 9, job, b"jobs/a", host, 1700000000000, b"account 17")),
             "question": message(7, struct.pack("<Q", 5)),
             "answer": message(8, struct.pack("<QQQ", 5, 8, 1700000000000001)),
+            "find": message(4, queue_keys.find_order(5, b"jobs/a", b"order-17")),
+            "granted": queue_keys.update_after_grant(4, 5, 250),
             "ranges": queue_keys.held_range(job, b"account 17", 4)}
 
 

@@ -28,6 +28,8 @@ void Arbitration::serve(WallTime since, Instant now, Alarm& alarm) {
         is_arbiter_ = false;
         awaited_.reset();
     }
+    abstains_ = !holders_.has_self || (abstains_ && !replicator_.has_compared());
+    if (abstains_) return database_.set_twin_role(TwinRole::abstaining);
     if (arbiter == nullptr) return database_.set_twin_role(TwinRole::alone);
 
     if (!arbiter->is_self)

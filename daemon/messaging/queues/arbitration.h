@@ -13,6 +13,9 @@ namespace hearsay::host {
 //
 // The arbiter is the living holder whose daemon has run longest, so a restart moves the role once
 // at most. Each side of a partition has its own arbiter.
+//
+// A host that is no holder may have a copy of a job that has been cancelled, and so may a holder
+// until it has first compared with the others. Both abstain: they drop no job for an open twin.
 class Arbitration {
 public:
     // A new arbiter waits this long for its predecessor's last choices. Other holders offer them
@@ -39,6 +42,7 @@ private:
     Replicator& replicator_;
     const Holders& holders_;
 
+    bool abstains_ = true;
     crypto::NodeId arbiter_;
     Instant arbiter_since_{};
     bool is_arbiter_ = false;  // and its takeover has ended

@@ -88,15 +88,6 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
     return step;
 }
 
-// Empty unless all jobs that the command names were cancelled, as a result has only their number.
-JobRanges cancelled_by(const JobCommand& command, const CommandResult& result) {
-    JobRanges jobs;
-    if (command.verb == JobCommand::Verb::cancel && result.count == command.query.ids.size())
-        for (const JobId& id : command.query.ids)
-            append_jobs(jobs, {id, 1, kNever, {.status = JobStatus::finished}});
-    return jobs;
-}
-
 CommandResult list_page(JobStore& store, const JobQuery& query) {
     CommandResult result{.jobs = store.list(query)};
     if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
@@ -135,10 +126,6 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
     if (asked == asked_.end() || asked->second.holder != sender) return;
     if (ask_further(asked->second, result)) return;
     Asked done = std::move(asked_.extract(asked).mapped());
-    // Keyed jobs reach the holders only through this host's database. While that has a copy of a
-    // cancelled job, it would drop a new one with the same job id as a duplicate.
-    if (database_.status().is_keyed)
-        database_.apply(cancelled_by(done.command, result), {}, now_().monotonic);
     done.on_result(done.best ? std::move(done.best) : std::move(result));
 }
 
@@ -164,7 +151,15 @@ bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
     return true;
 }
 
-void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm) {
+void JobCommands::serve(Instant now, Alarm& alarm) {
+    for (; !held_.empty(); held_.pop_front()) {
+        HeldResult& first = held_.front();
+        if (now < first.until && !replicator_.has_shared(first.revision)) {
+            alarm.set(first.until);
+            break;
+        }
+        send_(first.sender, std::move(first.result));
+    }
     if (now >= unsent_until_) {
         lists_.insert(lists_.begin(), unsent_.begin(), unsent_.end());
         unsent_.clear();
@@ -173,8 +168,9 @@ void JobCommands::serve(bool is_filling, bool lacks_batches, Instant now, Alarm&
     for (; !lists_.empty() && database_.has_memory(); lists_.pop_front()) list(lists_.front());
     for (; !pending_.empty(); pending_.pop_front()) {
         const Pending& first = pending_.front();
+        const bool is_filling = holders_.has_self && replicator_.is_filling();
         const Instant until = first.since + (is_filling ? kChangePatience / 2 : kCatchUpWait);
-        if ((is_filling || lacks_batches) && now < until) {
+        if ((is_filling || replicator_.lacks_batches()) && now < until) {
             alarm.set(until);
             break;
         }
@@ -284,6 +280,9 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
         JobCommand rest = command;
         rest.query.after = step->next;
         if (step->next == 0) {
+            if (command.verb == JobCommand::Verb::cancel)
+                return held_.push_back({sender, std::move(sum), database_.status().last_choice,
+                                        now_().monotonic + kCatchUpWait});
             if (!retries_all || step->last_batch == 0 || command.query.phase == JobPhase::failed)
                 return void(send_(sender, std::move(sum)));
             rest.query.phase = JobPhase::failed;

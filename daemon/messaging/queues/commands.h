@@ -1,9 +1,7 @@
 #pragma once
 
 #include "daemon/messaging/groups/group.h"
-#include "daemon/messaging/queues/database.h"
-#include "daemon/messaging/queues/mail.h"
-#include "daemon/messaging/queues/record.h"
+#include "daemon/messaging/queues/replicator.h"
 
 namespace hearsay::host {
 
@@ -18,23 +16,27 @@ public:
     // For a million jobs on a slow disk.
     static constexpr Duration kChangePatience = std::chrono::minutes(2);
 
-    // A holder that is busy always lacks the newest batches.
+    // A holder that is busy always lacks the newest batches. It waits as long for a silent holder.
     static constexpr Duration kCatchUpWait = std::chrono::seconds(5);
 
     // nullopt: the holder has not answered.
     using OnResult = std::function<void(std::optional<CommandResult>)>;
 
-    JobCommands(const ApiClock& now, QueueDatabase& database, const Holders& holders,
-                SendToHost send)
-        : now_(now), database_(database), holders_(holders), send_(std::move(send)) {}
+    JobCommands(const ApiClock& now, QueueDatabase& database, const Replicator& replicator,
+                const Holders& holders, SendToHost send)
+        : now_(now),
+          database_(database),
+          replicator_(replicator),
+          holders_(holders),
+          send_(std::move(send)) {}
 
     Group* group = nullptr;  // which knows the running jobs, while this host is a member
 
     void ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result, Now now);
     void handle_result(const crypto::NodeId& sender, CommandResult result);
-    // A change waits while this holder `is_filling`, and for kCatchUpWait while it `lacks_batches`,
-    // as it would miss jobs.
-    void serve(bool is_filling, bool lacks_batches, Instant now, Alarm& alarm);
+    // A change waits while this holder is filling, and for kCatchUpWait while it lacks batches, as
+    // it would miss jobs.
+    void serve(Instant now, Alarm& alarm);
     void give_up();
 
     // Precondition: the sender may give that command.
@@ -58,6 +60,15 @@ private:
         Instant since;
     };
 
+    // The result of a cancellation waits until the other holders know which job ids are free. They
+    // would otherwise take the next job with such an id for a duplicate.
+    struct HeldResult {
+        crypto::NodeId sender;
+        CommandResult result;
+        std::uint64_t revision = 0;
+        Instant until;
+    };
+
     // A step at a time, through the jobs that were there when the command came.
     void change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                 CommandResult result);
@@ -68,10 +79,12 @@ private:
 
     const ApiClock& now_;
     QueueDatabase& database_;
+    const Replicator& replicator_;
     const Holders& holders_;
     SendToHost send_;
     std::map<std::uint64_t, Asked> asked_;
     std::deque<Pending> pending_;
+    std::deque<HeldResult> held_;
     std::deque<Pending> lists_;  // that wait for memory
     // The lists whose results found no room on their links. They are read again after a pause.
     std::vector<Pending> unsent_;

@@ -6,6 +6,10 @@
 
 namespace hearsay::host {
 
+// Begins the `problem` of a holder that serves although it may lack earlier jobs. Other hosts tell
+// such a problem from that of a disk by these words.
+inline constexpr const char* kOrderProblem = "the order of keyed jobs is not assured: ";
+
 // Makes sure that no holder of a keyed queue hands out a job while it lacks an earlier one
 // (docs/decisions/keys.md#complete-holders). It rides on the Replicator's pages and their acks.
 //
@@ -46,6 +50,7 @@ public:
 
     // As of the last serve(), unless something has ended it since.
     bool is_complete() const { return is_complete_; }
+    std::uint64_t awaited_batch() const { return awaited_batch_; }
     std::uint64_t settled() const { return settled_; }
     bool lacks_echo_of(const crypto::NodeId& holder) const;
     // Whether that holder is to get a page without any pause, or one at the usual pace.

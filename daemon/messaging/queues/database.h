@@ -83,6 +83,7 @@ public:
     void hurry() {
         if (lazy_until_) lazy_until_ = Instant::min();
     }
+    bool is_hurried() const { return lazy_until_ == Instant::min(); }
 
     // Begins a transaction if one is due.
     void serve(Now now, Alarm& alarm);

@@ -48,7 +48,10 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
         const auto waiting = std::ranges::find(waiting_, uid, &Waiting::uid);
         if (waiting == waiting_.end()) return;
         waiting->is_here = stored && !stored->heads.empty();
-        if (stored) waiting->duplicates_here = std::move(stored->duplicates);
+        if (stored) {
+            waiting->duplicates_here = std::move(stored->duplicates);
+            std::ranges::copy(stored->done_twins, std::back_inserter(waiting->duplicates_there));
+        }
         if (holders_.has_self) count(*waiting);
         waiting->number = database_.status().last_batch;
         if (waiting->has_lines) replicator_.completeness().await_batch(waiting->number);
@@ -110,6 +113,21 @@ bool OwnJobs::awaits_settling(Waiting& waiting, Instant now, Alarm& alarm) {
     return true;
 }
 
+// A host that is no holder has stored its duplicates too, and drops them at the holders' word. It
+// would otherwise bring them again, perhaps after their twins have been cancelled.
+std::vector<JobId> OwnJobs::take_duplicates(Waiting& waiting) {
+    if (waiting.is_here == true && (holders_.has_self || waiting.holders.empty()))
+        return std::move(waiting.duplicates_here);
+    if (!holders_.has_self && !waiting.duplicates_there.empty() &&
+        (!waiting.has_lines || is_settled(waiting)))
+        database_.run(
+            [ids = waiting.duplicates_there](JobStore& store) {
+                for (const JobId& id : ids) store.drop_twin(id);
+            },
+            [](bool) {});
+    return std::move(waiting.duplicates_there);
+}
+
 void OwnJobs::serve(Instant now, Alarm& alarm) {
     if (const std::uint64_t last = replicator_.completeness().settled(); last != settled_.first)
         settled_ = {last, now};
@@ -126,12 +144,8 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         count(first);
         const OnStored on_stored = std::move(first.on_stored);
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
-        // A host that is no holder knows few ids, and may know one that has been freed.
-        const bool knows_ids = stays_here && (holders_.has_self || first.holders.empty());
-        const bool is_dropped_here = first.has_lines && !first.duplicates_here.empty();
         const bool is_unordered = first.has_lines && !is_settled(first);
-        std::vector<JobId> duplicates = std::move(
-            knows_ids || is_dropped_here ? first.duplicates_here : first.duplicates_there);
+        std::vector<JobId> duplicates = take_duplicates(first);
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";

@@ -66,13 +66,14 @@ private:
         std::optional<bool> is_here{};  // nullopt: it is being written
         std::set<crypto::NodeId> holders{};
         std::vector<JobId> duplicates_here{};
-        std::vector<JobId> duplicates_there{};
+        std::vector<JobId> duplicates_there{};  // and those that need no holder's word
     };
 
     void count(Waiting& waiting);
     bool awaits_holder(const Waiting& waiting) const;
     bool is_settled(const Waiting& waiting) const;
     bool awaits_settling(Waiting& waiting, Instant now, Alarm& alarm);
+    std::vector<JobId> take_duplicates(Waiting& waiting);
 
     QueueDatabase& database_;
     Replicator& replicator_;

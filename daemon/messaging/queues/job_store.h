@@ -177,16 +177,18 @@ struct StoreStatus {
     // The share of counts.bytes that belongs to jobs which are not done. The limit counts this.
     std::uint64_t open_bytes = 0;
     std::uint64_t last_undecided = 0;  // no batch with a higher number has an undecided job
-    std::uint64_t last_choice = 0;     // the revision at which this host has last chosen a job
+    std::uint64_t last_choice = 0;     // the revision that has last chosen a job or freed an id
     bool is_keyed = false;             // it has stored a keyed job, or make_keyed() was called
     std::uint64_t highest_stamp = 0;   // no open job has a higher one
+    bool has_followers = false;        // some job waits behind another of its key
 };
 
 // A job with a key is undecided while its state has version 0. See Arbitration.
 enum class TwinRole : std::uint8_t {
-    alone,     // it hands out undecided jobs
-    follower,  // it keeps them back
-    arbiter,   // it chooses each new job as it stores it
+    alone,       // it hands out undecided jobs
+    follower,    // it keeps them back
+    arbiter,     // it chooses each new job as it stores it
+    abstaining,  // it stores all open twins until its role changes, and hands out only the first
 };
 
 // The undecided jobs from a position (see ListedJob) to the end of a batch.
@@ -235,8 +237,11 @@ public:
 
     // Leaves out the jobs that are here or done, and those whose key has been used.
     virtual Added add(const JobBatch& batch) = 0;
-    // After add(): whether that job was left out because another one has its key.
+    // After add(): whether another job has its key. It was then left out, unless the other job is
+    // open and this database is TwinRole::abstaining.
     virtual bool is_twin(const JobBatch& batch, const StoredJob& job) = 0;
+    // Deletes a job for which the holders have a twin. It does not count as done.
+    virtual void drop_twin(const JobId& id) = 0;
     // Chooses the first few of these jobs, so that they can be handed out.
     virtual Chosen choose(const UndecidedJobs& jobs) = 0;
     // Whether each message of the batch is here as a job, or done. Of any other message, another

@@ -40,8 +40,8 @@ LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::Qu
 
 SendToHost LocalQueue::sender() {
     return [this](const crypto::NodeId& to, QueueMessage::Body body) {
-        return services_.mail.send(
-            to, {name_.name, record_.created, record_.deleted, std::move(body)});
+        return services_.mail.send(to,
+                                   {name_.name, record_.created, record_.deleted, std::move(body)});
     };
 }
 
@@ -219,6 +219,7 @@ WallTime LocalQueue::last_grant() const {
 }
 
 void LocalQueue::serve_boot(Now now, Alarm& alarm) {
+    goes_on_alone_ = goes_on_alone_ && holders_.all.size() > 1 && !holders_.has_living_other();
     if (!boot_) return;
     // Only a member of the view tells which jobs are running.
     const auto is_in_view = [&](const crypto::NodeId& host) {
@@ -234,6 +235,8 @@ void LocalQueue::serve_boot(Now now, Alarm& alarm) {
 void LocalQueue::end_boot(bool is_informed) {
     boot_.reset();
     replicator_.is_booting = false;
+    goes_on_alone_ = !is_informed && holders_.has_self && !holders_.has_living_other();
+    if (const std::string problem = order_problem(); !problem.empty()) warn(problem);
     if (is_informed || !may_have_jobs()) return;
     services_.doubt_until = std::max(services_.doubt_until, services_.now().wall);
     if (seat_) seat_->member.group().note_crash(services_.doubt_until);
@@ -405,6 +408,15 @@ std::string LocalQueue::disk_problem() const {
     return is_disk_stalled_ ? "its disk does not answer" : database_.problem();
 }
 
+std::string LocalQueue::order_problem() const {
+    if (const auto silent = replicator_.completeness().find_silent())
+        return kOrderProblem + ("the holder " + services_.names.of(*silent).label) +
+               " does not answer";
+    if (!record_.is_keyed || !goes_on_alone_) return "";
+    return kOrderProblem +
+           std::string("it runs jobs alone, and offline holders may have earlier ones");
+}
+
 api::HolderState LocalQueue::own_state(const Running& running) const {
     api::HolderState state{.counts = database_.status().counts,
                            .is_filling = replicator_.is_filling() || replicator_.is_catching_up(),
@@ -423,10 +435,7 @@ api::HolderState LocalQueue::own_state(const Running& running) const {
         state.problem =
             "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
             "before 0.4.0";
-    if (const auto silent = replicator_.completeness().find_silent();
-        silent && state.problem.empty())
-        state.problem = "the holder " + services_.names.of(*silent).label +
-                        " does not answer it, so the order of keyed jobs is not assured";
+    if (state.problem.empty()) state.problem = order_problem();
     if (blocked_ && state.counts.failed > 0)
         state.counts.blocked = {
             blocked_->count, blocked_->key,
@@ -590,13 +599,12 @@ bool LocalQueue::serve(Alarm& alarm) {
     serve_seat(now, alarm);
     replicator_.serve(alarm);
     if (!has_stopped_) arbitration_.serve(boot_ ? boot_->wall : WallTime{}, now.monotonic, alarm);
-    server_.serve(may_serve_jobs(), replicator_.session(), now.monotonic, alarm, !boot_);
     // The next job of a key is offered only when the end of the last one has been stored.
-    if (record_.is_keyed && server_.has_idle_reader()) database_.hurry();
+    if (database_.status().has_followers && server_.has_idle_reader()) database_.hurry();
+    server_.serve(may_serve_jobs(), replicator_.session(), now.monotonic, alarm, !boot_);
     stamps_.serve(now.monotonic, alarm);
     own_jobs_.serve(now.monotonic, alarm);
-    commands_.serve(holders_.has_self && replicator_.is_filling(), replicator_.lacks_batches(),
-                    now.monotonic, alarm);
+    commands_.serve(now.monotonic, alarm);
     tell_state(now.monotonic, alarm);
     survey(now.monotonic, alarm);
     const bool has_news = handover_.serve(own_jobs_.is_idle());
@@ -614,7 +622,8 @@ bool LocalQueue::serve(Alarm& alarm) {
 
 // When the disks of all holders are full, none is complete, and only work can make room.
 bool LocalQueue::may_serve_jobs() const {
-    if (has_stopped_) return false;
+    // An import that was broken off may have brought a later job of a key, and not yet the first.
+    if (has_stopped_ || (record_.is_keyed && record_.is_paused())) return false;
     if (!holders_.has_self)
         return !record_.is_keyed && choose_source() == services_.node.identity().id;
     return replicator_.has_compared() &&

@@ -140,6 +140,7 @@ private:
     void note_refused(std::uint64_t size);
     void watch_disk(Instant now, Alarm& alarm);
     std::string disk_problem() const;
+    std::string order_problem() const;
     void serve_boot(Now now, Alarm& alarm);
     void end_boot(bool is_informed);
     void tell_state(Instant now, Alarm& alarm);
@@ -175,13 +176,14 @@ private:
                       sender()};
     FloodedJobs flooded_jobs_{services_.node, name_.name, database_, replicator_, own_jobs_};
     JobServer server_{services_.node, database_, sender()};
-    JobCommands commands_{services_.now, database_, holders_, sender()};
+    JobCommands commands_{services_.now, database_, replicator_, holders_, sender()};
     Handover handover_{database_, replicator_, record_, holders_};
     std::optional<Seat> seat_;
     Instant needed_at_{};  // when the seat last was
     Instant watch_workers_at_{};
     bool has_stopped_ = false;
-    std::optional<Now> boot_;  // while the backlog is withheld
+    std::optional<Now> boot_;            // while the backlog is withheld
+    bool goes_on_alone_ = false;         // the boot has ended, and no other holder has come since
     std::optional<Instant> granted_at_;  // as far as the last run of the daemon knew
     bool is_disk_stalled_ = false;
     std::multimap<crypto::NodeId, crypto::NodeId> releases_;  // see releases_in()

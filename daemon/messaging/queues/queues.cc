@@ -66,6 +66,7 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
         entry.cancelled = 0;
         entry.outages = {};
         entry.kept_after.reset();
+        entry.import_pause.reset();
         if (entry.record.expires == Duration{})
             services_.dispatch.workers.warn("queue " + name + " has been deleted, with its jobs");
     }
@@ -117,6 +118,9 @@ void DurableQueues::restore_keyed() {
         api::QueueRecord record = entry->record;
         record.is_keyed = true;
         change_record(entry->queue->name(), record);
+        services_.dispatch.workers.warn(
+            "queue " + entry->queue->name() +
+            " has jobs with keys, so it is now keyed and closed to hosts before 0.6.0");
     }
 }
 
@@ -738,10 +742,17 @@ std::string DurableQueues::unrecallable_workers(const std::string& name) {
     return some_of(labels);
 }
 
+// The pause is in the record, so it outlasts an import that is broken off, and this daemon.
 void DurableQueues::note_import(const std::string& name, bool goes_on) {
     if (!is_keyed(name)) return;
     services_.is_changed = true;
-    entries_.at(name).queue->note_import(goes_on);
+    Entry& entry = entries_.at(name);
+    entry.queue->note_import(goes_on);
+    api::QueueRecord record = entry.record;
+    if (goes_on ? record.is_paused() : record.pauses != entry.import_pause) return;
+    ++record.pauses;
+    if (goes_on) entry.import_pause = record.pauses;
+    change_record(name, record);
 }
 
 QueueDatabase* DurableQueues::database_of(const std::string& name) {

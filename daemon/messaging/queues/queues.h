@@ -95,7 +95,8 @@ public:
     std::string unrecallable_workers(const std::string& name);
     // For an import. Null: there is no such queue.
     QueueDatabase* database_of(const std::string& name);
-    // A file has its jobs in any order, so a keyed queue hands out none while an import `goes_on`.
+    // A file has its jobs in any order, so a keyed queue is paused while an import `goes_on`. One
+    // that is broken off never ends, and leaves the queue paused.
     void note_import(const std::string& name, bool goes_on);
 
     // Returns true if the message is one between the hosts of a queue, which no program gets.
@@ -138,7 +139,8 @@ private:
         std::uint64_t cancelled = 0;
         Instant counted_at = Instant::min();
         Outages outages{};
-        std::optional<std::uint64_t> kept_after{};  // of the database of its predecessor
+        std::optional<std::uint64_t> kept_after{};    // of the database of its predecessor
+        std::optional<std::uint64_t> import_pause{};  // `pauses` as an import has left them
     };
 
     Now now() const { return services_.now(); }

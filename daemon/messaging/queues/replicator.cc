@@ -14,12 +14,25 @@ std::size_t size_in_page(const JobBatch& batch) {
     return size;
 }
 
+// Whether the batch is of that run of that host.
+auto is_of_run(const crypto::NodeId& host, std::uint64_t epoch) {
+    const std::array runs{
+        job_stream_of(host, epoch, false, "") >> kStreamTopicBits,
+        job_stream_of(host, epoch | wire::kLetterEpoch, false, "") >> kStreamTopicBits};
+    return [runs](const BatchHead& head) {
+        return std::ranges::count(runs, head.stream >> kStreamTopicBits) > 0;
+    };
+}
+
 }  // namespace
 
 void StoredBatches::add(const JobBatch& batch, JobStore& store) {
     heads.push_back(batch.head);
-    for (const StoredJob& job : batch.jobs)
-        if (job.key && store.is_twin(batch, job)) duplicates.push_back({batch.uid, job.index});
+    for (const StoredJob& job : batch.jobs) {
+        if (!job.key || !store.is_twin(batch, job)) continue;
+        duplicates.push_back({batch.uid, job.index});
+        if (!store.job_with_key(*job.key)) done_twins.push_back(duplicates.back());
+    }
 }
 
 void Replicator::follow(const Rosters& rosters) {
@@ -158,6 +171,13 @@ std::uint64_t Replicator::acknowledged(std::uint64_t Peer::*cursor) const {
     return all.size() < holders_.needed ? 0 : all[holders_.needed - 1];
 }
 
+bool Replicator::has_shared(std::uint64_t revision) const {
+    return std::ranges::all_of(peers_, [&](const auto& entry) {
+        const Peer& peer = entry.second;
+        return !peer.is_holder || !peer.is_alive || peer.is_unreadable || peer.changes >= revision;
+    });
+}
+
 bool Replicator::has_handed_over() const {
     const StoreStatus& status = database_.status();
     return database_.is_known() && !database_.has_failed() && !database_.is_salvaging() &&
@@ -236,7 +256,8 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
         alarm.set(peer.sent->at + peer.patience);
     }
     const bool is_awaited = completeness_.is_page_urgent(host);
-    if (is_awaited) offered_ = database_.status().last_batch;
+    // A holder that asks has been away, so the flood may not bring it the newest batches.
+    if (is_awaited || (peer.has_asked && peer.is_holder)) offered_ = database_.status().last_batch;
     const bool has_news = is_awaited || peer.changes < database_.status().revision ||
                           (peer.is_holder && peer.batches < offered_);
     const bool needs_answer = peer.is_holder && ((is_stopping_ && !peer.has_answered) ||
@@ -245,7 +266,7 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
         !(has_news || peer.has_asked || needs_answer || wants_changes(host, peer)))
         return;
     if (!peer.wanted.empty() && !database_.has_memory()) return;
-    // That holder keeps jobs back until it hears that they are chosen.
+    // That holder keeps jobs back until it hears that they are chosen, or that their ids are free.
     const bool is_urgent = (peer.is_holder && peer.changes < database_.status().last_choice) ||
                            (is_awaited && !peer.is_refusing);
     now < peer.next_at && !is_urgent ? alarm.set(peer.next_at) : send_page(host, peer);
@@ -257,26 +278,34 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
     begun.is_emptied = is_emptied();
     if (begun.wants_changes) peer.subscribed_until = now_().monotonic + kSubscribedFor;
     peer.has_asked = false;
-    if (!peer.wanted.empty()) database_.reserve(QueueDatabase::kReadBytesMax);
+    // Only this host can bring its new keyed jobs, so it saves the round trip of offering them.
+    std::function<bool(const BatchHead&)> goes_unasked;
+    if (peer.wanted.empty() && peer.batches < completeness_.awaited_batch() &&
+        database_.has_memory())
+        goes_unasked = is_of_run(node_.identity().id, epoch_);
+    if (!peer.wanted.empty() || goes_unasked) database_.reserve(QueueDatabase::kReadBytesMax);
     const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
-                       until = peer.is_holder ? offered_ : 0](JobStore& store) {
+                       goes_unasked, until = peer.is_holder ? offered_ : 0](JobStore& store) {
         SyncPage page = begun;
         page.changes = store.changes(changes);
         Sent sent{page.serial, page.changes.end, batches, {}, true};
         if (page.changes.last_batch > batches)
             sent.early = {changes, page.changes.last_batch, page.changes.end};
         if (!page.changes.is_last) return std::pair(std::move(page), std::move(sent));
-        std::size_t size = 0;
-        for (const BatchHead& head : wanted) {
-            auto batch = size < kBytesPerPage ? store.load(head) : std::nullopt;
-            if (batch) size += size_in_page(page.batches.emplace_back(std::move(*batch)));
-        }
         // While batches travel, each page gets only a little further.
         const std::size_t limit = wanted.empty() ? kHeadsPerPage : 2 * kBatchesPerPage;
         sent.heads = store.heads(batches, until, limit);
         sent.has_more = page.has_more_heads = sent.heads.size() == limit;
         sent.batches_end = sent.has_more ? sent.heads.back().first : std::max(batches, until);
         for (const auto& [number, head] : sent.heads) page.heads.push_back(head);
+        std::span<const BatchHead> brought = wanted;
+        // They must not pass an earlier batch, which the holder may lack too.
+        if (goes_unasked && page.heads.size() <= kBatchesPerPage)
+            brought = {page.heads.begin(), std::ranges::find_if_not(page.heads, goes_unasked)};
+        for (std::size_t size = 0; const BatchHead& head : brought) {
+            auto batch = size < kBytesPerPage ? store.load(head) : std::nullopt;
+            if (batch) size += size_in_page(page.batches.emplace_back(std::move(*batch)));
+        }
         return std::pair(std::move(page), std::move(sent));
     };
     database_.query(read, [this, host, serial = peer.serial](auto result) {
@@ -383,12 +412,9 @@ void Replicator::check_page(const crypto::NodeId& sender, std::uint64_t epoch,
     if (!holders_.has_self) page.heads.clear();
     std::erase_if(page.heads, [](const BatchHead& head) { return head.seq == 0; });
     if (!is_trusted) {
-        const std::array own{
-            job_stream_of(sender, epoch, false, "") >> kStreamTopicBits,
-            job_stream_of(sender, epoch | wire::kLetterEpoch, false, "") >> kStreamTopicBits};
+        const auto is_senders = is_of_run(sender, epoch);
         for (BatchHead& head : page.heads)
-            if (std::ranges::count(own, head.stream >> kStreamTopicBits) == 0)
-                head.after = head.seq - 1;
+            if (!is_senders(head)) head.after = head.seq - 1;
     }
 
     for (JobBatch& brought : std::exchange(page.batches, {})) {

@@ -10,6 +10,7 @@ namespace hearsay::host {
 struct StoredBatches {
     std::vector<BatchHead> heads{};
     std::vector<JobId> duplicates{};
+    std::vector<JobId> done_twins{};  // those of them whose twin is done, which is final
 
     // To be called after `store` has taken the batch.
     void add(const JobBatch& batch, JobStore& store);
@@ -92,6 +93,8 @@ public:
     std::uint64_t last_batch_at(const crypto::NodeId& host) const {
         return peers_.contains(host) ? peers_.at(host).batches : 0;
     }
+    // Whether each living holder that can write has the changes up to that revision.
+    bool has_shared(std::uint64_t revision) const;
     // Whether enough holders have all that this host has.
     bool has_handed_over() const;
     // Whether a living holder that goes on has all that this host had in that state.

@@ -331,8 +331,9 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
             send_(name.first, JobPage{name.second, session, waiting.read.after, waiting.looked_to});
             waiting_.erase(std::prev(entry));
         } else if (may_read && (serves_others || name.first == node_.identity().id) &&
-                   (waiting.looked_to < database_.status().last_place || database_.has_backlog())) {
-            // New jobs are read in the transaction that stores them, which saves one.
+                   (waiting.looked_to < database_.status().last_place || database_.has_backlog() ||
+                    database_.is_hurried())) {
+            // Jobs are read in the transaction that stores or frees them, which saves one.
             read_for(name, waiting, session);
         } else {
             alarm.set(waiting.until);

@@ -11,11 +11,12 @@ before any has. The rounds alternate.
   new key      The time from a publish until a worker has the job, behind a million jobs of another key.
   slow disk    The time of a publish for twelve publishers, with one queue or one each. strace adds 20 ms to each sync.
 
-HEARSAY_BENCH_SCALE=0.05 makes it a short test of function."""
+HEARSAY_BENCH_SCALE=0.05 makes it a short test of function. HEARSAY_BENCH_KEYS=1 runs only `keys` and `new key`."""
 import concurrent.futures
 import contextlib
 import functools
 import json
+import os
 import select
 import shutil
 import statistics
@@ -31,6 +32,7 @@ from support.waiting import eventually
 
 QUEUES = 12
 KEYS = 10_000
+HAS_ONLY_KEYS = os.environ.get("HEARSAY_BENCH_KEYS") == "1"
 
 
 class ManyTopicsClient(QueueClient):
@@ -205,6 +207,8 @@ def compare(case: str, unit: str, measure: Callable[[Any], float], systems: dict
 
 def run(lab: Any, namespace: str) -> list[Row]:
     hosts, connect_to = start_queue(lab, namespace)
+    if HAS_ONLY_KEYS:
+        return list(compare_keys(hosts, connect_to))
     systems = {"hearsay": connect_to}
     if shutil.which("nats-server"):
         systems["nats"] = start_nats(lab, namespace, "file")
@@ -224,6 +228,13 @@ def run(lab: Any, namespace: str) -> list[Row]:
 
 def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     medians = {(row["case"], row["system"]): row["median"] for row in rows}
+    ratio = medians["keys", "10,000"] / medians["keys", "plain"]
+    yield f"10,000 keys have at least half the rate of a plain queue: {ratio:.2f}", ratio >= 0.5
+    yield f"one key does at least 100 jobs a second: {medians['keys', 'one']:.0f}", medians["keys", "one"] >= 100
+    took = medians["new key", "hearsay"]
+    yield f"a new key starts within 50 ms behind a million jobs of another: {took:.1f}", took <= 50
+    if HAS_ONLY_KEYS:
+        return
     if ("rate", "nats") in medians:
         ratio = medians["rate", "hearsay"] / medians["rate", "nats"]
         yield f"at least 1.2 times JetStream's jobs a second: {ratio:.2f}", ratio >= 1.2
@@ -232,10 +243,5 @@ def targets(rows: list[Row]) -> Iterator[tuple[str, bool]]:
     yield f"a job starts within 5 ms beside others: {medians['start', 'busy']:.1f}", medians["start", "busy"] <= 5
     ratio = medians["topics", "one"] / medians["topics", "one each"]
     yield f"a topic for each job is at most 1.5 times slower than one: {ratio:.2f}", ratio <= 1.5
-    ratio = medians["keys", "10,000"] / medians["keys", "plain"]
-    yield f"10,000 keys have at least half the rate of a plain queue: {ratio:.2f}", ratio >= 0.5
-    yield f"one key does at least 100 jobs a second: {medians['keys', 'one']:.0f}", medians["keys", "one"] >= 100
-    took = medians["new key", "hearsay"]
-    yield f"a new key starts within 50 ms behind a million jobs of another: {took:.1f}", took <= 50
     ratio = medians["slow disk", "one each"] / medians["slow disk", "one"]
     yield f"twelve queues on a slow disk are at most 1.5 times slower than one: {ratio:.2f}", ratio <= 1.5

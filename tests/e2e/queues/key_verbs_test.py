@@ -4,13 +4,14 @@ import shlex
 import subprocess
 import unittest
 
+from support.handlers import HandlersCase
 from support.jobs import JobsCase
 from support.waiting import PATIENCE, eventually
 
 KEY = "Müller & $(Söhne)"
 
 
-class KeyVerbs(JobsCase):
+class KeyVerbs(JobsCase, HandlersCase):
     def command(self, *words, code=0):
         result = self.host.command(*words)
         self.assertEqual(result.returncode, code, result)
@@ -37,6 +38,17 @@ class KeyVerbs(JobsCase):
         self.command("publish", "jobs/a", "0")
         self.assertEqual(self.work(script, 1), ":0\n")
 
+    def test_a_handler_gets_the_key_of_its_job(self):
+        self.command("queue", "set", "work", "--keyed")
+        handlers = self.handlers_at(self.host)
+        handlers.write("apply", 'echo "$HEARSAY_JOB_KEY:$(cat)" >> $OUT', 'queue = "work"', topic="jobs/*")
+        handlers.begin()
+        self.publish_lines("1\n2\n", "--job-key", KEY)
+        eventually(lambda: len(handlers.lines()) == 2, "the keyed jobs")
+        self.command("publish", "jobs/a", "3")
+        eventually(lambda: len(handlers.lines()) == 3, "the job without a key")
+        self.assertEqual(handlers.lines(), [f"{KEY}:1", f"{KEY}:2", ":3"])
+
     def test_a_blocked_key_is_named_with_the_command_that_frees_it(self):
         self.command("queue", "create", "work", "--keyed")
         self.publish_lines("first\nsecond\n", "--job-key", KEY)
@@ -49,13 +61,16 @@ class KeyVerbs(JobsCase):
         self.command(*cancel)
         self.assertEqual(self.work("cat", 1), "second")
 
-    def test_cancelling_a_running_job_says_that_its_key_goes_on(self):
-        self.command("queue", "set", "work", "--keyed")
-        self.command("publish", "jobs/a", "1", "--job-key", "k")
+    def test_cancelling_a_running_job_says_that_its_key_and_place_are_free(self):
+        self.command("queue", "set", "work", "--keyed", "--max-running", "1")
+        self.publish_lines("1\n2\n", "--job-key", "k")
         with self.host.api() as worker:
             worker.call("subscribe", queue="work")
             job = worker.next_event("message")[0]["id"]
-            self.assertIn("same key does not wait", self.command("queue", "cancel", "work", job))
+            advice = "(?s)same key does not wait.*no longer counts towards --max-running"
+            self.assertRegex(self.command("queue", "cancel", "work", job), advice)
+            worker.next_event("message")
+            self.assertRegex(self.command("queue", "purge", "work", "--yes"), advice)
 
     def test_lines_end_at_the_first_job_of_a_key_that_cannot_be_published(self):
         self.command("queue", "set", "work", "--keyed")

@@ -3,6 +3,7 @@ import collections
 import concurrent.futures
 import json
 import random
+import shutil
 import threading
 import time
 import unittest
@@ -83,7 +84,8 @@ class Keys(JobsCase):
                 client.work(ledger.apply, queue="work", limit=8, attempts=100)
             publishers = [threads.submit(publish_all, first) for first in range(3)]
             for number, host in enumerate(hosts):
-                eventually(lambda n=number: len(published) >= 5 + 20 * n, "some updates", 6 * PATIENCE)
+                eventually(lambda n=number: len(published) >= 5 + 20 * n or all(one.done() for one in publishers),
+                           "some updates", 6 * PATIENCE)
                 self.restart(host)
             for publisher in publishers:
                 publisher.result()
@@ -133,16 +135,18 @@ class Keys(JobsCase):
         publish(a, [4], job_key="k")
         self.assert_done([self.worker(a)], [1, 4])
 
-    def test_a_host_that_keeps_a_copy_can_cancel_a_job_and_publish_its_id_again(self):
+    def test_a_host_that_keeps_a_copy_can_publish_an_id_again_that_any_host_has_freed(self):
         a, b, c = self.queue_network("a", "b", "c", holders=["a", "c"], keyed=True)
         c.stop()
         self.await_holders([a, b], 1)
-        for number in range(10):
+        for number in range(9):
             reply = publish(b, [number], job_key="k", job_id="reminder")
             self.assertNotIn("duplicate", reply)
-            if number < 9:
-                self.assertEqual(b.call("queue.cancel", queue="work", messages=reply["messages"])["count"], 1)
-        self.assert_done([self.worker(a)], [9])
+            self.assertIn("duplicate", publish(b, [100], job_key="k", job_id="reminder"))
+            if number < 8:
+                op, keys = ("queue.purge", {}) if number % 4 > 1 else ("queue.cancel", {"messages": reply["messages"]})
+                self.assertEqual((a, b)[number % 2].call(op, queue="work", **keys)["count"], 1)
+        self.assert_done([self.worker(a)], [8])
 
     def test_check_names_a_blocked_key_and_its_command_frees_it(self):
         def work(number):
@@ -187,16 +191,43 @@ class Keys(JobsCase):
         self.assert_done([worker], range(20))
         self.assertEqual(worker.done, list(range(20)))
 
-    def test_a_backup_brings_the_keys_back_in_order(self):
-        a, = self.queue_network("a", keyed=True)
+    def test_a_backup_brings_the_keys_back_in_order_and_names_the_limits(self):
+        a, = self.queue_network("a", keyed=True, max_running=4, max_rate=50)
         publish(a, range(20), job_key="k")
         a.command("backup", a.folder / "backup", check=True)
         a.call("queue.delete", queue="work")
         a.call("queue.create", queue="work", topics=["jobs/*"], keyed=True)
         worker = self.worker(a, limit=16)
-        a.command("queue", "import", a.folder / "backup", check=True)
+        self.assertIn("queue set work --max-running 4 --max-rate 50/s`",
+                      a.command("queue", "import", a.folder / "backup", check=True).stderr)
         self.assert_done([worker], range(20))
         self.assertEqual(worker.done, list(range(20)))
+
+    def test_an_import_that_is_broken_off_leaves_the_queue_paused_until_it_is_finished(self):
+        a, = self.queue_network("a", keyed=True)
+        for number in range(12):
+            publish(a, [number], size=900_000, job_key="k")
+        a.stop()
+        database, = a.state.glob("jobs/*/work.db")
+        copy = shutil.copy(database, a.folder / "work.db")
+        a.start()
+        a.call("queue.create", queue="other", topics=["jobs/*"], keyed=True)
+        worker = self.worker(a, queue="other")
+        with a.api() as api:
+            api.call("import.begin")
+            shutil.copy(copy, a.state / "import.db")
+            self.assertGreater(api.call("import.page", queue="other")["left"], 0)
+        self.assertIn("queue other: it is paused", a.command("check").stdout)
+        self.assertEqual(worker.done, [])
+        a.command("queue", "import", copy, "--queue", "other", check=True)
+        self.assert_done([worker], range(12))
+        self.assertEqual(worker.done, list(range(12)))
+
+    def test_a_queue_that_takes_a_keyed_job_from_the_past_says_that_it_becomes_keyed(self):
+        a, = self.queue_network("a", keyed=True)
+        publish(a, [1], job_key="k")
+        a.call("queue.create", queue="audit", topics=["jobs/*"], since=60)
+        eventually(lambda: "queue audit has jobs with keys, so it is now keyed" in a.log, "the warning")
 
 
 if __name__ == "__main__":

@@ -46,6 +46,17 @@ def outlined_job(reader, session, end, job, topic, publisher, created_ms, key):
             + counted([struct.pack("<Q", line_hash(key))]))
 
 
+def find_order(serial, topic, job_id):
+    """Asks for the job with that id, in any phase."""
+    key = hashlib.blake2b(topic + b"\0" + job_id, digest_size=32).digest()[:16]
+    return struct.pack("<QBB", serial, 3, 0) + counted([key + struct.pack("<I", 0)]) + struct.pack("<QI??", 0, 0, 0, 0)
+
+
+def update_after_grant(member, serial, granted_ago_ms):
+    """An update with nothing else: no members asked, answers, claims, states, failures, echoes, leases, stops or cut."""
+    return struct.pack("<BBQQQ", 1, 0, member, serial, 0) + struct.pack("<HHBIHBHIHI", *[0] * 9, granted_ago_ms)
+
+
 def held_range(job, key, member):
     """The ranges of an update in which that member holds one keyed job in its first attempt."""
     state = struct.pack("<BIQIBQ", 1, 1, member, 1, 0, 0)

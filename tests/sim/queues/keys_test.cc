@@ -50,6 +50,11 @@ struct KeyedQueue {
         return static_cast<std::size_t>(
             std::ranges::count_if(hosts.jobs, &QueueHosts::Job::is_unordered));
     }
+    std::ptrdiff_t count_order_problems(std::size_t seen_by) {
+        return std::ranges::count_if(hosts.describe(seen_by).holders, [](const auto& holder) {
+            return holder.problem.starts_with(host::kOrderProblem);
+        });
+    }
     void command(host::JobCommand::Verb verb, std::size_t job) {
         const auto result =
             hosts.command(0, {.verb = verb, .query = {.ids = {hosts.jobs[job].id.value()}}});
@@ -126,6 +131,25 @@ TEST_CASE("jobs of one key from several hosts at once never overlap, also over a
     for (std::size_t host = 0; host < 4; ++host) queue.network.restart(host);
     queue.finish();
     CHECK(queue.workers.count_starts() == 32);
+}
+
+TEST_CASE("a job that wins among twins is not passed by the next job of its key", "[sim][keys]") {
+    KeyedQueue queue(3);
+    queue.add_workers();
+    for (std::size_t host = 0; host < 3; ++host)
+        queue.network.set_clock_offset(host, static_cast<std::int64_t>(host) * 1000);
+    for (std::size_t round = 0; round < 30; ++round) {
+        const std::string id = std::to_string(round);
+        for (std::size_t host = 0; host < 3; ++host)
+            queue.hosts.disk(host).sync_time = 1ms + (host + round / 3) % 3 * 20ms;
+        for (std::size_t host = 0; host < 3; ++host) {
+            queue.workers.publish(host, 1ms, {.key = id, .job_key = id});
+            if (host == round % 3) queue.workers.publish(host, 1ms, {.job_key = id});
+        }
+        queue.network.run_for(2s);
+    }
+    CHECK(queue.workers.count_starts() == 60);
+    judge_order(queue.hosts);
 }
 
 TEST_CASE("turns: a new key waits for one job of each other key at most", "[sim][keys]") {
@@ -263,7 +287,9 @@ TEST_CASE("no job starts while an import brings the jobs of a key in any order",
         queues.database_of(QueueHosts::kQueue)
             ->run([batch](host::JobStore& store) { store.add(batch); }, [](bool) {});
         queue.hosts.wake(importer);
-        queue.network.run_for(3s);
+        // A long break is that of an import which was interrupted, and is run again.
+        queue.network.run_for(job == former.hosts.jobs.rbegin() + 2 ? 2min : 3s);
+        CHECK(queue.hosts.describe(1).is_paused);
     }
     queues.note_import(QueueHosts::kQueue, false);
     queue.hosts.wake(importer);
@@ -279,6 +305,33 @@ TEST_CASE("a keyed queue that the publisher does not know takes its jobs from th
     queue.network.run_for(3s);
     CHECK(queue.hosts.disk(1).find("audit")->status().counts.jobs() == 1);
     CHECK(queue.hosts.queues(2).is_keyed("audit"));
+}
+
+TEST_CASE("a holder that goes on alone says that the order is not assured", "[sim][keys]") {
+    KeyedQueue queue(3);
+    queue.publish(0, {.job_key = "k"});
+    for (std::size_t host = 0; host < 3; ++host) queue.hosts.stop_and_wait(host);
+    queue.network.restart(0);
+    queue.network.run_for(host::LocalQueue::kBootWaitMax - 5s);
+    CHECK(queue.count_order_problems(0) == 0);
+    queue.network.run_for(10s);
+    CHECK(queue.count_order_problems(0) == 1);
+    queue.network.restart(2);
+    queue.network.run_for(10s);
+    CHECK(queue.count_order_problems(0) == 0);
+}
+
+TEST_CASE("holders go on without one that lives and is silent, and say so", "[sim][keys]") {
+    KeyedQueue queue(3);
+    queue.hosts.stop_and_wait(1);
+    queue.network.run_for(1s);
+    queue.hosts.is_mute = [](std::size_t host) { return host == 2; };
+    queue.network.restart(1);
+    queue.network.run_for(host::Completeness::kSilenceMax + 10s);
+    CHECK(queue.count_order_problems(0) > 0);
+    queue.hosts.is_mute = nullptr;
+    queue.network.run_for(1min);
+    CHECK(queue.count_order_problems(0) == 0);
 }
 
 TEST_CASE("a holder that returns with an older release gets no keyed job", "[sim][keys]") {

@@ -94,6 +94,7 @@ public:
     // For other programs: in each turn of a daemon, and just before it ends.
     std::function<void(std::size_t host, Daemon&)> on_turn;
     std::function<void(std::size_t host)> on_end;
+    std::function<bool(std::size_t host)> is_mute;  // its engine runs, and its queues hear nothing
 
 private:
     struct Host {
@@ -108,7 +109,7 @@ private:
     void prepare_start(std::size_t node, gossip::EngineSetup& setup) override;
     void handle_start(std::size_t node) override;
     void handle_outputs(std::size_t node, const gossip::Outputs& outputs) override {
-        hosts_[node].daemon->handle_outputs(outputs);
+        if (!is_mute || !is_mute(node)) hosts_[node].daemon->handle_outputs(outputs);
     }
     void end_turn(std::size_t node) override { hosts_[node].daemon->end_turn(); }
     void handle_stop(std::size_t node) override { hosts_[node].daemon->handle_stop(); }

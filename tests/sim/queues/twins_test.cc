@@ -142,5 +142,115 @@ TEST_CASE("a twin of a job that is cancelled at once does not wait for ever", "[
     queue.check_stored(0, 0);
 }
 
+// A job that is cancelled frees its id. Hosts 0 to 2 hold the queue, and host 3 does not.
+struct FreedId {
+    FreedId() {
+        host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
+        order.is_keyed = is_keyed;
+        order.holders.emplace();
+        for (std::size_t host = 0; host < 3; ++host)
+            order.holders->push_back(network.node(host).id);
+        hosts.create(0, order);
+        network.run_for(3s);
+    }
+    const QueueHosts::Job& publish(std::size_t host) {
+        workers.publish(host, 1ms, {.key = "reminder", .job_key = is_keyed ? "k" : ""});
+        REQUIRE(network.run_until([&] { return hosts.jobs.back().answered.has_value(); }, 15s));
+        REQUIRE(hosts.jobs.back().copies > 0);
+        return hosts.jobs.back();
+    }
+    void purge(std::size_t host) {
+        REQUIRE(hosts.command(host, {.verb = host::JobCommand::Verb::cancel}).value().count > 0);
+    }
+    // Returns the numbers of the jobs that start once all hosts run.
+    std::vector<std::size_t> work_off() {
+        for (std::size_t host = 0; host < 4; ++host)
+            if (!network.is_running(host)) network.restart(host);
+        network.run_for(10s);
+        for (std::size_t host = 0; host < 4; ++host) workers.add({.host = host});
+        network.run_for(40s);
+        std::vector<std::size_t> started;
+        for (std::size_t number = 0; number < hosts.jobs.size(); ++number)
+            started.insert(started.end(), hosts.jobs[number].starts.size(), number);
+        return started;
+    }
+    // Host 3 then keeps its copies, as only one holder has them.
+    void leave_one_holder() {
+        hosts.stop_and_wait(1);
+        hosts.stop_and_wait(2);
+        network.run_for(1s);
+    }
+
+    const bool is_keyed = GENERATE(false, true);
+    QueueHosts hosts{ethernet(4, base_seed())};
+    Network& network = hosts.network();
+    LeaseWorkers workers{hosts};
+};
+
+TEST_CASE("a cancelled id is free on every host as soon as the reply comes", "[sim][twins]") {
+    FreedId queue;
+    queue.hosts.disk(2).sync_time = 50ms;
+    for (std::size_t turn = 0; turn < 16; ++turn) {
+        CHECK_FALSE(queue.publish(turn % 4).is_duplicate);
+        queue.purge(turn / 4);
+    }
+    CHECK_FALSE(queue.publish(3).is_duplicate);
+    CHECK(queue.work_off() == std::vector<std::size_t>{16});
+}
+
+TEST_CASE("a publisher's copy of a cancelled job does not swallow the next one", "[sim][twins]") {
+    FreedId queue;
+    queue.leave_one_holder();
+    queue.publish(3);
+    queue.hosts.stop_and_wait(3);
+    queue.purge(0);
+    if (GENERATE(false, true)) queue.hosts.stop_and_wait(0);
+    queue.network.restart(3);
+    const QueueHosts::Job& job = queue.publish(3);
+    if (queue.network.is_running(0)) CHECK_FALSE(job.is_duplicate);
+    queue.network.run_for(2min);  // the message expires
+    CHECK(queue.work_off() == std::vector<std::size_t>{1});
+}
+
+TEST_CASE("a holder that has missed a cancellation does not swallow the next job", "[sim][twins]") {
+    FreedId queue;
+    queue.publish(0);
+    queue.hosts.stop_and_wait(2);
+    queue.purge(0);
+    queue.hosts.stop_and_wait(1);
+    queue.hosts.disk(0).sync_time = 300ms;
+    queue.network.restart(2);
+    queue.publish(2);
+    CHECK(queue.work_off() == std::vector<std::size_t>{1});
+}
+
+TEST_CASE("a duplicate does not come back when its twin is cancelled", "[sim][twins]") {
+    FreedId queue;
+    queue.leave_one_holder();
+    if (GENERATE(false, true)) queue.hosts.stop_and_wait(0);
+    const QueueHosts::Job& first = queue.publish(3);
+    CHECK(queue.publish(3).is_duplicate);
+    const auto result = queue.hosts.command(
+        3, {.verb = host::JobCommand::Verb::cancel, .query = {.ids = {first.id.value()}}});
+    REQUIRE(result.value().count == 1);
+    queue.network.run_for(2min);  // the messages expire
+    CHECK(queue.work_off().empty());
+}
+
+TEST_CASE("one of the twins that a host has stored without any holder runs", "[sim][twins]") {
+    FreedId queue;
+    queue.leave_one_holder();
+    queue.hosts.stop_and_wait(0);
+    for (int i = 0; i < 3; ++i) CHECK(queue.publish(3).is_duplicate == (i > 0));
+    if (GENERATE(false, true)) {
+        host::QueueOrder order{QueueHosts::kQueue};
+        order.holders = {queue.network.node(3).id};
+        queue.hosts.create(3, order);
+    }
+    queue.workers.add({.host = 3, .limit = 8});
+    queue.network.run_for(5s);
+    CHECK(queue.work_off() == std::vector<std::size_t>{0});
+}
+
 }  // namespace
 }  // namespace hearsay::sim

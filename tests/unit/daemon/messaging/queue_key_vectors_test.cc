@@ -38,7 +38,9 @@ TEST_CASE("golden: a keyed queue adds to the messages of queues, and a plain one
         {"jobs",
          JobPage{5, 6, 0, 9, {}, {{job, {}, "jobs/a", host, kCreatedMs}}, std::vector{line}}},
         {"question", StampQuestion{5}},
-        {"answer", StampAnswer{5, 8, kStamp}}};
+        {"answer", StampAnswer{5, 8, kStamp}},
+        {"find",
+         JobCommand{5, JobCommand::Verb::find, {.ids = {{key_of_job_id("jobs/a", "order-17")}}}}}};
     for (const auto& [name, body] : bodies) {
         INFO(name);
         const Bytes golden = queue_key_vector(name);
@@ -50,6 +52,17 @@ TEST_CASE("golden: a keyed queue adds to the messages of queues, and a plain one
     ByteWriter writer(ranges);
     write_jobs(writer, {{job, 1, kNever, {1, JobStatus::held, 4, 1}, line}});
     CHECK(ranges == queue_key_vector("ranges"));
+}
+
+TEST_CASE("golden: an update of a queue with a rate tells the time since the last grant") {
+    GroupUpdate update;
+    update.sender = 4;
+    update.serial = 5;
+    update.granted_ago_ms = 250;
+    const Bytes golden = queue_key_vector("granted");
+    CHECK(encode_update(update) == golden);
+    CHECK(decode_update(golden).value().granted_ago_ms == 250U);
+    CHECK_FALSE(decode_update(ByteView(golden).first(golden.size() - 4)).value().granted_ago_ms);
 }
 
 }  // namespace

@@ -111,6 +111,13 @@ TEST_CASE("a full queue and each problem of a database are named once") {
     CHECK_THAT(world.warnings().at(1), Catch::Contains("on b: it was damaged"));
 }
 
+TEST_CASE("a holder that cannot assure the order is no problem of a disk") {
+    JobWorld world;
+    world.queue.holders[1].problem =
+        "the order of keyed jobs is not assured: the holder c does not answer";
+    CHECK(world.codes() == "queue_order");
+}
+
 TEST_CASE("failed jobs are a finding with their causes, and so are many retries") {
     JobWorld world;
     world.queue.counts->delayed = 1000;
