@@ -7,6 +7,10 @@
 namespace hearsay::api {
 
 // A host that stores the jobs of a queue.
+// Begins the `problem` of a holder that serves although it may lack earlier jobs. Other hosts tell
+// such a problem from that of a disk by these words.
+inline constexpr const char* kOrderProblem = "the order of keyed jobs is not assured: ";
+
 struct QueueHolder {
     std::string id;     // only its beginning if the host is not known here
     std::string label;  // likewise

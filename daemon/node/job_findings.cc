@@ -4,7 +4,6 @@
 
 #include "config/text/hint.h"
 #include "daemon/messaging/hosts/labels.h"
-#include "daemon/messaging/queues/completeness.h"
 
 namespace hearsay::host {
 namespace {
@@ -181,7 +180,7 @@ private:
     void judge_problems(const api::Queue& queue) {
         const std::vector<std::string> commands{config::hint::show_daemon_log() + "   # there"};
         for (const api::QueueHolder& holder : queue.holders)
-            if (holder.problem.starts_with(kOrderProblem))
+            if (holder.problem.starts_with(api::kOrderProblem))
                 note("queue_order", "on " + holder.label + ": " + holder.problem,
                      {"hearsay queue show " + queue.name,
                       "hearsay queue pause " + queue.name + "   # until all holders work"});

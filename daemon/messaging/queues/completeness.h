@@ -6,10 +6,6 @@
 
 namespace hearsay::host {
 
-// Begins the `problem` of a holder that serves although it may lack earlier jobs. Other hosts tell
-// such a problem from that of a disk by these words.
-inline constexpr const char* kOrderProblem = "the order of keyed jobs is not assured: ";
-
 // Makes sure that no holder of a keyed queue hands out a job while it lacks an earlier one
 // (docs/decisions/keys.md#complete-holders). It rides on the Replicator's pages and their acks.
 //

@@ -410,10 +410,10 @@ std::string LocalQueue::disk_problem() const {
 
 std::string LocalQueue::order_problem() const {
     if (const auto silent = replicator_.completeness().find_silent())
-        return kOrderProblem + ("the holder " + services_.names.of(*silent).label) +
+        return api::kOrderProblem + ("the holder " + services_.names.of(*silent).label) +
                " does not answer";
     if (!record_.is_keyed || !goes_on_alone_) return "";
-    return kOrderProblem +
+    return api::kOrderProblem +
            std::string("it runs jobs alone, and offline holders may have earlier ones");
 }
 

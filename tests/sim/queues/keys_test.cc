@@ -52,7 +52,7 @@ struct KeyedQueue {
     }
     std::ptrdiff_t count_order_problems(std::size_t seen_by) {
         return std::ranges::count_if(hosts.describe(seen_by).holders, [](const auto& holder) {
-            return holder.problem.starts_with(host::kOrderProblem);
+            return holder.problem.starts_with(api::kOrderProblem);
         });
     }
     void command(host::JobCommand::Verb verb, std::size_t job) {
