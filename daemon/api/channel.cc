@@ -2,7 +2,7 @@
 
 namespace hearsay::host {
 
-ApiChannel::ApiChannel(ApiHub& hub, Caller& caller, const ApiReader& reader, std::uint64_t window,
+ApiChannel::ApiChannel(ApiHub& hub, Caller& caller, ApiReader& reader, std::uint64_t window,
                        Output* carrier)
     : hub_(hub),
       caller_(caller),

@@ -12,10 +12,10 @@ namespace hearsay::host {
 class ApiChannel {
 public:
     // That of the connection itself.
-    ApiChannel(ApiHub& hub, Caller& caller, const ApiReader& reader)
+    ApiChannel(ApiHub& hub, Caller& caller, ApiReader& reader)
         : ApiChannel(hub, caller, reader, hub.config().subscriber_queue, nullptr) {}
     // Another one. `carrier` is the output of the connection, and outlives it.
-    ApiChannel(ApiHub& hub, Caller& caller, const ApiReader& reader, std::uint64_t window,
+    ApiChannel(ApiHub& hub, Caller& caller, ApiReader& reader, std::uint64_t window,
                Output* carrier);
     ~ApiChannel() { hub_.remove(place_); }
     ApiChannel(const ApiChannel&) = delete;
@@ -55,7 +55,7 @@ private:
 
     ApiHub& hub_;
     Caller& caller_;
-    const ApiReader& reader_;
+    ApiReader& reader_;
     Output output_;
     SocketProgram program_{hub_.lines(), output_, hub_.spool_disk(), hub_.programs().ledger()};
     std::optional<Publisher> publisher_;

@@ -38,7 +38,7 @@ public:
     static constexpr std::uint64_t kWindowMin = std::uint64_t{1} << 10;
     static constexpr std::uint64_t kWindowMax = std::uint64_t{1} << 30;
 
-    ApiChannels(ApiHub& hub, Caller& caller, const ApiReader& reader, Output& carrier)
+    ApiChannels(ApiHub& hub, Caller& caller, ApiReader& reader, Output& carrier)
         : hub_(hub), caller_(caller), reader_(reader), carrier_(carrier) {}
     ~ApiChannels();
     ApiChannels(const ApiChannels&) = delete;
@@ -87,7 +87,7 @@ private:
 
     ApiHub& hub_;
     Caller& caller_;
-    const ApiReader& reader_;
+    ApiReader& reader_;
     Output& carrier_;
     std::set<std::uint64_t> woken_;  // since the last flush()
     std::set<std::uint64_t> due_;    // that may have more to send, and are served in turn

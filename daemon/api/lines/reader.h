@@ -39,6 +39,16 @@ public:
     // The payload of the last step, valid likewise. After a feed() ask again.
     ByteView payload() const;
     std::size_t payload_index() const { return payload_index_; }
+    // The sizes of the request's later payloads, and what has been fed behind this one.
+    std::span<const std::uint64_t> later_sizes() const {
+        return std::span(request_.sizes).subspan(next_index_);
+    }
+    ByteView later_bytes() const { return ByteView(buffer_).subspan(begin_ + held_); }
+    // So many of those, with so many bytes together, get no step of their own.
+    void skip_later(std::size_t count, std::size_t bytes) {
+        next_index_ += count;
+        held_ += bytes;
+    }
     // Over wire::kPayloadSizeMax: payload() is empty and its bytes are skipped as they come.
     bool is_payload_too_large() const { return is_too_large_; }
 

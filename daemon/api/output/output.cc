@@ -92,14 +92,21 @@ std::string Output::divert(const std::function<void()>& serve) {
     return std::exchange(diverted_, std::move(outer)).value_or("");
 }
 
-void Output::begin_pending() {
-    ++pending_;
-    if (carrier_ != nullptr) carrier_->begin_pending();
+void Output::begin_pending(std::size_t count) {
+    pending_ += count;
+    if (carrier_ != nullptr) carrier_->begin_pending(count);
 }
 
-void Output::end_pending() {
-    if (carrier_ != nullptr) carrier_->end_pending();
-    if (pending_-- == kPendingMax || pending_ == 0) wake();  // to be read on, or to be closed
+void Output::end_pending(std::size_t count) {
+    if (carrier_ != nullptr) carrier_->end_pending(count);
+    const bool was_full = pending_ >= kPendingMax;
+    pending_ -= count;
+    if ((was_full && pending_ < kPendingMax) || pending_ == 0) wake();  // to be read on, or closed
+}
+
+std::size_t Output::pending_room() const {
+    if (carrier_ != nullptr) return carrier_->pending_room();
+    return kPendingMax - std::min(pending_, kPendingMax);
 }
 
 bool Output::hand(std::string_view line, ByteView payload, std::size_t more_room) {

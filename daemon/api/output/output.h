@@ -73,8 +73,10 @@ public:
     Later defer();
     // Returns the reply that `serve` gives, and does not send it.
     std::string divert(const std::function<void()>& serve);
-    void begin_pending();
-    void end_pending();
+    void begin_pending(std::size_t count = 1);
+    void end_pending(std::size_t count = 1);
+    // How many more may be pending before the connection is no longer read.
+    std::size_t pending_room() const;
     bool has_pending() const { return pending_ > 0; }
 
     // A question, an answer or a value. False: whoever reads there is too slow, and has no room.

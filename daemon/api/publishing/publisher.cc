@@ -36,6 +36,10 @@ bool names_each_host(const gossip::Letter& letter) {
     });
 }
 
+bool is_audited(const std::string& topic) {
+    return api::is_service_topic(topic) || api::run_cancelled_by(topic);
+}
+
 std::optional<std::uint64_t> number_in(std::string_view id) {
     std::uint64_t number = 0;
     const bool is_number =
@@ -56,7 +60,7 @@ void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids
 
 }  // namespace
 
-Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller,
+Publisher::Publisher(Publishing& shared, ApiReader& reader, Caller& caller,
                      SocketProgram& client)
     : shared_(shared),
       node_(shared.uses().node),
@@ -224,6 +228,19 @@ bool Publisher::has_memory_for_payload() const {
            output_.memory().may_begin(cost);
 }
 
+// Plain messages need no decision each, so those that have been read go to the engine together.
+gossip::FurtherPayloads Publisher::further_payloads() const {
+    const ApiPublish& publish = *publish_;
+    const std::size_t room = std::min(publish.unread, output_.pending_room());
+    if (room < 2 || publish.letter || publish.job.is_job || !publish.headers.empty() ||
+        is_audited(publish.topic))
+        return {};
+    const ByteView bytes = reader_.later_bytes();
+    if (!output_.memory().may_begin(cost_of_payload() + bytes.size() + room * kMessageOverhead))
+        return {};
+    return {reader_.later_sizes().first(room - 1), bytes};
+}
+
 bool Publisher::publish_payload() {
     ApiPublish& publish = *publish_;
     if (publish.refusal) return refuse_message(*publish.refusal), true;
@@ -246,6 +263,7 @@ bool Publisher::publish_payload() {
     }
 
     gossip::PublishTicket ticket = 0;
+    gossip::FurtherPayloads further = further_payloads();
     const gossip::PublishOptions options{
         publish.lifetime,
         publish.sealed ? publish.sealed->letter : publish.letter,
@@ -254,7 +272,8 @@ bool Publisher::publish_payload() {
         publish.named,
         publish.job.is_job,
         publish.job.is_job ? queues.job_group_of(publish.topic) : 0,
-        publish.job.has_key()};
+        publish.job.has_key(),
+        &further};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
     const auto refusal = publish.answer ? questions_.send(*publish.answer, *options.letter, payload,
                                                           ticket, program_)
@@ -269,16 +288,19 @@ bool Publisher::publish_payload() {
         return true;
     }
     if (!refusal) {
-        if (api::is_service_topic(publish.topic) || api::run_cancelled_by(publish.topic))
-            record_order(publish, ticket);
+        if (is_audited(publish.topic)) record_order(publish, ticket);
         if (publish.job.is_job) queues.expect_job(publish.topic, payload.size());
         publish.sealed.reset();
-        --publish.unread;
-        ++publish.unaccepted;
-        publish.unaccepted_cost += cost_of_payload();
-        unaccepted_charge_.set(unaccepted_charge_.size() + cost_of_payload());
-        output_.begin_pending();
+        const std::size_t count = 1 + further.taken;
+        const std::size_t cost =
+            cost_of_payload() + further.taken_bytes + further.taken * kMessageOverhead;
+        publish.unread -= count;
+        publish.unaccepted += count;
+        publish.unaccepted_cost += cost;
+        unaccepted_charge_.set(unaccepted_charge_.size() + cost);
+        output_.begin_pending(count);
         shared_.await(ticket, *this, publish_, reader_.payload_index());
+        reader_.skip_later(further.taken, further.taken_bytes);
         return true;
     }
     const bool is_busy = refusal == refusals::kBusy;
@@ -365,9 +387,12 @@ void Publisher::refuse_message(ApiError error) {
 
 void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t index,
                        const gossip::Event& accepted) {
-    publish->ids[index] = accepted.id;
+    for (std::uint32_t i = 0; i < accepted.count; ++i)
+        publish->ids[index + i] = {accepted.id.uid, accepted.id.index + i};
     publish->is_direct = accepted.is_direct;
-    const std::size_t cost = publish->unaccepted_cost / publish->unaccepted--;  // their mean
+    const auto cost = static_cast<std::size_t>(  // by their mean
+        std::uint64_t{publish->unaccepted_cost} * accepted.count / publish->unaccepted);
+    publish->unaccepted -= accepted.count;
     publish->unaccepted_cost -= cost;
     unaccepted_charge_.set(unaccepted_charge_.size() - cost);
     JobPublish& job = publish->job;
@@ -375,7 +400,7 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
         await_disks(publish, accepted.id);
     if (const auto charge = job.is_job ? unstored_charge_.lock() : nullptr)
         charge->set(charge->size() + cost);
-    output_.end_pending();
+    output_.end_pending(accepted.count);
     answer_if_complete(*publish);
 }
 

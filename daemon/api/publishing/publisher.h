@@ -70,7 +70,7 @@ struct ApiPublish {
     JobPublish job;
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;           // payloads that have not come yet
-    std::size_t unaccepted = 0;       // tickets whose event has not come yet
+    std::size_t unaccepted = 0;       // messages whose event has not come yet
     std::size_t unaccepted_cost = 0;  // the memory that is charged for them
     std::size_t refused = 0;
     ApiError error;  // why the first one was refused
@@ -85,7 +85,7 @@ public:
     static constexpr Duration kRoomWaitMax = std::chrono::seconds(10);
 
     // `reader` has the payload in hand for as long as this is_busy().
-    Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, SocketProgram& client);
+    Publisher(Publishing& shared, ApiReader& reader, Caller& caller, SocketProgram& client);
     ~Publisher();
     Publisher(const Publisher&) = delete;
     Publisher& operator=(const Publisher&) = delete;
@@ -131,6 +131,7 @@ private:
     void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
+    gossip::FurtherPayloads further_payloads() const;
     std::size_t cost_of_payload() const;
     bool has_memory_for_payload() const;
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
@@ -144,7 +145,7 @@ private:
     NodeMessages& node_;
     Questions& questions_;
     const ApiClock& now_;
-    const ApiReader& reader_;
+    ApiReader& reader_;
     Caller& caller_;
     SocketProgram& client_;
     Output& output_;

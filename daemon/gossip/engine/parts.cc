@@ -570,13 +570,15 @@ void Engine::Parts::run_publishes(Now now) {
     }
     router.send(stored, now.monotonic);
     if (batch->has_jobs) event.batch = deliverer.export_batch(event.id.uid).value_or(Bytes());
-    for (const PublishTicket ticket : batch->tickets) {
-        event.ticket = ticket;
+    for (auto next = batch->tickets.begin(); next != batch->tickets.end(); next += event.count) {
+        const auto end = std::find_if(next + 1, batch->tickets.end(), std::identity());
+        event.ticket = *next;
+        event.count = static_cast<std::uint32_t>(end - next);
         core.outbox.tell(event);
         event.batch.clear();
         event.name.clear();
         event.epoch = event.seq = 0;
-        ++event.id.index;
+        event.id.index += event.count;
     }
 }
 

@@ -52,6 +52,15 @@ struct Self {
     bool knows_routes = true;  // false: it stands in for a release before 0.4.0 in the simulator
 };
 
+// Further payloads for the same topic and options. As many as fit the batch of the first one are
+// published with it. They have no tickets of their own: its accepted event counts them.
+struct FurtherPayloads {
+    std::span<const std::uint64_t> sizes;
+    ByteView bytes;  // one after the other; the last ones may not have come yet
+    std::size_t taken = 0;
+    std::size_t taken_bytes = 0;
+};
+
 struct PublishOptions {
     std::optional<Duration> lifetime;  // default: [flood] lifetime
     std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
@@ -69,6 +78,8 @@ struct PublishOptions {
     std::uint64_t job_group = 0;
     // It is signed after all earlier messages of its program, even if that makes short batches.
     bool needs_order = false;
+    // Only for a message without a letter and headers that is no job.
+    FurtherPayloads* further = nullptr;
 };
 
 }  // namespace hearsay::gossip

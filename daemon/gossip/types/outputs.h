@@ -158,6 +158,7 @@ struct Event {
     Endpoint at;
     std::uint64_t ticket = 0;      // accepted, pinged
     MessageId id;                  // accepted
+    std::uint32_t count = 1;       // accepted: with the FurtherPayloads, whose ids follow
     bool is_direct = false;        // accepted: it goes on direct links, which lose nothing
     Bytes batch;                   // accepted, of the first in a batch of jobs: portable_batch.h
     // accepted, of the first in any batch of messages: its header's. `name` is its first topic.

@@ -62,7 +62,8 @@ void PublishQueue::make_due(Waiting& waiting) {
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
-                        bool is_alone, ByteView headers, std::optional<std::uint64_t> job_group) {
+                        bool is_alone, ByteView headers, std::optional<std::uint64_t> job_group,
+                        FurtherPayloads* further) {
     const std::size_t size = payload.size() + headers.size();
     INSIST(has_room(size) || has_reserve(size, program));
     if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
@@ -77,11 +78,31 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
     waiting.batch.has_jobs |= job_group.has_value();
     if (job_group) waiting.batch.job_group = *job_group;
     if (is_alone) make_due(waiting);
-    const std::size_t before = waiting.batch.size();
-    waiting.batch.add(payload, headers);
-    waiting.batch.tickets.push_back(ticket);
+    add(waiting.batch, payload, headers, ticket);
+    if (further != nullptr && waiting.is_open) add_further(waiting, *further);
+}
+
+void PublishQueue::add(Draft& batch, ByteView payload, ByteView headers, PublishTicket ticket) {
+    const std::size_t before = batch.size();
+    batch.add(payload, headers);
+    batch.tickets.push_back(ticket);
     ++message_count_;
-    byte_count_ += waiting.batch.size() - before;
+    byte_count_ += batch.size() - before;
+}
+
+void PublishQueue::add_further(Waiting& waiting, FurtherPayloads& further) {
+    Draft& batch = waiting.batch;
+    for (const std::uint64_t announced : further.sizes) {
+        const ByteView rest = further.bytes.subspan(further.taken_bytes);
+        if (announced > rest.size()) return;
+        const auto size = static_cast<std::size_t>(announced);
+        if (!has_room(size) || batch.size() >= batch_size_ ||
+            !waiting.take_room(size + batch.cost_of({})))
+            return;
+        add(batch, rest.first(size), {}, 0);
+        ++further.taken;
+        further.taken_bytes += size;
+    }
 }
 
 Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {

@@ -90,7 +90,8 @@ public:
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
               bool is_alone = false, ByteView headers = {},
-              std::optional<std::uint64_t> job_group = std::nullopt);
+              std::optional<std::uint64_t> job_group = std::nullopt,
+              FurtherPayloads* further = nullptr);
     // The program keeps its order whatever the budget says, until none of its messages waits.
     void pin_order(std::uint8_t program) { pinned_ |= std::uint64_t{1} << program; }
     // The next batch, if it is due; it counts as having left at `now`.
@@ -147,6 +148,8 @@ private:
 
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
                        std::uint32_t lifetime_ms, Bytes letter, std::uint8_t program, Now now);
+    void add(Draft& batch, ByteView payload, ByteView headers, PublishTicket ticket);
+    void add_further(Waiting& waiting, FurtherPayloads& further);
     using Place = std::list<Waiting>::iterator;
     void close(Waiting& waiting);
     void make_due(Waiting& waiting);

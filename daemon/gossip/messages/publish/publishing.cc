@@ -167,7 +167,8 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
                 options.letter && leaves_alone(*options.letter, queue_), options.headers,
-                options.is_job ? std::optional(options.job_group) : std::nullopt);
+                options.is_job ? std::optional(options.job_group) : std::nullopt,
+                debt() > kDebtMax ? nullptr : options.further);
     return true;
 }
 
