@@ -203,8 +203,12 @@ std::vector<crypto::NodeId> GroupView::other_hosts() const {
 
 std::uint64_t GroupView::other_workers() const { return shares_ - own_shares_; }
 
+// Consecutive jobs share their entries in claims, grants and databases. The first jobs of a batch
+// are still dealt singly, so that a few slow ones reach as many hosts.
 std::uint64_t GroupView::share_of(const JobId& job) const {
-    return (std::uint64_t{ByteReader(job.uid.view()).u32()} + job.index) % shares_;
+    constexpr std::uint32_t kRun = 16;
+    const std::uint32_t turn = job.index < kRun ? job.index : kRun - 1 + job.index / kRun;
+    return (std::uint64_t{ByteReader(job.uid.view()).u32()} + turn) % shares_;
 }
 
 bool GroupView::is_preferred_for(const JobId& job) const {
