@@ -47,14 +47,22 @@ bool JobLines::has_followers() {
     return exist_ && database_.number("SELECT 1 FROM jobs WHERE place = ? LIMIT 1", kFollowerPlace);
 }
 
-void JobLines::add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
+bool JobLines::is_empty(std::string_view key) {
+    return !exist_ || !database_.number(
+                          "SELECT 1 FROM lines INDEXED BY lines_in_order WHERE line = ? AND "
+                          "standing < 2 LIMIT 1",
+                          key);
+}
+
+void JobLines::add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job, bool is_first) {
     const JobLine& line = *job.line;
     create();
     database_.run("INSERT INTO lines VALUES (?, ?, ?, ?, ?, ?, ?)", batch, job.index,
                   std::string_view(line.key), line.stamp, stream, line.is_addressed,
                   standing_of(job.state, job.expires_ms != 0));
+    const bool is_last = line.stamp > highest_stamp_;
     highest_stamp_ = std::max(highest_stamp_, line.stamp);
-    reorder(line.key);
+    if (!is_first && !is_last) reorder(line.key);
 }
 
 std::optional<JobLine> JobLines::find(std::uint64_t batch, std::uint64_t index) {

@@ -10,7 +10,7 @@ namespace hearsay::host {
 // one. So only the first job of a line gets a place, and reading stays as it is.
 //
 // Invariant: a due job of a line has a place above 0 if it is the first, and else kFollowerPlace.
-// The store gives each keyed job that becomes due kFollowerPlace, and then calls reorder().
+// The store gives kFollowerPlace to a due job that may not be the first, and then calls reorder().
 // A database without the table runs no statement here, once it is open.
 class JobLines {
 public:
@@ -31,8 +31,11 @@ public:
     std::uint64_t highest_stamp() const { return highest_stamp_; }
     bool has_followers();
 
+    // Whether a new job of this key would be the first of its line, whatever its stamp.
+    bool is_empty(std::string_view key);
     // The job has just been inserted. `stream` orders jobs with equal stamps.
-    void add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
+    // `is_first`: its line was empty, and it has got a place if it is due.
+    void add(std::uint64_t batch, std::uint64_t stream, const StoredJob& job, bool is_first);
     // Null if the job has no key.
     std::optional<JobLine> find(std::uint64_t batch, std::uint64_t index);
     // The job has got this state. `has_lifetime`: its publisher has given it one.

@@ -395,8 +395,8 @@ JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
     return chosen;
 }
 
-std::uint64_t SqliteJobStore::new_place(bool has_line) {
-    return has_line ? JobLines::kFollowerPlace : ++totals_.last_place;
+std::uint64_t SqliteJobStore::new_place(bool may_follow) {
+    return may_follow ? JobLines::kFollowerPlace : ++totals_.last_place;
 }
 
 void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
@@ -405,9 +405,10 @@ void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const Sto
     const JobState state = chooses ? as_chosen(job.state) : job.state;
     const bool is_due = state.due_ms <= now_ms_;
     const bool has_failure = !job.failure.error.empty();
+    const bool is_first = !job.line || lines_.is_empty(job.line->key);
     database_.run("INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", batch,
                   job.index, std::string_view(job.topic),
-                  is_due ? std::optional(new_place(job.line.has_value())) : std::nullopt,
+                  is_due ? std::optional(new_place(!is_first)) : std::nullopt,
                   unless_zero(state.is_retried ? 0 : job.expires_ms),
                   job.key ? std::optional(job.key->view()) : std::nullopt,
                   unless_zero(state.version > 0 ? ++totals_.revision : 0), state.version,
@@ -415,7 +416,7 @@ void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const Sto
                   has_failure ? std::optional(job.failure.host.view()) : std::nullopt,
                   has_failure ? std::optional(std::string_view(job.failure.error)) : std::nullopt);
     ++count_of(is_due, state.due_ms);
-    if (job.line) lines_.add(batch, stream, job);
+    if (job.line) lines_.add(batch, stream, job, is_first);
     if (chooses)
         last_choice_ = totals_.revision;
     else if (is_undecided)

@@ -126,8 +126,8 @@ private:
     // The open jobs with this key, each as its batch and index. The one to keep is the first.
     std::vector<std::pair<Batch, std::uint32_t>> twins_of(const crypto::Uid& key);
     void drop_twins(const crypto::Uid& key, std::size_t kept);
-    // For a job that becomes due. A keyed one gets its real place from JobLines::reorder().
-    std::uint64_t new_place(bool has_line);
+    // For a job that becomes due. One that `may_follow` gets its place from JobLines::reorder().
+    std::uint64_t new_place(bool may_follow);
     void insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
     // Returns how many there were. The batch goes with its last job.
     std::uint64_t erase(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
