@@ -18,7 +18,7 @@ pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 find_package(nlohmann_json REQUIRED)
 
 file(GLOB_RECURSE HOST_SOURCES CONFIGURE_DEPENDS *.cc)
-list(FILTER HOST_SOURCES EXCLUDE REGEX "/daemon/(gossip/.*|messaging/.*|job_store/.*|main|codec_check)\\.cc$")
+list(FILTER HOST_SOURCES EXCLUDE REGEX "/daemon/(gossip/.*|messaging/.*|job_store/.*|main|codec_check|operator_new)\\.cc$")
 add_library(hearsay_host STATIC ${HOST_SOURCES})
 hearsay_unite(hearsay_host)
 target_link_libraries(hearsay_host
@@ -27,6 +27,9 @@ target_link_libraries(hearsay_host
 
 add_executable(hearsayd main.cc)
 target_link_libraries(hearsayd PRIVATE hearsay_host)
+if(NOT HEARSAY_SANITIZE)
+  target_sources(hearsayd PRIVATE operator_new.cc)
+endif()
 # For authors of codecs: what the daemon asks of a shared object, asked in full.
 add_executable(hearsay-codec-check codec_check.cc)
 target_link_libraries(hearsay-codec-check PRIVATE hearsay_host)

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/block_cache.h"
 #include "daemon/loop/memory_limit.h"
 
 namespace hearsay::host {
@@ -115,7 +116,9 @@ void prepare_heap() {
 }
 
 HeapCare::HeapCare(Loop& loop) : timer_(loop, [this] { look(); }), touch_timer_(loop, touch_ahead) {
-    if (huge_begin != 0) look();
+    if (huge_begin == 0) return;
+    this_threads_blocks.turn_on();
+    look();
 }
 
 void HeapCare::note_message(std::size_t size) {
@@ -124,6 +127,7 @@ void HeapCare::note_message(std::size_t size) {
 
 void HeapCare::look() {
     timer_.start_in(kLookPause);
+    this_threads_blocks.clear();
     // Tables that are hardly touched count as used, so only its growth means something.
     const std::int64_t used = heap_use().used;
     const std::int64_t spare = resident_bytes() - used;
