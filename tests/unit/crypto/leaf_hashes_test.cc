@@ -37,7 +37,7 @@ TEST_CASE("leaves hashed together have the hashes they have alone", "[hash]") {
     CHECK(wrong == 0);
 }
 
-TEST_CASE("a level that is hashed together has the nodes of single pairs, also in place", "[hash]") {
+TEST_CASE("a level that is hashed together has the nodes of pairs, also in place", "[hash]") {
     const std::size_t lanes = GENERATE(1U, 4U, 8U);
     if (lanes > hash_lanes()) return;
     for (std::size_t count = 1; count <= 37; ++count) {

@@ -68,6 +68,14 @@ TEST_CASE("who begins while others speak begins slowly", "[pace]") {
     CHECK(scene.publish_for(1s, 0ms) > 9.9e6);
 }
 
+TEST_CASE("a burst after one message of another host is slow only for its first step", "[pace]") {
+    Scene scene;
+    scene.others = 0;
+    scene.pace.note_heard(node_of(2), 1, 100, after(9s));
+    CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 1.5 * PublishPace::kRateMin);
+    CHECK(scene.publish_for(PublishPace::kStep, 0ms) > 9e6);
+}
+
 TEST_CASE("when a quiet publisher speaks up this node slows down before it is late", "[pace]") {
     Scene scene;
     scene.others = 0;

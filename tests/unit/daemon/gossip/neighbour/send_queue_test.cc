@@ -23,6 +23,7 @@ struct Scene {
         LossRecovery::SentPacket packet;
         packet.number = ++sent;
         packet.sent_at = now;
+        packet.size = wire::kDatagramSizeDefault;
         recovery.note_sent(packet);
         return chunk.slot;
     }
@@ -32,11 +33,11 @@ struct Scene {
     std::uint64_t sent = 0;
 };
 
-// One busy publisher on a way that carries ten packets a millisecond and buffers all.
+// One busy publisher on a way that buffers all, and carries ten packets a millisecond by default.
 struct Cable : Scene {
     void run(int ticks) {
         for (; ticks > 0; --ticks) {
-            now += std::chrono::microseconds(100);
+            now += packet_time;
             if (acked < sent) {
                 const std::array<wire::NumberRange, 1> all{{{1, ++acked}}};
                 wire::Ack ack;
@@ -48,6 +49,7 @@ struct Cable : Scene {
             while (queue.may_send(recovery)) send();
         }
     }
+    Duration packet_time = std::chrono::microseconds(100);
     RoundTrip round_trip;
     std::uint64_t acked = 0;
 };
@@ -73,6 +75,19 @@ TEST_CASE("a flood keeps a cable busy without filling its buffers, and a quiet o
     cable.recovery.keep_queues_short(false);
     cable.run(5'000);
     CHECK(cable.recovery.in_flight() > 100);
+}
+
+TEST_CASE("a short queue keeps a millisecond of a fast path, until the path is slow", "[link]") {
+    Cable cable;
+    cable.packet_time = std::chrono::microseconds(10);
+    cable.recovery.keep_queues_short(true);
+    cable.run(20'000);
+    CHECK(cable.recovery.in_flight() > 50);
+    CHECK(cable.recovery.in_flight() <= 100);
+
+    cable.packet_time = std::chrono::milliseconds(1);
+    cable.run(static_cast<int>(2 * PeakRate::kSpan / cable.packet_time) + 1'000);
+    CHECK(cable.recovery.in_flight() == DelayWindow::kFloor);
 }
 
 TEST_CASE("pieces of large messages and all other chunks take turns", "[link]") {
