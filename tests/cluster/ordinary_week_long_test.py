@@ -6,28 +6,34 @@ false deletion.
 """
 import collections
 import concurrent.futures
+import dataclasses
 import json
 import time
 
 from support.lab import main_of, run, start_hosts
+from support.multihomed import link_of
 from support.shop.application import PROGRAMS, kind_of
-from support.shop.ledger import Allowance
+from support.shop.ledger import Allowance, Book
 from support.shop.plan import Plan
 from support.shop.workload import ordinary_workload
-from support.waiting import eventually
+from support.waiting import SLACK, eventually
 
 LONGEST_JOB = 60  # seconds
 # Seconds: beyond the six after which a host once took itself for complete, and in a long run beyond the 30 for which a
 # holder withholds its backlog. Messages live for 60, and an isolated host gives up held values after 45.
 LATE_MIN, LATE_MAX = 8, 35
 LAPTOP_MBIT, LAPTOP_DELAY = 1, 40  # milliseconds, each way
+WIFI_MBIT = 10
+BACKLOG = 60  # transfers: more than the clerks prefetch
+RECALL_TIME = 0.5  # seconds from a pause until the workers know of it; their prefetched jobs would take four times that
+STOCK_BUFFERS = '[listen]\nreceive_buffer = "208KiB"\nsend_buffer = "208KiB"\n'  # what Debian grants by default
 LOOKS = (("status",), ("members",), ("network", "rules"), ("queue", "list"), ("queue", "show", "shipping"),
          ("clients",), ("get", "stock/*"))
 
 
 class OrdinaryWeek(Plan):
     steps = ("deployment", "restarts", "late_reboots", "replacement", "scaling", "new_acl", "rotation", "restore",
-             "laptop")
+             "pause", "second_path", "laptop")
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -36,7 +42,14 @@ class OrdinaryWeek(Plan):
 
     @staticmethod
     def workload(share):
-        return ordinary_workload(min(0.3 * share, LONGEST_JOB))
+        return dataclasses.replace(ordinary_workload(min(0.3 * share, LONGEST_JOB)), has_transfers=True)
+
+    def add_host(self, name):
+        """Every second one has small socket buffers, as in a container."""
+        host = super().add_host(name)
+        if len(self.disks) % 2:
+            (host.folder / "conf.d/buffers.toml").write_text(STOCK_BUFFERS)
+        return host
 
     def conclude(self, warnings=()):
         self.review.conclude(Allowance(), warnings)
@@ -208,6 +221,39 @@ class OrdinaryWeek(Plan):
             self.shop.await_copies(name)
         assert host.ask(op="key")["node"] == key, "the restored host is another member"
         self.shop.hearsay(name, "drain", "--undo")
+        self.conclude()
+
+    def pause(self):
+        """A first pause makes a backlog, so that the second one meets workers that have prefetched jobs."""
+        ledger = self.shop.ledger
+        self.administer("queue", "pause", "transfers")
+        eventually(lambda: ledger.read() or len(ledger.transferred.open) >= BACKLOG, "a backlog", 60)
+        self.administer("queue", "resume", "transfers")
+        done = len(ledger.transferred.done)
+        eventually(lambda: ledger.read() or len(ledger.transferred.done) > done, "the clerks to go on")
+        self.administer("queue", "pause", "transfers")
+        recalled_at = time.monotonic() + RECALL_TIME * SLACK
+        time.sleep(4 * RECALL_TIME * SLACK)
+        self.review.note(f"a transfer began during the pause: {entry}"
+                         for entry in Book(ledger.transferred.book.path).new_entries() if entry["began"] > recalled_at)
+        self.administer("queue", "resume", "transfers")
+        self.conclude()
+
+    def second_path(self):
+        """A holder on Wi-Fi gets a cable to another one. Their link moves there, and back when the cable goes."""
+        lab, (near, far, *_) = self.shop.lab, (self.hosts[name] for name in self.shuffled(self.shop.holders()))
+        lab.limit_bandwidth(near.namespace, "eth0", WIFI_MBIT)
+        lab.limit_bandwidth(lab.switch, f"p-{near.name}", WIFI_MBIT)
+        lab.add_bridge("cable")
+        for number, host in enumerate((near, far), 1):
+            lab.plug(host.namespace, "eth1", "cable", f"c-{host.name}", f"10.81.0.{number}/24")
+        eventually(lambda: link_of(near, far.name).get("interface") == "eth1", "the link to move to the cable", 60)
+        self.review.await_orders()
+        for host in (near, far):
+            run("ip", "-n", host.namespace, "link", "del", "eth1")
+        eventually(lambda: link_of(near, far.name).get("interface") == "eth0", "the link to move back")
+        for namespace, device in ((near.namespace, "eth0"), (lab.switch, f"p-{near.name}")):
+            run("tc", "-n", namespace, "qdisc", "del", "dev", device, "root")
         self.conclude()
 
     def laptop(self):

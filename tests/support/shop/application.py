@@ -5,6 +5,7 @@ app1 to app4  a responder for prices, and a worker that ships orders
 books         a durable subscription to the orders
 admin         the admin key, and a durable subscription to the logs that every host publishes
 
+With transfers, each gateway's host also has a teller, and each worker's host a clerk.
 A host that comes later has the same programs as those whose name differs only in its number.
 """
 import contextlib
@@ -29,6 +30,7 @@ APPS = ("app1", "app2", "app3", "app4")
 NAMES = ("admin", "books", *APPS, *GATEWAYS)
 PROGRAMS = {"web": ["gateway"], "app": ["pricer", "shipper"], "books": ["bookkeeper"], "admin": ["collector"],
             "laptop": ["viewer"]}
+TRANSFER_PROGRAMS = {"web": ["teller"], "app": ["clerk"]}
 GROUP = "users"  # stands for the group `hearsay`, which only the package creates
 STOP_TIME = 10  # seconds, as the daemon's unit allows
 WATCHER_LAG = 0.5  # seconds for a watcher to note what its daemon has told it; a guess
@@ -40,7 +42,9 @@ ACCOUNTS = {"gateway": (10001, 'ask = ["price"]\npublish = ["orders/new"]'),
             "collector": (10005, 'read = ["logs/*"]'),
             "logger": (10006, 'publish = ["logs/*"]'),
             "watcher": (10007, 'set = ["stock/*", "open/*"]\nget = ["stock/*", "open/*"]'),
-            "viewer": (10008, 'read = ["logs/*"]')}
+            "viewer": (10008, 'read = ["logs/*"]'),
+            "teller": (10009, 'publish = ["transfers/new"]'),
+            "clerk": (10010, 'work = ["transfers"]\nread = ["transfers/*"]')}
 SETTINGS = ('[flood]\nrouted = ["logs/*"]\n[[api.account]]\nusers = ["*"]\n'
             + "".join(f"[[api.account]]\nusers = [{uid}]\n{rights}\n" for uid, rights in ACCOUNTS.values()))
 
@@ -83,6 +87,8 @@ class Version:
                 "bookkeeper": reader("orders/*", ledger.booked),
                 "collector": reader("logs/*", ledger.collected),
                 "viewer": reader("logs/*", ledger.viewed),
+                "teller": python("teller.py", name, ledger.transfers.path),
+                "clerk": python("clerk.py", ledger.transferred.book.path),
                 "watcher": python("watcher.py", name, ledger.deletions.path),
                 "logger": python("logger.py", name, workload.lines, ledger.lines.path)}[program]
 
@@ -158,8 +164,11 @@ class Shop:
 
     def create_queue(self):
         self.hearsay("app1", "queue", "create", "shipping", "orders/*")
-        eventually(lambda: all(host.ask(op="queues")["queues"] for host in self.hosts.values()),
-                   "all hosts to know the queue")
+        if self.workload.has_transfers:
+            self.hearsay("app2", "queue", "create", "transfers", "transfers/*", "--keyed")
+        count = 1 + self.workload.has_transfers
+        eventually(lambda: all(len(host.ask(op="queues")["queues"]) == count for host in self.hosts.values()),
+                   "all hosts to know the queues")
 
     def await_members(self):
         eventually(lambda: all(list(host.states().values()).count("alive") == len(self.hosts)
@@ -189,7 +198,8 @@ class Shop:
 
     def programs_of(self, name):
         """In the order in which they start."""
-        return [*PROGRAMS[kind_of(name)], *["watcher"] * self.workload.has_order_and_values, "logger"]
+        transfers = TRANSFER_PROGRAMS.get(kind_of(name), []) if self.workload.has_transfers else []
+        return [*PROGRAMS[kind_of(name)], *transfers, *["watcher"] * self.workload.has_order_and_values, "logger"]
 
     def open(self, version):
         """Starts all programs, those that read before those that publish."""

@@ -108,10 +108,11 @@ class Ledger:
     def __init__(self, folder):
         folder.mkdir()
         folder.chmod(0o755)
-        self.orders, self.lines = Book(folder / "orders"), Book(folder / "lines")
+        self.orders, self.lines, self.transfers = (Book(folder / name) for name in ("orders", "lines", "transfers"))
         # Nothing is promised to `started`, which has the long jobs, nor to `viewed`, which a passing reader has.
-        self.accounts = [Account(folder / name) for name in ("started", "shipped", "booked", "collected", "viewed")]
-        self.started, self.shipped, self.booked, self.collected, self.viewed = self.accounts
+        self.accounts = [Account(folder / name)
+                         for name in ("started", "shipped", "booked", "collected", "viewed", "transferred")]
+        self.started, self.shipped, self.booked, self.collected, self.viewed, self.transferred = self.accounts
         self.deletions = Book(folder / "deletions")
         self.absences = collections.defaultdict(list)  # by the key of a value: from when and until when
         self.refused, self.unlogged = [], []
@@ -129,12 +130,14 @@ class Ledger:
                 self.refused.append(order)
                 if order["status"] == RETRYABLE:
                     self.retryable.add(order["key"])
-        for line in self.lines.new_entries():
-            if line["id"]:
-                self.totals["log lines"] += 1
-                self.collected.promise(line)
-            else:
-                self.unlogged.append(line)
+        for book, what, account, refused in ((self.lines, "log lines", self.collected, self.unlogged),
+                                             (self.transfers, "transfers", self.transferred, self.refused)):
+            for entry in book.new_entries():
+                if entry["id"]:
+                    self.totals[what] += 1
+                    account.promise(entry)
+                else:
+                    refused.append(entry)
         for account in self.accounts:
             account.read()
         self.totals["long jobs"] = len(self.started.done)
@@ -161,12 +164,12 @@ class Ledger:
 
         def is_settled():
             self.read()
-            unread = self.booked.owed(now) + self.collected.owed(now)
+            unread = self.booked.owed(now) + self.collected.owed(now) + self.transferred.owed(now)
             return not self.shipped.owed(now) and all(map(allowed.may_lose, unread))
 
         becomes_true(is_settled, seconds * SLACK)
         return [*self.audit_orders(allowed, now), *self.audit_lines(allowed), *self.audit_values(),
-                *(sentence for account in (self.booked, self.collected, self.viewed)
+                *(sentence for account in (self.booked, self.collected, self.viewed, self.transferred)
                   for sentence in self.audit_reader(account, allowed, now))]
 
     def audit_orders(self, allowed, now):
