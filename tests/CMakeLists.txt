@@ -156,10 +156,11 @@ add_test(NAME lint COMMAND python3 tests/tools/lint_new.py WORKING_DIRECTORY "${
 add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.py")
 add_test(NAME ci_runs_later COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/ci_test.py")
 set_tests_properties(ci_runs_later PROPERTIES ENVIRONMENT "HEARSAY_BUILD=${CMAKE_BINARY_DIR}")
-set_tests_properties(tidy core_is_pure messaging_is_pure docs installed_docs lint tools ci_runs_later
+add_test(NAME release_check COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/release_check_test.py")
+set_tests_properties(tidy core_is_pure messaging_is_pure docs installed_docs lint tools ci_runs_later release_check
   PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
-hearsay_slow(tools)
+hearsay_slow(tools release_check)
 
 add_subdirectory(plugins)
 foreach(FOLDER crypto wire config daemon/gossip daemon platform client addons/handlers addons/files addons/services)
