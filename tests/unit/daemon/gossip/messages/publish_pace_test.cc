@@ -74,6 +74,10 @@ TEST_CASE("a burst after one message of another host is slow only for its first 
     scene.pace.note_heard(node_of(2), 1, 100, after(9s));
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 1.5 * PublishPace::kRateMin);
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) > 9e6);
+
+    scene.publish_for(500ms, 0ms);
+    scene.others = 100;
+    CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 0.6 * 10e6);  // it speaks again
 }
 
 TEST_CASE("when a quiet publisher speaks up this node slows down before it is late", "[pace]") {
