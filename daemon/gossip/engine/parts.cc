@@ -571,7 +571,8 @@ void Engine::Parts::run_publishes(Now now) {
     router.send(stored, now.monotonic);
     if (batch->has_jobs) event.batch = deliverer.export_batch(event.id.uid).value_or(Bytes());
     for (auto next = batch->tickets.begin(); next != batch->tickets.end(); next += event.count) {
-        const auto end = std::find_if(next + 1, batch->tickets.end(), std::identity());
+        const auto end = std::find_if(next + 1, batch->tickets.end(),
+                                      [](PublishTicket one) { return one != Draft::kFurther; });
         event.ticket = *next;
         event.count = static_cast<std::uint32_t>(end - next);
         core.outbox.tell(event);

@@ -24,7 +24,9 @@ struct Draft {
     Bytes letter{};  // encoded; none: for everybody
     Bytes bytes{};   // of all payloads, one after the other
     std::vector<std::size_t> sizes{};
-    std::vector<PublishTicket> tickets{};  // 0 for each of the FurtherPayloads
+    // In place of a ticket, for each of the FurtherPayloads.
+    static constexpr PublishTicket kFurther = UINT64_MAX;
+    std::vector<PublishTicket> tickets{};
     std::vector<Topic> more_topics{};  // with any, it is mixed
     std::size_t header_bytes = 0;      // of those
     bool is_urgent = false;            // it left out of turn

@@ -99,7 +99,7 @@ void PublishQueue::add_further(Waiting& waiting, FurtherPayloads& further) {
         if (!has_room(size) || batch.size() >= batch_size_ ||
             !waiting.take_room(size + batch.cost_of({})))
             return;
-        add(batch, rest.first(size), {}, 0);
+        add(batch, rest.first(size), {}, Draft::kFurther);
         ++further.taken;
         further.taken_bytes += size;
     }

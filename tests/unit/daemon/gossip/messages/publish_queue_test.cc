@@ -45,6 +45,27 @@ struct Scene {
 
 using Batches = std::vector<std::vector<PublishTicket>>;
 
+TEST_CASE("further payloads join a batch as far as they have come and fit", "[publish]") {
+    const std::vector<std::uint64_t> sizes(1000, 100);
+    const Bytes bytes(sizes.size() * 100, 7);
+    const auto push = [&](PublishQueue& queue, std::size_t here) {
+        FurtherPayloads further{sizes, ByteView(bytes).first(here)};
+        queue.push("t", Bytes(100, 7), 60'000, 5, ground::after(0s), {}, 1, false, {}, {},
+                   &further);
+        CHECK(further.taken_bytes == 100 * further.taken);
+        return further.taken;
+    };
+    PublishQueue queue;
+    CHECK(push(queue, 299) == 2);
+    CHECK(queue.take(kDelay, kStart).value().tickets ==
+          std::vector<PublishTicket>{5, Draft::kFurther, Draft::kFurther});
+
+    const std::size_t fit = PublishQueue::room_for("t") / (100 + wire::kMessageOverhead);
+    CHECK(push(queue, bytes.size()) == fit - 1);
+    while (queue.has_room(100)) push(queue, bytes.size());
+    CHECK(queue.size() == PublishQueue::kMessagesMax);
+}
+
 TEST_CASE("a hundred calls in a row never wait, and a longer loop is paced", "[publish]") {
     Scene scene;
     CHECK(scene.call_in_a_row(100, kStart) == kStart);
