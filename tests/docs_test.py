@@ -258,10 +258,10 @@ def shown_commands(text):
 
 
 def check_chores():
-    chores = set(re.findall(r"^  (\w+) ", read("dev").split("cat <<'EOF'")[1].split("\nEOF")[0],
+    chores = set(re.findall(r"^  ([\w-]+) ", read("dev").split("cat <<'EOF'")[1].split("\nEOF")[0],
                             flags=re.M))
     for document in documents():
-        for chore in re.findall(r"\./dev ([a-z]+)", read(document)):
+        for chore in re.findall(r"\./dev ([a-z][a-z-]*)", read(document)):
             if chore not in chores | {"help"}:
                 yield f"{document}: there is no ./dev {chore}"
 

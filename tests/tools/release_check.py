@@ -7,6 +7,7 @@ import argparse
 import dataclasses
 import json
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -36,6 +37,7 @@ class Result:
     commit: str  # on which the step ran
     exit_code: int
     seconds: int
+    remark: str  # how many tests were flaky or skipped
 
 
 def git(*words: str) -> str:
@@ -85,7 +87,8 @@ def run(commit: str, step: str) -> None:
         finally:
             child.wait()  # Ctrl-C has reached the step too, and it removes its namespaces and processes
     require_clean(commit)
-    save(commit, step, Result(commit, child.returncode, round(time.monotonic() - began)))
+    remarks = re.findall(r"^\d+ passed, \d+ failed, (.*)", log.read_text(errors="replace"), re.MULTILINE)
+    save(commit, step, Result(commit, child.returncode, round(time.monotonic() - began), "; ".join(remarks)))
 
 
 def print_table(commit: str) -> bool:
@@ -97,7 +100,7 @@ def print_table(commit: str) -> bool:
             print(f"{step:8} not run")
         else:
             verdict = "FAILED" if result.exit_code else "passed"
-            print(f"{step:8} {verdict:8} {result.seconds / 60:7.0f}  {result.commit[:8]}")
+            print(f"{step:8} {verdict:8} {result.seconds / 60:7.0f}  {result.commit[:8]}  {result.remark}".rstrip())
     lacking = [step for step in STEPS if not has_passed(commit, step)]
     print(f"{commit[:8]} " + (f"cannot be released without: {' '.join(lacking)}" if lacking else "can be released"))
     return not lacking
@@ -113,10 +116,14 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if unknown := [step for step in options.steps if step not in STEPS]:
         parser.error(f"there is no step '{unknown[0]}'; there are: {', '.join(STEPS)}")
+    if options.after and not options.steps:
+        parser.error("--after needs the steps that the fix can affect")
     return options
 
 
 def take_passes(earlier: str, commit: str, repeated: list[str]) -> None:
+    if git("merge-base", earlier, commit) != earlier:
+        sys.exit(f"dev: release-check: {earlier[:8]} is no ancestor of this commit")
     for step in STEPS:
         result = load(earlier, step)
         if result and result.exit_code == 0 and step not in repeated and load(commit, step) is None:

@@ -15,6 +15,7 @@ STEP = """#!/bin/sh
 echo "$*" >> build/ran
 [ "$*" != "$INTERRUPTED" ] || kill -INT 0
 [ "$*" != "$EDITING" ] || echo >> dev
+[ "$*" != "test --tsan" ] || echo "7 passed, 0 failed, 1 flaky"
 [ "$*" != "$FAILING" ]
 """
 
@@ -56,6 +57,7 @@ class ReleaseCheck(unittest.TestCase):
         code, ran = self.check(FAILING="fuzz")
         self.assertEqual((code, len(ran)), (1, len(STEPS)))
         self.assertRegex(self.output, r"(?s)\nfuzz +FAILED.*cannot be released without: fuzz\n")
+        self.assertRegex(self.output, r"\ntsan +passed .* 1 flaky\n")
         self.assertEqual(self.check("--list"), (1, []))
         self.assertEqual(self.check(), (0, ["fuzz"]))
         self.assertEqual(self.check("--list"), (0, []))
@@ -70,6 +72,8 @@ class ReleaseCheck(unittest.TestCase):
         earlier = self.git("rev-parse", "HEAD")
         self.check(FAILING="guest")
         fix = self.commit()
+        self.assertEqual(self.check("--after", earlier), (2, []))
+        self.assertEqual(self.check("--after", self.git("commit-tree", "-m", "other", "HEAD^{tree}"), "deb"), (1, []))
         self.assertEqual(self.check("outside"), (1, ["outside"]))
         self.assertEqual(self.check("--after", earlier, "compat"), (1, ["compat"]))
         self.assertRegex(self.output, rf"\nfuzz +passed +0  {earlier[:8]}\ncompat +passed +0  {fix[:8]}\n")
