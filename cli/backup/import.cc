@@ -182,6 +182,13 @@ private:
         }
     }
 
+    void warn_of_pause(const std::string& name) {
+        for (const api::Queue& queue : session_.visit.ask<api::Queues>().queues)
+            if (queue.name == name && queue.is_keyed && queue.is_paused)
+                warn_once("the queue is paused; when all its jobs are imported, run `hearsay " +
+                          ("queue resume " + printable(name)) + '`');
+    }
+
     // Returns the size of each with its log, by the name of its entry.
     std::map<std::string, std::uint64_t> chosen_databases(const BackupContents& contents) const {
         std::map<std::string, std::uint64_t> chosen;
@@ -270,6 +277,7 @@ private:
                 if (os::deferred_signal() != 0) throw std::runtime_error("it was interrupted");
                 if (page.left > 0 && page.imported + page.forwarded > 0) require_page_room(size);
             } while (all.left > 0);
+            warn_of_pause(queue);
         } catch (const Stop& stop) {
             if (stop.exit_code != kExitRefused) throw;
             problems_ += "\n  " + label + stop.text;

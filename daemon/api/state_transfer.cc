@@ -241,8 +241,9 @@ void StateTransfer::end_backup(const TypedRequest& request, Output& output) {
 }
 
 void StateTransfer::begin_import(const TypedRequest& request, Output& output) {
-    if (begin_session(request, output, false))
-        LaterReply{request.id, output.defer()}.send(place_of_state(node_.config()));
+    if (!begin_session(request, output, false)) return;
+    queues_.begin_import();
+    LaterReply{request.id, output.defer()}.send(place_of_state(node_.config()));
 }
 
 void StateTransfer::import_page(const ImportRequest& request, Output& output) {

@@ -74,6 +74,8 @@ bool OwnJobs::waits_for(const crypto::Uid& batch) const {
 }
 
 void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& stored) {
+    for (const JobId& id : stored.duplicates)
+        if (!waits_for(id.uid)) note_twin(id);
     for (const BatchHead& head : stored.heads) {
         const auto waiting =
             std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
@@ -113,24 +115,40 @@ bool OwnJobs::awaits_settling(Waiting& waiting, Instant now, Alarm& alarm) {
     return true;
 }
 
-// A host that is no holder has stored its duplicates too, and drops them at the holders' word. It
-// would otherwise bring them again, perhaps after their twins have been cancelled.
 std::vector<JobId> OwnJobs::take_duplicates(Waiting& waiting) {
     if (waiting.is_here == true && (holders_.has_self || waiting.holders.empty()))
         return std::move(waiting.duplicates_here);
-    if (!holders_.has_self && !waiting.duplicates_there.empty() &&
-        (!waiting.has_lines || is_settled(waiting)))
-        database_.run(
-            [ids = waiting.duplicates_there](JobStore& store) {
-                for (const JobId& id : ids) store.drop_twin(id);
-            },
-            [](bool) {});
+    for (const JobId& id : waiting.duplicates_there) note_twin(id);
     return std::move(waiting.duplicates_there);
+}
+
+// A host that is no holder has stored its duplicates too, and drops them at the holders' word. It
+// would otherwise bring them again, perhaps after their twins have been cancelled.
+void OwnJobs::note_twin(const JobId& id) {
+    if (!holders_.has_self && twins_.size() < kTwinsMax)
+        twins_.emplace_back(id, database_.status().last_batch);
+}
+
+// In a keyed queue, each holder that may serve has to get the job first.
+void OwnJobs::drop_twins() {
+    const std::uint64_t until =
+        database_.status().is_keyed ? replicator_.completeness().settled() : UINT64_MAX;
+    if (holders_.has_self) twins_.clear();
+    std::vector<JobId> ids;
+    for (; !twins_.empty() && twins_.front().second <= until; twins_.pop_front())
+        ids.push_back(twins_.front().first);
+    if (ids.empty()) return;
+    database_.run(
+        [ids = std::move(ids)](JobStore& store) {
+            for (const JobId& id : ids) store.drop_twin(id);
+        },
+        [](bool) {});
 }
 
 void OwnJobs::serve(Instant now, Alarm& alarm) {
     if (const std::uint64_t last = replicator_.completeness().settled(); last != settled_.first)
         settled_ = {last, now};
+    drop_twins();
     while (!waiting_.empty()) {
         Waiting& first = waiting_.front();
         if (awaits_settling(first, now, alarm)) return;
@@ -146,6 +164,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
         const bool is_unordered = first.has_lines && !is_settled(first);
         std::vector<JobId> duplicates = take_duplicates(first);
+        drop_twins();
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";

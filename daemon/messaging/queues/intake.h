@@ -54,6 +54,8 @@ public:
     bool is_disk_stalled = false;  // so no publisher waits for it beside another
 
 private:
+    static constexpr std::size_t kTwinsMax = 65'536;  // 2 MB; further ones stay until the handover
+
     struct Waiting {
         BatchHead head;
         crypto::Uid uid;
@@ -74,12 +76,16 @@ private:
     bool is_settled(const Waiting& waiting) const;
     bool awaits_settling(Waiting& waiting, Instant now, Alarm& alarm);
     std::vector<JobId> take_duplicates(Waiting& waiting);
+    void note_twin(const JobId& id);
+    void drop_twins();
 
     QueueDatabase& database_;
     Replicator& replicator_;
     const Holders& holders_;
     SendToHost send_;
     std::deque<Waiting> waiting_;
+    // Stored jobs that a holder has called duplicates, each with the last batch at that time.
+    std::deque<std::pair<JobId, std::uint64_t>> twins_;
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;
     std::pair<std::uint64_t, Instant> settled_{};  // the last such batch, and since when

@@ -492,7 +492,10 @@ std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool 
     const Entry& entry = entries_.at(name);
     if (!is_paused) entry.queue->stop_withholding();
     api::QueueRecord record = entry.record;
-    if (record.is_paused() != is_paused) ++record.pauses;
+    if (record.is_paused() != is_paused)
+        ++record.pauses;
+    else if (is_paused && record.is_keyed)
+        record.pauses += 2;  // or an import that has paused the queue would resume it
     change_record(name, record);
     return std::nullopt;
 }
@@ -753,6 +756,10 @@ void DurableQueues::note_import(const std::string& name, bool goes_on) {
     ++record.pauses;
     if (goes_on) entry.import_pause = record.pauses;
     change_record(name, record);
+}
+
+void DurableQueues::begin_import() {
+    for (auto& [name, entry] : entries_) entry.import_pause.reset();
 }
 
 QueueDatabase* DurableQueues::database_of(const std::string& name) {

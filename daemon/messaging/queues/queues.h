@@ -98,6 +98,8 @@ public:
     // A file has its jobs in any order, so a keyed queue is paused while an import `goes_on`. One
     // that is broken off never ends, and leaves the queue paused.
     void note_import(const std::string& name, bool goes_on);
+    // This import may be of another file, so it does not end the pauses of earlier ones.
+    void begin_import();
 
     // Returns true if the message is one between the hosts of a queue, which no program gets.
     bool take(const gossip::Delivery& delivery);

@@ -203,7 +203,7 @@ class Keys(JobsCase):
         self.assert_done([worker], range(20))
         self.assertEqual(worker.done, list(range(20)))
 
-    def test_an_import_that_is_broken_off_leaves_the_queue_paused_until_it_is_finished(self):
+    def test_an_import_that_is_broken_off_leaves_the_queue_paused_until_it_is_resumed(self):
         a, = self.queue_network("a", keyed=True)
         for number in range(12):
             publish(a, [number], size=900_000, job_key="k")
@@ -219,7 +219,9 @@ class Keys(JobsCase):
             self.assertGreater(api.call("import.page", queue="other")["left"], 0)
         self.assertIn("queue other: it is paused", a.command("check").stdout)
         self.assertEqual(worker.done, [])
-        a.command("queue", "import", copy, "--queue", "other", check=True)
+        self.assertIn("queue resume other", a.command("queue", "import", copy, "--queue", "other", check=True).stderr)
+        self.assertEqual(worker.done, [])
+        a.call("queue.resume", queue="other")
         self.assert_done([worker], range(12))
         self.assertEqual(worker.done, list(range(12)))
 

@@ -307,6 +307,18 @@ TEST_CASE("a keyed queue that the publisher does not know takes its jobs from th
     CHECK(queue.hosts.queues(2).is_keyed("audit"));
 }
 
+TEST_CASE("an import does not end a pause that another host has ordered", "[sim][keys]") {
+    KeyedQueue queue(3);
+    queue.hosts.queues(0).note_import(QueueHosts::kQueue, true);
+    queue.hosts.wake(0);
+    queue.network.run_for(1s);
+    REQUIRE_FALSE(queue.hosts.queues(1).set_paused(QueueHosts::kQueue, true));
+    queue.hosts.wake(1);
+    queue.network.run_for(1s);
+    queue.hosts.queues(0).note_import(QueueHosts::kQueue, false);
+    CHECK(queue.hosts.describe(0).is_paused);
+}
+
 TEST_CASE("a holder that goes on alone says that the order is not assured", "[sim][keys]") {
     KeyedQueue queue(3);
     queue.publish(0, {.job_key = "k"});

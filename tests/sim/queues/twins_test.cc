@@ -237,6 +237,19 @@ TEST_CASE("a duplicate does not come back when its twin is cancelled", "[sim][tw
     CHECK(queue.work_off().empty());
 }
 
+TEST_CASE("a duplicate that a holder names after the reply does not come back", "[sim][twins]") {
+    FreedId queue;
+    queue.leave_one_holder();
+    queue.hosts.stop_and_wait(0);
+    queue.publish(3);
+    CHECK(queue.publish(3).is_duplicate);
+    queue.network.restart(0);
+    queue.network.run_for(host::LocalQueue::kBootWaitMax + 10s);
+    queue.purge(0);
+    queue.network.run_for(2min);  // the messages expire
+    CHECK(queue.work_off().empty());
+}
+
 TEST_CASE("one of the twins that a host has stored without any holder runs", "[sim][twins]") {
     FreedId queue;
     queue.leave_one_holder();
