@@ -24,4 +24,9 @@ TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim
     check_shares(exemptions, count >= 6);
 }
 
+TEST_CASE("six hosts behind one link of 2 Mbit/s get 1 MiB within its minute",
+          "[sim][slow_links]") {
+    CHECK(LoadPlan(2972).run().value_or("") == "");
+}
+
 }  // namespace hearsay::sim

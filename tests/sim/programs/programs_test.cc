@@ -64,7 +64,22 @@ void tell_stories(Story::Routes routes, const char* tag, const std::vector<CostL
     CHECK(missing.empty());
 }
 
+void tell_story(std::uint64_t seed, Story::Routes routes) {
+    Story story(seed, routes);
+    story.tell();
+    for (const auto& [rule, what] : story.breaches()) FAIL_CHECK(rule << ": " << what);
+}
+
 }  // namespace
+
+TEST_CASE("a job that a restarted host with a fast clock runs again is flagged",
+          "[sim][programs][flood]") {
+    tell_story(900059, Story::Routes::none);
+}
+
+TEST_CASE("a new reader gets no gap for what only its host's routes had wanted", "[sim][routed]") {
+    tell_story(900022, Story::Routes::random);
+}
 
 TEST_CASE("programs get what they were promised, whatever befalls their hosts",
           "[sim][programs][flood]") {
