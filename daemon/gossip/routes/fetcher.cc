@@ -216,7 +216,11 @@ void RouteFetcher::follow_route(const StreamKey& key, Instant now) {
         progress_.set_unwanted_from(key, UINT64_MAX, now);
         const bool is_stated = route != table_.routes().end();
         describe_ended(key, search, is_stated ? route->second.says.first - 1 : UINT64_MAX);
-        if (!is_stated) return void(searches_.erase(key));
+        if (!is_stated) {
+            progress_.forget_route(key);
+            searches_.erase(key);
+            return;
+        }
         search = {.first = route->second.says.first};
         if (const Progress::Entry* const entry = progress_.find(key); progress_.has_history())
             search.stopped_at = entry == nullptr ? 0 : entry->excused_to;
@@ -299,8 +303,8 @@ void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant n
         progress_.note_milestone(key, old);
     }
     const bool has_earlier_reader = search.demand.owed_since <= started_.monotonic;
-    const std::uint64_t start =
-        std::min(progress_.route_start(key), has_earlier_reader ? search.stopped_at : UINT64_MAX);
+    const std::uint64_t start = std::min(progress_.route_start(key, now),
+                                         has_earlier_reader ? search.stopped_at : UINT64_MAX);
     search.old_to = std::min(search.old_to, start);
     progress_.account(key, {search.first, search.old_to});
     const std::uint64_t excused = std::min(

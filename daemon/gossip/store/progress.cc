@@ -135,11 +135,12 @@ bool Progress::predates_start(const StreamKey& key, std::uint64_t seq) const {
            seq <= std::min(entry->start_, std::max(entry->excused_to, entry->offline_to));
 }
 
-std::uint64_t Progress::route_start(const StreamKey& key) const {
+std::uint64_t Progress::route_start(const StreamKey& key, Instant now) const {
     const auto start = route_starts_.find(key);
-    if (start == route_starts_.end()) return UINT64_MAX;
+    const bool is_stated = start != route_starts_.end();
+    if (!is_stated && is_new(key.publisher, now)) return UINT64_MAX;
     const Entry* const entry = find(key);
-    return std::max(start->second, entry == nullptr ? 0 : entry->start_);
+    return std::max(is_stated ? start->second : 0, entry == nullptr ? 0 : entry->start_);
 }
 
 // The numbers up to `last` existed at `published`. Was this host there to receive them?

@@ -132,11 +132,15 @@ public:
     // A route's start also depends on when its readers began here. Higher numbers are for all of
     // them, whatever their age. Only the first call counts, until clear_route_start().
     void set_route_start(const StreamKey& key, std::uint64_t last) {
-        route_starts_.try_emplace(key, last);
+        std::uint64_t& start = route_starts_.try_emplace(key, last).first->second;
+        if (start == UINT64_MAX) start = last;
     }
-    void clear_route_start(const StreamKey& key) { route_starts_.erase(key); }
-    // UINT64_MAX: it has none yet.
-    std::uint64_t route_start(const StreamKey& key) const;
+    // The route has a statement, and no start until set_route_start().
+    void clear_route_start(const StreamKey& key) { route_starts_[key] = UINT64_MAX; }
+    void forget_route(const StreamKey& key) { route_starts_.erase(key); }
+    // UINT64_MAX: it has none yet. A batch may overtake the statement of a known publisher's new
+    // route, so such a route begins where a flooded stream would.
+    std::uint64_t route_start(const StreamKey& key, Instant now) const;
     // This host begins to tell a new neighbour of streams, which may thereby join.
     void note_greeting(Instant now) { greeted_at_ = now; }
     // A neighbour says that the numbers up to `last` were published before this host joined.

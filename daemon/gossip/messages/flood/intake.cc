@@ -319,7 +319,8 @@ void Intake::accept_routed(PendingBatch& pending, Instant published_at, Now now)
     batch->is_routed = batch->is_age_known = true;
     batch->published_at = published_at;
     batch->is_history = now.monotonic - published_at >= kHistoryAge;
-    if (batch->is_history && batch->header.seq <= parts_.streams.progress().route_start(stream.key))
+    if (batch->is_history &&
+        batch->header.seq <= parts_.streams.progress().route_start(stream.key, now.monotonic))
         batch->spared_at = published_at;
     note_stored(stream, *batch, now.monotonic);
     store_chunks(*batch, pending, now);
@@ -391,7 +392,7 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
                                                     &Progress::Milestone::number);
         const Instant by = later == known->milestones.end() ? known->grown_at : later->at;
         if (!is_news && now.monotonic - by >= kHistoryAge &&
-            batch.header.seq <= parts_.streams.progress().route_start(stream.key))
+            batch.header.seq <= parts_.streams.progress().route_start(stream.key, now.monotonic))
             batch.spared_at = by;
     } else if (core_.was_auto_leaf)
         batch.spared_at = parts_.streams.progress().spared_at(

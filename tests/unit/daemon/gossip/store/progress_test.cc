@@ -36,5 +36,24 @@ TEST_CASE("an old batch that looks new does not reopen what has come since", "[g
     CHECK_FALSE(progress.find(key)->first_hole());
 }
 
+TEST_CASE("no age withholds a batch that overtakes the statement of its new route", "[gaps]") {
+    Ground ground;
+    Progress progress(ground.core, 10);
+    progress.has_met = [](const crypto::NodeId&, Instant) { return true; };
+    progress.note_claim({node_of(5), kEpoch}, 1, kStart, kStart);
+    progress.note_all_heads(true);
+    const StreamKey route{node_of(5), kEpoch | std::uint64_t{2} << wire::kRouteShift};
+    CHECK(progress.route_start(route, kStart) == UINT64_MAX);  // this host is still joining
+
+    const Instant later = kStart + 1min;
+    progress.note_claim(route, 1, kStart - 1min, later);
+    CHECK(progress.route_start(route, later) == 0);
+    progress.clear_route_start(route);
+    CHECK(progress.route_start(route, later) == UINT64_MAX);
+    progress.set_route_start(route, 1);
+    progress.set_route_start(route, 7);
+    CHECK(progress.route_start(route, later) == 1);
+}
+
 }  // namespace
 }  // namespace hearsay::gossip::ground
