@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A flood leaves in few system calls, whether or not another host has published."""
+"""A flood leaves in few system calls, whether or not another host has published. It needs an idle machine."""
 import json
 import time
 
@@ -44,7 +44,7 @@ def flood_twice(lab):
     lab.add_bridge("lan")
     for number, name in enumerate("abcd", 1):
         lab.add_place(name, "lan", f"10.1.0.{number}/24")
-    hosts = start(lab, *"abcd")
+    hosts = start(lab, *"abcd", flood={"leaf": False})  # nobody reads the flood
     eventually(lambda: are_linked(*hosts), "the links")
     if hosts[0].call("status")["tables"]["receive_buffer"] < 2 << 20:
         raise Skip("net.core.rmem_max is small, so receive windows decide the size of a burst")

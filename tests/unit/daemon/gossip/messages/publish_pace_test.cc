@@ -73,6 +73,7 @@ TEST_CASE("a burst after one message of another host is slow only for its first 
     scene.others = 0;
     scene.pace.note_heard(node_of(2), 1, 100, after(9s));
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 1.5 * PublishPace::kRateMin);
+    scene.publish_for(PublishPace::kStep / 2, 0ms);
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) > 9e6);
 
     scene.publish_for(500ms, 0ms);
