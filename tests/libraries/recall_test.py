@@ -164,8 +164,8 @@ class Libraries(Table):
                 eventually(lambda: self.own.call("groups")["groups"][0]["workers"] == 2, "the successor")
                 self.command(self.own, "drain", "--timeout", "1ms", code=1)
             job, payload = successor.next_event("message")
+            self.expect([])  # once the successor has gone, the job rightly comes back
         self.assertEqual((payload.decode(), job["attempt"], job["repeat"]), (gates[0], 1, False))
-        self.expect([])
 
     def test_python(self):
         self.check("run")
