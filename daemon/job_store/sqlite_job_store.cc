@@ -795,12 +795,12 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             tables_.check_topic(job.number(1), job.number(2), job.text(3));
         } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
             tables_.check_expiry(job.number(1), job.number(2), job.number(4));
-        } else if (is_kept_back(!job.is_null(9), job.number(5))) {
-            // It gets a new place when it is chosen.
-        } else if (may_have_twins_ && !job.is_null(9) &&
-                   database_.number("SELECT 1 FROM jobs WHERE key = ? AND (batch, idx) < (?, ?)",
-                                    job.bytes(9), job.number(1), job.number(2))) {
-            // It is kept only for the holders, in case its twin has been cancelled there.
+        } else if (is_kept_back(!job.is_null(9), job.number(5)) ||
+                   (may_have_twins_ && !job.is_null(9) &&
+                    database_.number("SELECT 1 FROM jobs WHERE key = ? AND (batch, idx) < (?, ?)",
+                                     job.bytes(9), job.number(1), job.number(2)))) {
+            // An undecided job gets a new place when it is chosen. A later twin is kept only for
+            // the holders, in case the earlier one has been cancelled there.
         } else if (auto outline =
                        outline_of(job.number(1), static_cast<std::uint32_t>(job.number(2)))) {
             outline->topic = job.text(3);

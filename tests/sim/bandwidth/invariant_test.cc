@@ -26,7 +26,7 @@ TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim
 
 TEST_CASE("six hosts behind one link of 2 Mbit/s get 1 MiB within its minute",
           "[sim][slow_links]") {
-    CHECK(LoadPlan(2972).run().value_or("") == "");
+    CHECK(LoadPlan(2972).run().value_or("no violation") == "no violation");
 }
 
 }  // namespace hearsay::sim

@@ -244,7 +244,7 @@ TEST_CASE("a holder whose disk was full serves only once it has what it missed",
     queue.hosts.disk(2).has_room = true;
     for (std::size_t i = 0; i < 50; ++i) queue.publish(4, {.job_key = "k"});
     queue.finish();
-    CHECK(judge_order(queue.hosts) == 100 * 50);
+    CHECK(judge_order(queue.hosts) == 5000);
 }
 
 TEST_CASE("a holder that returns gives no stamp before it has what it missed", "[sim][keys]") {

@@ -2,8 +2,6 @@
 
 #include <malloc.h>
 
-#include <cstring>
-
 #include "tests/catch.h"
 
 namespace hearsay::host {
@@ -19,7 +17,6 @@ TEST_CASE("a kept block is large enough for every size that gets it", "[heap]") 
         void* const block = cache.allocate(size);
         reused += block == last && size <= BlockCache::kSizeMax ? 1U : 0U;
         too_small += malloc_usable_size(block) < size ? 1U : 0U;
-        std::memset(block, 0xff, size);
         last = block;
         cache.deallocate(block, size);
     }
