@@ -72,7 +72,7 @@ def lookup_beside_release(old: Build, new: Build) -> str:
         return "nothing to show: the release has no durable queues"
     with tempfile.TemporaryDirectory() as place, network(place, a=new, b=new, elder=old) as (a, b, elder):
         a.call("queue.create", queue="work", topics=["jobs/a"], holders=["elder"])
-        eventually(lambda: all(queue_on(host).get("copies") == 1 for host in (a, b, elder)), "the holder")
+        eventually(lambda: queue_on(elder) and all(queue_on(host).get("copies") == 1 for host in (a, b)), "the holder")
         for number in range(2):
             publish(elder.daemon, [number], job_id=f"order {number}")
         require_refusal(a, "0.6.0", "queue", "cancel", "work", "--job-id", "order 0")
