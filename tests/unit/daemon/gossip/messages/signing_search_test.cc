@@ -25,10 +25,10 @@ std::vector<Signed> sign(unsigned choices) {
     std::uint64_t now_ms = kRun;
     for (unsigned i = 0; i < kBatches; ++i) {
         const std::uint64_t epoch = kStreams.at(choices % kStreams.size());
-        choices /= kStreams.size();
+        choices /= static_cast<unsigned>(kStreams.size());
         if (i > 0) {
             now_ms += static_cast<std::uint64_t>(kClockSteps.at(choices % kClockSteps.size()));
-            choices /= kClockSteps.size();
+            choices /= static_cast<unsigned>(kClockSteps.size());
         }
         BatchPlace place{++last[epoch], 0, now_ms};
         for (const auto& [other, seq] : last) {
