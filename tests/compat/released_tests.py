@@ -50,6 +50,9 @@ def with_shipped_files(new: Build, tree: pathlib.Path) -> pathlib.Path:
                 file.unlink()
         shutil.copytree(new.source / name, tree / name, dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("*_test.go", "__pycache__"))
+    # One of them calls an unexported method that has gone, and would keep all the others from compiling.
+    for test in tree.glob("client/go/hearsay/lines_test.go"):
+        test.write_text(test.read_text().replace(".encode(nil)", ".draft().finish()"))
     return tree
 
 
