@@ -84,11 +84,9 @@ void PublishPace::end_step_if_due(Instant now) {
         has_slowed_ = true;
         const double share = std::max(kShareMin, seconds(kLateAfter) / late_);
         rate_ = std::max(kRateMin, share * std::min(taken, rate_.value_or(taken)));
-    } else if (is_beginning_ && !has_slowed_ && heard_at_ <= step_since_) {
-        is_beginning_ = false;
-        rate_.reset();
     } else if (rate_) {
-        *rate_ *= has_slowed_ ? kGrowth : kFirstGrowth;
+        const double first_growth = heard_at_ <= step_since_ ? kSilentGrowth : kFirstGrowth;
+        *rate_ *= has_slowed_ ? kGrowth : first_growth;
     }
     has_heard_ = false;
     step_since_ = now;
@@ -104,13 +102,12 @@ void PublishPace::note_published(std::size_t bytes, Instant now, bool is_large) 
     own_bytes_ = faded(own_bytes_, now - published_at_);
     if (own_bytes_ < kBeginner && now - heard_at_ < kHeardFor) {
         rate_ = kRateMin;
-        is_beginning_ = true;
         quiet_heard_at_ = now;  // until we know
         step_since_ = now;
     }
     if (now - quiet_heard_at_ >= kHeardFor) {
         rate_.reset();
-        has_slowed_ = is_beginning_ = false;
+        has_slowed_ = false;
         late_ = 0;
     }
     end_step_if_due(now);

@@ -53,6 +53,8 @@ public:
     static constexpr double kBeginner = 50e3;    // bytes, lately: who has said less only begins
     static constexpr double kFirstShare = 0.5;   // of the rate so far, when a quieter one speaks up
     static constexpr double kFirstGrowth = 1.1;  // a step, until messages have been late
+    // In its place, for a step in which no other host has published: nobody can have been delayed.
+    static constexpr double kSilentGrowth = 16;
     static constexpr double kGrowth = 1.05;      // a step from then on
     // So long somebody speaks before we know that it will not say as much as we do.
     static constexpr Duration kKnownAfter = std::chrono::milliseconds(50);
@@ -86,8 +88,6 @@ private:
     std::vector<Other> others_;
     std::optional<double> rate_;
     bool has_slowed_ = false;  // since rate_ was set
-    // rate_ is that of a beginner, and ends with the first step in which no other host publishes.
-    bool is_beginning_ = false;
     Instant next_at_{};
     Instant published_at_{};
     std::optional<Instant> large_at_;  // large messages are not paced

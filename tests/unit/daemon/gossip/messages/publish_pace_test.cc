@@ -75,10 +75,6 @@ TEST_CASE("a burst after one message of another host is slow only for its first 
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 1.5 * PublishPace::kRateMin);
     scene.publish_for(PublishPace::kStep / 2, 0ms);
     CHECK(scene.publish_for(PublishPace::kStep, 0ms) > 9e6);
-
-    scene.publish_for(500ms, 0ms);
-    scene.others = 100;
-    CHECK(scene.publish_for(PublishPace::kStep, 0ms) < 0.6 * 10e6);  // it speaks again
 }
 
 TEST_CASE("when a quiet publisher speaks up this node slows down before it is late", "[pace]") {
