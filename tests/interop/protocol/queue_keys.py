@@ -53,7 +53,7 @@ def find_order(serial, topic, job_id):
 
 
 def update_after_grant(member, serial, granted_ago_ms):
-    """An update with nothing else: no members asked, answers, claims, states, failures, echoes, leases, stops or cut."""
+    """An update without members asked, answers, claims, states, failures, echoes, leases, stops or a cut."""
     return struct.pack("<BBQQQ", 1, 0, member, serial, 0) + struct.pack("<HHBIHBHIHI", *[0] * 9, granted_ago_ms)
 
 
