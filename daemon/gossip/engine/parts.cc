@@ -340,7 +340,10 @@ void Engine::Parts::begin(Now now) {
 }
 
 std::optional<Instant> Engine::Parts::find_deadline() const {
-    std::optional<Instant> next = earliest(links.next_deadline(), membership.next_deadline());
+    // g++ copies an optional through memory at each step, which took a tenth of an idle engine's
+    // time.
+    Instant next = earliest(Instant::max(), links.next_deadline());
+    next = earliest(next, membership.next_deadline());
     next = earliest(next, intake.next_deadline());
     next = earliest(next, pings.next_deadline());
     next = earliest(next, failure_reports.next_deadline());
@@ -372,7 +375,8 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
         next = earliest(next, sweep.next_deadline());
     }
     next = earliest(next, departure.next_deadline());
-    return earliest(next, gate.next_deadline());
+    next = earliest(next, gate.next_deadline());
+    return next == Instant::max() ? std::nullopt : std::optional(next);
 }
 
 // ---- what a neighbour says ----------------------------------------------------------------------
