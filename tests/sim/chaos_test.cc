@@ -31,6 +31,18 @@ const std::set<std::string> kExcused{
     "refused_want_rate",  // 50,000 chunks a second: hostile_test.cc
 };
 
+void survive_chaos(std::uint64_t seed, Marks& marks) {
+    INFO(replay_hint(seed));
+    Chaos chaos(seed);
+    chaos.rage();
+    chaos.calm();
+    const bool has_converged =
+        chaos.network().run_until([&] { return chaos.has_converged(); }, kConvergeLimit);
+    INFO(chaos.describe());
+    CHECK(has_converged);
+    chaos.note_marks(marks);
+}
+
 // Seeds are dealt out to two cases, so that two cores can share them.
 void run_chaos(std::uint64_t share) {
     const std::uint64_t first = base_seed();
@@ -38,17 +50,8 @@ void run_chaos(std::uint64_t share) {
     std::cout << "chaos with every other seed from " << first + share << " to " << first + count - 1
               << "\n";
     Marks marks;
-    for (std::uint64_t seed = first + share; seed < first + count; seed += 2) {
-        INFO(replay_hint(seed));
-        Chaos chaos(seed);
-        chaos.rage();
-        chaos.calm();
-        const bool has_converged =
-            chaos.network().run_until([&] { return chaos.has_converged(); }, kConvergeLimit);
-        INFO(chaos.describe());
-        REQUIRE(has_converged);
-        chaos.note_marks(marks);
-    }
+    for (std::uint64_t seed = first + share; seed < first + count; seed += 2)
+        CHECK_NOTHROW(survive_chaos(seed, marks));
     if (count < kSeedsForMarks) return;
     auto expected = Marks::expected_of_network(kExcused);
     expected.merge(Chaos::faults());
@@ -68,6 +71,12 @@ TEST_CASE("after chaos everyone has everything once, even seeds", "[sim][chaos][
 
 TEST_CASE("after chaos everyone has everything once, odd seeds", "[sim][chaos][odd]") {
     run_chaos(1);
+}
+
+TEST_CASE("repeats are flagged although the clock is put right during a stop after the crash",
+          "[sim]") {
+    Marks marks;
+    survive_chaos(685, marks);
 }
 
 // For a change that is to leave all behaviour as it is: the lines before and after it are the same.

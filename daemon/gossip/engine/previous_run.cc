@@ -77,7 +77,11 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
             deliverer_.questions().note_crash();
         return;
     }
-    deliverer_.expect_repeats(state->repeats_until_ms);
+    // The clock may have been put right since the stop, and may still be.
+    const bool may_have_stepped =
+        state->is_soon_after_crash && now.wall.ms > state->repeats_until_ms;
+    deliverer_.expect_repeats(may_have_stepped ? latest_date_ms(now) : state->repeats_until_ms);
+    if (state->is_soon_after_crash) deliverer_.follow_clock_from(now);
     begin_questions(*state, questions, now);
     if (past) saved_epoch_ = past->epoch;
     restore_streams(*state, now.monotonic);
@@ -92,8 +96,7 @@ void PreviousRun::begin_questions(const SavedState& state, ByteView saved, Now n
     DeliveredQuestions& questions = deliverer_.questions();
     bool is_restored = false;
     if (state.repeats_until_ms != 0) {
-        const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
-        const std::uint64_t latest_ms = now.wall.ms + static_cast<std::uint64_t>(skew);
+        const std::uint64_t latest_ms = latest_date_ms(now);
         // No question lives for a day, and the bound keeps a wild clock from overflowing the time.
         constexpr std::uint64_t kDayMs = 86'400'000;
         const std::chrono::milliseconds since_crash(
@@ -108,11 +111,14 @@ void PreviousRun::begin_questions(const SavedState& state, ByteView saved, Now n
             questions.note(settled.key, settled.highest(), now.monotonic);
 }
 
+// A publisher's clock may be ahead of ours by as much as is accepted.
+std::uint64_t PreviousRun::latest_date_ms(Now now) const {
+    const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
+    return now.wall.ms + static_cast<std::uint64_t>(skew);
+}
+
 void PreviousRun::expect_repeats(Now now) {
-    // A publisher's clock may be ahead of ours by as much as is accepted.
-    const auto skew =
-        std::chrono::duration_cast<std::chrono::milliseconds>(core_.config.flood.clock_skew_max);
-    deliverer_.expect_repeats(now.wall.ms + static_cast<std::uint64_t>(skew.count()), now);
+    deliverer_.expect_repeats(latest_date_ms(now), now);
     deliverer_.history().note_restart(now.monotonic);
 }
 

@@ -25,6 +25,7 @@ public:
 
 private:
     void begin_questions(const SavedState& state, ByteView saved, Now now);
+    std::uint64_t latest_date_ms(Now now) const;
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
     void account_restored(Instant now);

@@ -66,11 +66,13 @@ public:
 
     // Messages created up to then (Unix time) may have been delivered before a crash.
     void expect_repeats(std::uint64_t until_ms) { repeats_until_ms_ = until_ms; }
-    // The same of a crash before this start. Our clock may have been behind then, as of a host
-    // that starts in 1970: when it is put right, that time moves with it.
+    // Our clock may be behind, as of a host that starts in 1970: when it is put right, that time
+    // moves with it.
+    void follow_clock_from(Now start) { started_after_crash_ = start; }
+    // Both, for a crash before this start.
     void expect_repeats(std::uint64_t until_ms, Now start) {
         repeats_until_ms_ = until_ms;
-        started_after_crash_ = start;
+        follow_clock_from(start);
         questions_.note_incomplete_before(start.monotonic);
         questions_restored_at_.reset();
     }
