@@ -11,6 +11,7 @@ constexpr std::string_view kDeliveriesMagic = "hearsay-deliveries-1\n";
 constexpr std::string_view kTopicsMagic = "hearsay-delivered-topics-1\n";
 constexpr std::uint8_t kSavedDisplaced = 1;
 constexpr std::uint8_t kSavedReadAhead = 2;
+constexpr std::uint8_t kSavedReread = 4;
 
 // Both files begin with their magic and the hash of the state that they belong to, and end with the
 // hash of all before it.
@@ -40,7 +41,9 @@ bool read_batch(ByteReader& reader, PastDeliveries::Batch& batch) {
     batch.stream.publisher = reader.fixed<crypto::NodeId>();
     batch.stream.epoch = reader.u64();
     batch.seq = reader.u64();
-    const std::uint8_t order = reader.u8();
+    const std::uint8_t flags = reader.u8();
+    const int order = flags & ~kSavedReread;
+    batch.was_reread = (flags & kSavedReread) != 0;
     batch.was_read_ahead = order == kSavedReadAhead;
     batch.is_displaced = order != 0 && !batch.was_read_ahead;
     return reader.ok() && batch.message_count > 0;
@@ -64,9 +67,10 @@ Bytes encode_deliveries(const PastDeliveries& past, ByteView state) {
         writer.bytes(batch.stream.publisher.view());
         writer.u64(batch.stream.epoch);
         writer.u64(batch.seq);
-        writer.u8(batch.is_displaced     ? kSavedDisplaced
-                  : batch.was_read_ahead ? kSavedReadAhead
-                                         : 0);
+        const int order = batch.is_displaced     ? kSavedDisplaced
+                          : batch.was_read_ahead ? kSavedReadAhead
+                                                 : 0;
+        writer.u8(static_cast<std::uint8_t>(order | (batch.was_reread ? kSavedReread : 0)));
     }
     writer.u32(static_cast<std::uint32_t>(past.ordered.size()));
     for (const std::uint32_t place : past.ordered) writer.u32(place);

@@ -211,7 +211,9 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
             if (start.takes_late && start.is_resuming) cursor.ahead_ = {};
             cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
             // The reader may have had this one as a repeat, and later ones before it.
-            if (entry->is_displaced && !start.takes_late) cursor.doubts_to_ = log.end();
+            if (!start.takes_late)
+                cursor.doubts_to_ =
+                    std::max(cursor.doubts_to_, entry->is_displaced ? log.end() : entry->reread_to);
         } else {
             cursor.position_ = position_at(0);
             cursor.began_ = now;  // the gap has said it all
@@ -503,6 +505,8 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
     if (const StoredBatch* const batch = entry.predates_join ? batch_of(entry) : nullptr)
         step.predates_start = progress_.predates_start(
             {batch->header.publisher, batch->header.epoch}, batch->header.seq);
+    if (entry.number < cursor.doubts_to_)
+        entry.reread_to = std::max(entry.reread_to, cursor.doubts_to_);
     // What was fetched from a route comes late, but is as old.
     step.may_repeat =
         entry.number < cursor.doubts_to_ ||
@@ -633,6 +637,7 @@ PastDeliveries Deliveries::save(Now now) const {
                                     {},
                                     0,
                                     entry.is_displaced};
+        batch.was_reread = entry.reread_to != 0;
         batch.topics.emplace();
         for (const TopicSummary::Item& item : entry.topics.items())
             batch.topics->push_back({item.pattern, static_cast<std::uint32_t>(item.number)});
@@ -656,8 +661,9 @@ PastDeliveries Deliveries::save(Now now) const {
         if (!add_in_order(entry.uid)) continue;
         numbers.push_back(entry.number);
         const LateBatches::Late* const late = order_.late().find(entry.number);
-        past.arrived[past.ordered.back()].was_read_ahead =
-            late != nullptr && late->read_at.first < entry.number;
+        PastDeliveries::Batch& batch = past.arrived[past.ordered.back()];
+        batch.was_read_ahead = late != nullptr && late->read_at.first < entry.number;
+        batch.was_reread |= entry.reread_to != 0;
     }
     for (const PublisherOrder::HeldBatch& held : order_.held())
         if (add_in_order(held.uid)) past.held.push_back(held);
@@ -696,6 +702,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         restarted_at_ = std::min(instant_of(past.restarted_ms, now), now.monotonic);
     std::vector<DeliveryLog::Entry> entries;
     Instant last = last_added_to(arrived_);
+    const std::uint64_t restored_end = arrived_.end() + past.arrived.size();
     for (const PastDeliveries::Batch& batch : past.arrived) {
         DeliveryLog::Entry& entry = entries.emplace_back();
         entry.uid = batch.uid;
@@ -718,6 +725,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
         entry.predates_join = true;
         entry.first_read_at = 1;  // as far as is known
+        entry.reread_to = batch.was_reread ? restored_end : 0;
         entry.number = arrived_.restore(entry);
     }
     await(past, entries);

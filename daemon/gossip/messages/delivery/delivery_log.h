@@ -47,6 +47,9 @@ public:
         bool predates_join = false;  // see ReplayStep
         // The log's end() when a reader first got a message of it, for LateBatches. 0: none has.
         mutable std::uint64_t first_read_at = 0;
+        // A reader with an unknown id got it while it read the entries below this number again. A
+        // reader that resumes here may be that one. 0: none did.
+        mutable std::uint64_t reread_to = 0;
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
         // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.

@@ -31,6 +31,7 @@ struct PastDeliveries {
         // A reader has had it before entries that stand before it in `ordered`. Only `late_batches`
         // says where that reader resumes, so without those it counts as displaced.
         bool was_read_ahead = false;
+        bool was_reread = false;  // DeliveryLog::Entry::reread_to
         bool operator==(const Batch&) const = default;
     };
     struct Held {
