@@ -85,11 +85,16 @@ std::optional<wire::NumberRange> Gaps::next_page(const Progress::Entry& entry, P
 bool Gaps::lacks_only_room(const StreamKey& key, const Search& search, Instant now) const {
     const Refetch& refetch = deliveries_.refetch();
     const Duration stalled_for = now - search.lowest_since;
-    if (!refetch.is_out_of_room() || stalled_for < kOverdueAfter || stalled_for >= kGiveUpAfter)
-        return false;
+    if (stalled_for < kOverdueAfter || stalled_for >= kGiveUpAfter) return false;
+    const RangeSet* const routed_copies = route_search(key).left_out;
+    const auto has_only_copies = [&](wire::NumberRange hole) {
+        if (routed_copies != nullptr) return !routed_copies->first_absent(hole);
+        return refetch.is_out_of_room() &&
+               refetch.first_other(key, hole.first).value_or(UINT64_MAX) > hole.last;
+    };
     const Progress::Entry& entry = *progress_.find(key);
     for (auto hole = entry.first_hole(); hole; hole = entry.first_hole(hole->last + 1))
-        if (refetch.first_other(key, hole->first).value_or(UINT64_MAX) <= hole->last) return false;
+        if (!has_only_copies(*hole)) return false;
     return true;
 }
 
