@@ -23,15 +23,21 @@ Duration age_of(WallTime time, Now now) {
 // `since` reaches it.
 // `hosts` is filled when it is first needed.
 bool is_older_than_name(const NamedReader& reader, const gossip::ReplayStep& step,
-                        const NodePort& node, std::optional<gossip::Snapshot>& hosts) {
+                        const NodePort& node, std::optional<gossip::Snapshot>& hosts, Now now) {
     if (step.messages.empty()) return false;
     const gossip::Delivery& first = step.messages.front();
     if (!first.may_repeat) return false;
     if (const std::optional<bool> follows = follows_beginning(reader.saved(), node, first);
         follows.has_value())
         return !*follows;
+    // The saved date follows a clock that has been set back only with the next save.
+    WallTime began = reader.saved().began;
+    if (reader.began_at) {
+        const auto age_ms = static_cast<std::uint64_t>(
+            (now.monotonic - reader.began_at->monotonic) / std::chrono::milliseconds(1));
+        began.ms = std::min(began.ms, now.wall.ms - std::min(now.wall.ms, age_ms));
+    }
     // The filter has judged by its age what this host was spared.
-    const WallTime began = reader.saved().began;
     if (!step.predates_start || first.spared_at != Instant::max() || first.created >= began)
         return false;
     if (!hosts) hosts = node.snapshot();
@@ -359,7 +365,8 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
         if (!step.gap && step.messages.empty()) return;
         if (step.gap) tell_gap(step.gap);
         if (precedes_start(step) ||
-            (named_ != nullptr && is_older_than_name(*named_, step, feed_.node(), hosts))) {
+            (named_ != nullptr &&
+             is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now()))) {
             if (named_ != nullptr) note_step_skipped(*named_, step);
             continue;
         }
