@@ -59,6 +59,12 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Prog
         groups_.try_emplace(name, node_, name, dispatch_.budget, began, left_, now()).first->second;
     if (!rosters.by_group.contains(name))
         group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
+    const Roster& roster = rosters.of(request.group);
+    const auto works_elsewhere = [&](const GroupMember& member) {
+        return member.is_alive && member.workers > 0 && member.host != node_.identity().id;
+    };
+    if (std::ranges::any_of(roster.members, works_elsewhere))
+        group.reader().note_read_elsewhere(roster.topics);
     group.reader().note_catching_up(catching_up_until(), now());
     group.add_patterns(request.topics, client, now());
     group.follow(rosters, Others::awaited, now());

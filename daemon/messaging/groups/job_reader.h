@@ -18,6 +18,11 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
+    // Another host's workers have read these patterns until now, and have been told of any loss.
+    // So it is no gap here if a route's earlier messages cannot be fetched.
+    void note_read_elsewhere(std::set<std::string> patterns) {
+        read_elsewhere_ = std::move(patterns);
+    }
     // If the caller lowers it, it rewinds.
     GroupCut& cut() { return cut_; }
     const GroupCut& cut() const { return cut_; }
@@ -72,6 +77,7 @@ private:
     JobTable& jobs_;
     HiddenTopics hidden_;
     GroupCut cut_;
+    std::set<std::string> read_elsewhere_;
     gossip::Cursor cursor_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
     // that are running empty. The first reads the same messages later, and reports the gaps.

@@ -81,6 +81,24 @@ TEST_CASE("a new reader gets no gap for what only its host's routes had wanted",
     tell_story(900022, Story::Routes::random);
 }
 
+TEST_CASE("a reader that resumes amid its repeats after an unknown id still gets the flag",
+          "[sim][programs][flood]") {
+    tell_story(239, Story::Routes::none);
+}
+
+TEST_CASE("a new name gets its past although the clock is set back before it has read that",
+          "[sim][programs][flood]") {
+    tell_story(446, Story::Routes::none);
+}
+
+TEST_CASE("a host that joins a working group gets no gap for a route's past", "[sim][routed]") {
+    tell_story(107, Story::Routes::all);
+}
+
+TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
+    tell_story(250, Story::Routes::all);
+}
+
 TEST_CASE("programs get what they were promised, whatever befalls their hosts",
           "[sim][programs][flood]") {
     tell_stories(Story::Routes::none, "[programs]", {{24, {{70, 2000, 800, 20}}}});
