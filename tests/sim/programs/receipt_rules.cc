@@ -29,6 +29,15 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 
 // ---- too early
 
+// Dates have whole milliseconds, and a group's date is that of the request, before it is saved.
+bool is_dated_before_group(const History& history, const MessageHistory& job) {
+    constexpr Duration kSavingTime = 10ms;
+    return job.published + kSavingTime < *history.group_began &&
+           std::ranges::none_of(history.hosts, [&](const HostHistory& host) {
+               return touches(host.wrong_clock, job.published, *history.group_began);
+           });
+}
+
 // Whether the group's first host had the job when the group began. A worker that starts during a
 // fault may begin the group a second time, and then its host counts as a first one too.
 bool precedes_group(const History& history, const MessageHistory& job, Instant started) {
@@ -44,9 +53,9 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
-        if (asked > *history.group_began) continue;
-        if (has_forgotten) return false;
-        has_first_host = true;
+        const bool is_second = asked > *history.group_began;
+        if (has_forgotten && !(is_second && is_dated_before_group(history, job))) return false;
+        has_first_host |= !is_second;
     }
     return has_first_host;
 }
