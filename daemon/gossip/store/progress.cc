@@ -284,7 +284,9 @@ void Progress::note_spared(const StreamKey& key, Milestone milestone) {
 Instant Progress::spared_at(const StreamKey& key, std::uint64_t seq,
                             std::optional<Instant> estimate) const {
     const Entry* const entry = find(key);
-    if (entry == nullptr) return Instant::max();
+    // A list of higher numbers can overtake a batch that no hub has filtered out.
+    if (entry == nullptr || (entry->is_owed(seq) && !entry->accounted.contains(seq)))
+        return Instant::max();
     const auto told = std::ranges::lower_bound(entry->spared, seq, {}, &Milestone::number);
     if (told == entry->spared.end()) return Instant::max();
     const Instant before = told == entry->spared.begin() ? told->at : std::prev(told)->at;
