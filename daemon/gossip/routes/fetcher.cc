@@ -47,12 +47,15 @@ Gaps::RouteSearch RouteFetcher::search_of(const StreamKey& key) const {
     const auto route = table_.routes().find(key);
     if (search == searches_.end() || route == table_.routes().end()) return {};
     const RouteStatement& says = route->second.says;
-    return {std::max(search->second.searched_to, says.first - 1),
+    const Search& known = search->second;
+    const bool was_quick = known.expired_at - known.asked_at <= 2 * kExpiryMargin;
+    return {std::max(known.searched_to, says.first - 1),
             says.first,
             says.topics,
-            &search->second.copies,
-            search->second.asked_to,
-            search->second.asked_at};
+            &known.copies,
+            known.asked_to,
+            known.asked_at,
+            was_quick ? known.expired_to : 0};
 }
 
 // ---- what is wanted -----------------------------------------------------------------------------

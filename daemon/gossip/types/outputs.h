@@ -149,6 +149,7 @@ struct MissedBatches {
     std::vector<std::string> topics{"*"};  // patterns that cover theirs
     // If set, they are older than that, and only readers that have asked for them since get a gap.
     std::optional<Instant> asked_at{};
+    bool had_expired = false;  // by then, so only those of them that resume get it
 };
 
 struct Event {

@@ -61,6 +61,7 @@ bool may_be_wanted(const DeliveryLog::Entry& entry, std::uint32_t from,
 }
 
 bool has_asked_for(const Cursor::Reach& reach, const DeliveryLog::Entry& loss) {
+    if (loss.had_expired && reach.since != Instant::min()) return false;
     const Instant from = loss.at - std::chrono::milliseconds(loss.asked_ms_before);
     return loss.asked_ms_before == 0 ||
            (reach.asked_at >= from && reach.since <= from + 2 * kAskingTime);
@@ -166,6 +167,7 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     entry.message_count =
         1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(missed.messages, 1 << 30));
     entry.deadline = now + kLifetimeMax;
+    entry.had_expired = missed.had_expired;
     if (missed.asked_at)
         entry.asked_ms_before =
             static_cast<std::uint32_t>(whole_ms(now - *missed.asked_at + kAskingTime));

@@ -40,6 +40,7 @@ public:
         bool is_displaced = false;
         bool is_awaited = false;  // from the neighbours: restore()
         bool is_kept = false;     // a kept message, which is not in the store
+        bool had_expired = false;  // of a loss: see MissedBatches
         std::uint32_t asked_ms_before =
             0;  // of a loss: see Deliveries::add_loss(); 0: it is for all
         // Empty: nobody misses it. A pattern's number is the index behind its last message.

@@ -308,6 +308,7 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     if (holes.remove({1, route.asked_to}) > 0) {
         MissedBatches missed = describe(key, std::move(asked), may_live);
         missed.asked_at = route.asked_at;
+        missed.had_expired = missed.within.last <= route.expired_to;
         report(key, missed, now);
     }
     if (!holes.is_empty()) report(key, describe(key, std::move(holes), may_live), now);

@@ -47,6 +47,7 @@ public:
         // The numbers up to here are owed only to the readers that have asked for them since then.
         std::uint64_t asked_to = 0;
         Instant asked_at{};
+        std::uint64_t expired_to = 0;  // the missing numbers up to here had expired by then
     };
     std::function<RouteSearch(const StreamKey&)> route_search;
 
