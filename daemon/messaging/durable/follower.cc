@@ -93,11 +93,13 @@ public:
     // After a crash only the reader's own record says what it has had. Numbers do not compare
     // across routes, but what expires over a longest lifetime after this message was made is later.
     // The publisher's clock may have been set back, so that counts only for a message that is old,
-    // and not if the same test takes an earlier batch of its own stream for later.
+    // and not if the same test takes an earlier batch of its own stream for later. Without a crash
+    // the host's order tells, but it can miss a later batch of another route.
     bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step) const {
-        if (!message.may_repeat || message.kept_number != 0) return false;
+        if (message.kept_number != 0) return false;
         if (const auto last = last_runs_.find(message.publisher);
-            last != last_runs_.end() && last->second > wire::run_of(message.epoch))
+            message.may_repeat && last != last_runs_.end() &&
+            last->second > wire::run_of(message.epoch))
             return true;
         const bool is_old = message.spared_at == Instant::max()
                                 ? step.predates_join
@@ -107,7 +109,7 @@ public:
         };
         if (const auto own = last_finished_.find({message.publisher, message.epoch});
             own != last_finished_.end()) {
-            if (own->second.last > message.seq) return true;
+            if (own->second.last > message.seq) return message.may_repeat;
             if (seems_later(own->second)) return false;
         }
         for (auto each = last_finished_.lower_bound({message.publisher, 0});
@@ -115,7 +117,12 @@ public:
             const std::uint64_t epoch = each->first.epoch;
             const bool is_across_routes = wire::run_of(epoch) == wire::run_of(message.epoch) &&
                                           wire::route_of(epoch) != wire::route_of(message.epoch);
-            if (is_across_routes && is_old && seems_later(each->second)) return true;
+            if (!is_across_routes || !seems_later(each->second)) continue;
+            const gossip::BatchPlace finished{.seq = each->second.last};
+            if (message.may_repeat
+                    ? is_old
+                    : !gossip::says_it_follows({message.epoch, &step.place}, {epoch, &finished}))
+                return true;
         }
         return false;
     }
