@@ -44,6 +44,16 @@ void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const
     }
 }
 
+void FinishedJobs::follow_clock(Now now) {
+    // Messages from a clock that was further behind have not been accepted by other hosts.
+    constexpr std::int64_t kStepMaxMs = 600'000;
+    const std::int64_t step_ms = gossip::clock_step_ms(followed_at_.value_or(now), now);
+    followed_at_ = now;
+    if (step_ms <= gossip::kClockErrorMs) return;
+    for (auto& [uid, batch] : batches_)
+        batch.ends_ms += static_cast<std::uint64_t>(std::min(step_ms, kStepMaxMs));
+}
+
 void FinishedJobs::forget_expired(WallTime now) {
     std::uint64_t until_ms = now.ms - std::min(now.ms, kMarginMs);
     if (batches_.size() > batches_max_) {

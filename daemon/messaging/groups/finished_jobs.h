@@ -29,6 +29,9 @@ public:
     // confirmed if that is certain, since only a confirmed job keeps its id taken.
     void append_to(JobRanges& ranges, bool is_all, WallTime now) const;
     void forget_expired(WallTime now);
+    // The store keeps messages by the monotonic clock, so a wall clock that is set forward must not
+    // end the memory of their jobs. To be called before forget_expired().
+    void follow_clock(Now now);
     bool empty() const { return batches_.empty(); }
 
 private:
@@ -48,6 +51,7 @@ private:
     bool is_durable_;
     std::size_t batches_max_ = is_durable_ ? kDurableBatchesMax : kBatchesMax;
     std::map<crypto::Uid, Batch> batches_;
+    std::optional<Now> followed_at_;
 };
 
 }  // namespace hearsay::host

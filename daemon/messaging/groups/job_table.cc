@@ -416,6 +416,7 @@ void JobTable::handle_timeout(Now now) {
     if (is_durable_ && open_.size() >= kOpenMax * 7 / 8) make_room(now);
     if (now.monotonic < forget_at_) return;
     forget_at_ = now.monotonic + kForgetPause;
+    finished_.follow_clock(now);
     if (!keeps_finished) finished_.forget_expired(now.wall);
     // What a host decides while it is cut off outlasts the table only in a database of its own.
     const bool must_revise = is_cut_off && has_database;
