@@ -73,6 +73,7 @@ public:
 
     // A queue group's owner sets the first, and takes the second in every turn.
     const GroupCut* cut_to_tell = nullptr;
+    void send_snapshot() { is_snapshot_due_ = true; }
     std::vector<Bytes> told_cuts;
 
     // These are for the operators of a durable queue, to whom a parked job is running.

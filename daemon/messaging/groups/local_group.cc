@@ -83,7 +83,10 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     const WallTime of_roster = rosters.of(member_.name()).began;
     bool has_moved = of_roster < began_;
     // Another host has begun the group earlier, so what this one had may be jobs after all.
-    if (of_roster < announced_began_ && std::exchange(reader_.cut().older, {})) has_moved = true;
+    if (of_roster < announced_began_ && std::exchange(reader_.cut().older, {})) {
+        has_moved = has_dropped_cut_ = true;
+        cut_due_ = now.monotonic + kCutWait;
+    }
     began_ = std::min(began_, of_roster);
     announced_began_ = std::min(announced_began_, of_roster);
     if (!is_clock_confirmed_) {
@@ -115,6 +118,8 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         announced_began_ = std::min(announced_began_, own_plus(doubt_ms));
         if (is_clock_confirmed_ && was_set) {
             began_ = std::min(own_plus(0), of_roster);
+            // By the corrected clock it may be the first host after all.
+            if (own_plus(0) <= of_roster && !reader_.cut().older) reader_.cut().older = own_older_;
             has_moved = true;
         }
     }
@@ -132,13 +137,18 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
 void LocalGroup::follow_cut(Now now) {
     GroupCut& cut = reader_.cut();
     bool is_lowered = false;
-    for (const Bytes& told : std::exchange(group_.told_cuts, {}))
-        if (const auto other = GroupCut::decode(told)) is_lowered |= cut.merge(*other);
+    for (const Bytes& told : std::exchange(group_.told_cuts, {})) {
+        auto other = GroupCut::decode(told);
+        if (other) is_lowered |= cut.merge(*other);
+        if (other && other->older && other->began < cut.began) early_cut_ = std::move(other);
+    }
+    if (early_cut_ && early_cut_->began >= cut.began)
+        is_lowered |= cut.merge(*std::exchange(early_cut_, {}));
     if (is_lowered && cut.older) cut.merge({cut.began, own_older_, {}});
     if (is_lowered) reader_.rewind(tracked_, began_, now);
     is_cut_changed_ |= is_lowered;
     const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
-    if (!is_young || has_heard_members() || cut_due_ <= now.monotonic) cut_due_.reset();
+    if (!is_young || has_heard_cut() || cut_due_ <= now.monotonic) cut_due_.reset();
     if (is_young && !has_taken_heads_ && node_.sync().overall() == gossip::SyncStage::current) {
         const auto heads = node_.begin_replay({.notes_present = true}).present().heads;
         has_taken_heads_ = heads.has_value();
@@ -146,6 +156,9 @@ void LocalGroup::follow_cut(Now now) {
             is_cut_changed_ |= cut.merge({cut.began, {}, heads});
     }
     group_.cut_to_tell = is_young ? &cut : nullptr;
+    // The members drop their cut when the beginning moves, as after a clock is put right.
+    if (is_young && cut.older && std::exchange(cut_told_for_, cut.began) > cut.began)
+        group_.send_snapshot();
 }
 
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
@@ -264,7 +277,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
 
 bool LocalGroup::has_work(bool may_read) const {
     return can_tell_loss() || reader_.has_more_broadcasts() ||
-           (may_read && reader_.has_more() && (!cut_due_ || has_heard_members()));
+           (may_read && reader_.has_more() && (!cut_due_ || has_heard_cut()));
 }
 
 std::optional<Instant> LocalGroup::next_deadline() const {

@@ -87,7 +87,8 @@ public:
 private:
     void track_patterns(Now now);
     void follow_beginning(const Rosters& rosters, Now now);
-    bool has_heard_members() const {
+    bool has_heard_cut() const {
+        if (has_dropped_cut_) return reader_.cut().older.has_value();
         return !group_.view().members().empty() && group_.view().is_agreed();
     }
     void follow_cut(Now now);
@@ -133,6 +134,8 @@ private:
     // What this host had when it began the group. If another one has dated its beginning earlier,
     // that may be a wrong clock, so no job above this is left out for that host's cut.
     std::optional<gossip::Cut> own_older_;
+    std::optional<GroupCut> early_cut_;  // it has overtaken the value that names its beginning
+    WallTime cut_told_for_;              // the beginning at which this host last had a lower cut
     std::optional<Instant> cut_due_ = made_at_.monotonic + kCutWait;
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
@@ -144,6 +147,7 @@ private:
     bool seeks_predecessor_ = false;
     bool has_predecessor_ = false;
     bool is_cut_changed_ = false;
+    bool has_dropped_cut_ = false;  // as another host has begun earlier
     bool has_taken_heads_ = false;
     bool has_unread_ = false;
     bool has_new_rules_ = false;

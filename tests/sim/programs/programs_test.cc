@@ -95,6 +95,29 @@ TEST_CASE("a host that joins a working group gets no gap for a route's past", "[
     tell_story(107, Story::Routes::all);
 }
 
+TEST_CASE("a new reader gets no gap for what had expired when another one resumed",
+          "[sim][routed]") {
+    tell_story(1001272, Story::Routes::random);
+}
+
+TEST_CASE("an automatic leaf withholds no batch that a list of filtered ones has overtaken",
+          "[sim][programs][flood]") {
+    tell_story(1002167, Story::Routes::none);
+}
+
+TEST_CASE("two first hosts keep a group's cut when their clocks are put right", "[sim][routed]") {
+    tell_story(1002253, Story::Routes::random);
+}
+
+TEST_CASE("a job stays done when the clock is set forward", "[sim][routed]") {
+    tell_story(1001172, Story::Routes::all);
+}
+
+TEST_CASE("a resumed name gets the flag where a misdated route has hidden the order",
+          "[sim][routed]") {
+    tell_story(1001467, Story::Routes::random);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
