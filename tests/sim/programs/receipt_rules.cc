@@ -48,14 +48,18 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         const bool may_be_first =
             asked <= *history.group_began + kNewsTime ||
             (asked <= started && history.has_fault(asked - kRecoveryTime, asked));
-        if (!may_be_first || !worker.wants(job)) continue;
+        if (!may_be_first) continue;
+        // Dates decide for a host that no cut has reached, and where two cuts differ.
+        const bool is_second = asked > *history.group_began;
+        if ((is_second || !worker.wants(job)) && !is_dated_before_group(history, job)) return false;
+        if (!worker.wants(job)) continue;
         const Instant arrived = job.arrival_at(worker.host);
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
-        const bool is_second = asked > *history.group_began;
-        if (has_forgotten && !(is_second && is_dated_before_group(history, job))) return false;
-        has_first_host |= !is_second;
+        if (is_second) continue;
+        if (has_forgotten) return false;
+        has_first_host = true;
     }
     return has_first_host;
 }
@@ -181,12 +185,14 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
                 known = highest_confirmed(history, reader, gap->at);
         const MessageHistory& message = history.messages[receipt.message];
         const bool is_ordered = reader.in_order && !message.is_kept();
-        if (receipt.is_out_of_order && (!is_ordered || history.is_calm(receipt.at)))
+        const bool is_first = firsts.at(receipt.message) == &receipt;
+        // A reader that gets a message again has not kept up, and has had later ones.
+        if (receipt.is_out_of_order && (!is_ordered || (is_first && history.is_calm(receipt.at))))
             findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
         if (!is_ordered) continue;
         raise_highest(had, history, receipt.message);
         const std::size_t top = raise_highest(known, history, receipt.message);
-        if (firsts.at(receipt.message) != &receipt) continue;
+        if (!is_first) continue;
         if (receipt.is_out_of_order) {
             const bool may_be_late =
                 std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
