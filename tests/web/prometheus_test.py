@@ -34,6 +34,12 @@ def figures(daemon):
     return {series: float(value) for series, value in (line.rsplit(" ", 1) for line in lines if line[0] != "#")}
 
 
+def reported_count(daemon, holder):
+    """The number of done jobs that the daemon has heard from that holder."""
+    values = daemon.call("get", keys=["hearsay/queue/mail/state"])["values"]
+    return sum(json.loads(value["value"])["counts"]["done"] for value in values if value["label"] == holder.name)
+
+
 class Figures(Viewed):
     def serve(self, daemon, topic="price", done=1, failed=0):
         """A responder that stays, and has answered so many requests."""
@@ -111,11 +117,14 @@ class Figures(Viewed):
             return now.get(done)
         for away, worker in ((a, b), (b, c), (c, a)):
             wanted = {each: (look(each) or 0) + 5 for each in daemons if each is not away}
+            reports = {holder: reported_count(holder, holder) + 5 for holder in wanted}
             away.stop()
             self.serve(worker, f"service/{away.name}")
             self.work(worker, 5)
             eventually(lambda: {each: look(each) for each in wanted} == wanted, "the jobs to be counted")
-            time.sleep(2.5)  # the holders' reports are up to two seconds old, and would look new to the next daemon
+            # A holder's report is up to two seconds old, and its next one would look new to the next daemon.
+            eventually(lambda: all(reported_count(each, holder) >= count for each in wanted
+                                   for holder, count in reports.items()), "the holders' reports")
             seen.pop(away, None)
             away.start()
             self.await_copies(daemons)
