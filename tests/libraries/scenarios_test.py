@@ -1265,14 +1265,16 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.program("leave"), "ok")
 
     def test_overloaded_responder_works_at_its_capacity(self):
-        """It can do 20 requests a second, and gets 30. After two seconds a plain queue would be too long for all."""
+        """It can do 20 requests a second, and gets 30. After two seconds a plain queue would be too long for all.
+
+        The three missed deadlines that prove the overload take until the third second, so the count begins there."""
         asker = self.asker(limit=4)
         began = time.monotonic()
-        for number in range(150):
+        for number in range(180):
             time.sleep(max(0, began + number / 30 - time.monotonic()))
             asker.send(b"sleep 200", op="ask", id=number, topic="service", one=True, timeout=1)
         numbers, questions, replies, ended = {}, [], 0, 0
-        while ended < 150 or replies < 150:  # an answer can overtake the reply that names its question
+        while ended < 180 or replies < 180:  # an answer can overtake the reply that names its question
             line, _ = asker.read()
             ended += line.get("event") == "answer" or "error" in line
             if "id" in line:
@@ -1281,7 +1283,7 @@ class Requests(unittest.TestCase):
             elif line.get("status") == "ok":
                 questions.append(line["question"])
         answered = [numbers[question] for question in questions]
-        self.assertGreaterEqual(sum(number >= 60 for number in answered), 0.9 * 60 / SLACK, answered)
+        self.assertGreaterEqual(sum(number >= 90 for number in answered), 0.9 * 60 / SLACK, answered)
 
 
 if __name__ == "__main__":
