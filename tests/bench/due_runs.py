@@ -1,6 +1,7 @@
 """due_runs: 1,000 runs of `hearsay once` are due on 10 hosts that restart at random; how many ran twice or not at all.
 
-Every 2 to 10 s one host goes, in turn by kill -9 of all its programs and by a restart of its daemon alone."""
+Every 2 to 10 s one host goes, in turn by kill -9 of all its programs and by a restart of its daemon alone. A run is
+not retried, so one whose host was killed between its election and its first line is counted apart, as cut short."""
 import collections
 import itertools
 import random
@@ -38,10 +39,17 @@ def restart(machine, is_crash):
     machine.host.start()
 
 
+def elected_on(victim, survivor):
+    """The duties whose last run has fallen to that host, and has no exit code."""
+    return {row["duty"] for row in survivor.listed("duties")
+            if row["label"] == victim.name and row["state"] in ("running", "unknown")}
+
+
 def run(lab, _):
     machines = machines_on_a_lan(lab, HOSTS)
     notes = lab.folder / "notes"
     restarts = itertools.count()
+    interrupted = set()  # numbers of runs
     try:
         lab.start_all()
         wait_for_each_other(machines)
@@ -53,7 +61,11 @@ def run(lab, _):
                 call(machine, number, notes)
             if restart_at < next_at:
                 time.sleep(max(0, restart_at - time.monotonic()))
-                restart(random.choice(machines), next(restarts) % 2)
+                (victim, survivor), is_crash = random.sample(machines, 2), next(restarts) % 2
+                restart(victim, is_crash)
+                duties = elected_on(victim, survivor) if is_crash else set()
+                interrupted |= {str(each) for each in range(number - DUTIES + 1, number + 1)
+                                if f"job{each % DUTIES}" in duties}
                 restart_at = time.monotonic() + random.uniform(2, 10)
             time.sleep(max(0, next_at - time.monotonic()))
         for machine in machines:
@@ -63,8 +75,10 @@ def run(lab, _):
         for machine in machines:
             machine.kill()
     counts = collections.Counter(lines_of(notes))
+    missed = set(map(str, range(RUNS))) - counts.keys()
     return [{"name": "due_runs", "due": RUNS, "restarts": next(restarts),
-             "twice": sum(count > 1 for count in counts.values()), "not_at_all": RUNS - len(counts),
+             "twice": sum(count > 1 for count in counts.values()), "not_at_all": len(missed - interrupted),
+             "cut_short": len(missed & interrupted),
              "complaints": sum(len(machine.said().splitlines()) for machine in machines)}]
 
 
