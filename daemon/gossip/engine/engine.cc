@@ -654,12 +654,12 @@ Bytes Engine::save_members(Now) const {
     return encode_state(state);
 }
 
-Bytes Engine::save(Now now) const {
+Bytes Engine::save(Now) const {
     SavedState state;
     state.members = parts_->overlay.remembered();
     state.has_streams = true;
     state.repeats_until_ms = parts_->deliverer.repeats_until_ms();
-    state.is_soon_after_crash = now.wall.ms <= state.repeats_until_ms;
+    state.is_clock_unchecked = !state.members.empty() && parts_->deliverer.is_clock_unchecked();
     const auto awaited = parts_->deliverer.history().awaited();
     for (const auto& [key, stream] : parts_->streams.all()) {
         StreamWindow settled = stream.settled;

@@ -765,6 +765,7 @@ void Engine::Parts::rekey(Now now) {
 void Engine::Parts::watch_clock(Now now) {
     constexpr Duration kAgainAfter = 1min;
     const bool is_skewed = gossip::is_clock_skewed(core, links);
+    if (deliverer.follows_clock()) deliverer.note_clock_offset(links.clock_offset_ms(), now);
     if (const auto step_ms = clock_watch.look(now, is_skewed)) {
         // Behind older releases, a presence with a wrong date is taken for one of the past.
         if (std::chrono::milliseconds(std::abs(*step_ms)) > core.config.flood.clock_skew_max)

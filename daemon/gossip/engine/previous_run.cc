@@ -79,9 +79,9 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     }
     // The clock may have been put right since the stop, and may still be.
     const bool may_have_stepped =
-        state->is_soon_after_crash && now.wall.ms > state->repeats_until_ms;
+        state->is_clock_unchecked && now.wall.ms > state->repeats_until_ms;
     deliverer_.expect_repeats(may_have_stepped ? latest_date_ms(now) : state->repeats_until_ms);
-    if (state->is_soon_after_crash) deliverer_.follow_clock_from(now);
+    if (state->is_clock_unchecked) deliverer_.follow_clock_from(now);
     begin_questions(*state, questions, now);
     if (past) saved_epoch_ = past->epoch;
     restore_streams(*state, now.monotonic);

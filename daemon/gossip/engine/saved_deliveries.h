@@ -11,10 +11,9 @@ namespace hearsay::gossip {
 //   | batch_count u32 | batch... | ordered_count u32 | place u32... | checksum[32]
 //   batch: uid[16] | message_count u32 | delivered_ms u64 | ends_ms u64 | publisher[32]
 //          | epoch u64 | seq u64 | order u8
-//   order: 1 if it is displaced, else 2 if it was read ahead; plus 4 if it was read again. A
-//   release
-//          takes a value that it does not know for displaced, so a reader that resumes there gets a
-//          gap and repeats, and skips nothing.
+//   order: 1 if it is displaced, else 2 if it was read ahead; plus 4 if it was read again. Older
+//          releases take a value that they do not know for displaced, so a reader that resumes
+//          there gets a gap and repeats, and skips nothing.
 // Damaged bytes, and those of another stop, are none at all.
 Bytes encode_deliveries(const PastDeliveries& past, ByteView state);
 std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state);

@@ -60,7 +60,7 @@ Bytes encode_state(const SavedState& state) {
         writer.u32(known_for_s);
         writer.bytes(std::array<std::uint8_t, 12 + 2>{});
     }
-    writer.u8(!state.has_streams ? 0 : state.is_soon_after_crash ? 2 : 1);
+    writer.u8(!state.has_streams ? 0 : state.is_clock_unchecked ? 2 : 1);
     writer.u64(state.repeats_until_ms);
     writer.u32(static_cast<std::uint32_t>(state.streams.size()));
     for (const SavedState::SettledStream& stream : state.streams) {
@@ -91,7 +91,7 @@ std::optional<SavedState> decode_state(ByteView bytes) {
         if (!read_member(reader, state.members.emplace_back())) return std::nullopt;
     const std::uint8_t stop = reader.u8();
     state.has_streams = stop != 0;
-    state.is_soon_after_crash = stop == 2;
+    state.is_clock_unchecked = stop == 2;
     state.repeats_until_ms = reader.u64();
     const std::uint32_t stream_count = reader.u32();
     for (std::uint32_t i = 0; i < stream_count; ++i)

@@ -11,7 +11,7 @@ namespace hearsay::gossip {
 // What survives a restart. As bytes:
 //   "hearsay-state-2\n" | member_count u32 | member... | has_streams u8 | repeats_until_ms u64
 //   | stream_count u32 | stream... | checksum[32]
-//   has_streams: 2 if is_soon_after_crash, which releases before 0.6.0 read as 1
+//   has_streams: 2 if is_clock_unchecked, which releases before 0.6.0 read as 1
 //   member: id[32] | address_count u8 | (address[16] | port u16)...
 //           Among them, with port 0, which older releases skip: known_for_s u32 | zero[12]
 //   stream: publisher[32] | epoch u64 | floor u64 | range_count u32 | (first u64 | last u64)...
@@ -30,8 +30,8 @@ struct SavedState {
     // Of an earlier crash: messages created up to then may have been delivered before it without
     // being among the streams. Unix time; 0: none.
     std::uint64_t repeats_until_ms = 0;
-    // That time had not come at the stop, so it may be by a clock that was still behind.
-    bool is_soon_after_crash = false;
+    // No neighbour has seen the clock right since that crash, so that time may be too early.
+    bool is_clock_unchecked = false;
     std::vector<SettledStream> streams;
 };
 

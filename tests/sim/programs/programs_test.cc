@@ -118,6 +118,11 @@ TEST_CASE("a resumed name gets the flag where a misdated route has hidden the or
     tell_story(1001467, Story::Routes::random);
 }
 
+TEST_CASE("ids are known again once a clock that was ahead after a crash is put right",
+          "[sim][routed]") {
+    tell_story(1003081, Story::Routes::random);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }

@@ -5,6 +5,7 @@
 #include "base/insist.h"
 #include "daemon/gossip/messages/batch/opening.h"
 #include "daemon/gossip/messages/batch/portable.h"
+#include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/older_hosts.h"
 #include "daemon/gossip/types/sealed.h"
 
@@ -317,6 +318,19 @@ void Deliverer::follow_clock(Now now) {
     started_after_crash_ = now;
 }
 
+// After a longest lifetime nothing from before the crash can come back.
+void Deliverer::note_clock_offset(std::optional<std::int64_t> offset_ms, Now now) {
+    const Duration apart = offset_ms ? std::abs(*offset_ms) * 1ms : Duration::max();
+    if (apart <= core_.config.flood.clock_skew_max ||
+        clock_unchecked_since_ < now.monotonic - wire::kLifetimeMsMax * 1ms) {
+        follow_clock(now);
+        clock_unchecked_since_.reset();
+    }
+    restarted_ms_ = restarted_at_ && apart <= kClockErrorMs * 1ms
+                        ? now.wall.ms - whole_ms(now.monotonic - *restarted_at_)
+                        : UINT64_MAX;
+}
+
 bool Deliverer::is_for_us(const Letter& letter) const {
     std::span<const std::string> roles;
     if (!letter.to.empty()) roles = keeping_.decisions().roles_of(core_.self_id);
@@ -363,9 +377,9 @@ Delivery Deliverer::delivery_of(const KeptMessage& message) const {
 bool Deliverer::is_displaced(const StoredBatch& batch, Instant now) const {
     const std::uint64_t created = batch.header.created_ms;
     const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
-    return created <= repeats_until_ms_ &&
-           (created + static_cast<std::uint64_t>(skew) <= repeats_until_ms_ ||
-            deliveries_.has_just_restarted(now));
+    const bool is_older =
+        created + static_cast<std::uint64_t>(skew) <= repeats_until_ms_ && created <= restarted_ms_;
+    return created <= repeats_until_ms_ && (is_older || deliveries_.has_just_restarted(now));
 }
 
 }  // namespace hearsay::gossip

@@ -68,11 +68,20 @@ public:
     void expect_repeats(std::uint64_t until_ms) { repeats_until_ms_ = until_ms; }
     // Our clock may be behind, as of a host that starts in 1970: when it is put right, that time
     // moves with it.
-    void follow_clock_from(Now start) { started_after_crash_ = start; }
+    void follow_clock_from(Now start) {
+        started_after_crash_ = start;
+        clock_unchecked_since_ = start.monotonic;
+    }
+    bool follows_clock() const { return started_after_crash_.has_value(); }
+    // With how far the neighbours' clocks are ahead, if that is known.
+    void note_clock_offset(std::optional<std::int64_t> offset_ms, Now now);
+    // Whether repeats_until_ms() may still be that of a clock which is behind.
+    bool is_clock_unchecked() const { return clock_unchecked_since_.has_value(); }
     // Both, for a crash before this start.
     void expect_repeats(std::uint64_t until_ms, Now start) {
         repeats_until_ms_ = until_ms;
         follow_clock_from(start);
+        restarted_at_ = start.monotonic;
         questions_.note_incomplete_before(start.monotonic);
         questions_restored_at_.reset();
     }
@@ -112,6 +121,10 @@ private:
     WallTime kept_repeats_until_;
     std::uint64_t repeats_until_ms_ = 0;
     std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by
+    std::optional<Instant> clock_unchecked_since_;
+    std::optional<Instant> restarted_at_;  // if this process follows the crash
+    // That moment in Unix time, while the neighbours' clocks agree with this host's.
+    std::uint64_t restarted_ms_ = UINT64_MAX;
 
     // Scratch.
     BatchContent content_;  // of the batch that was read last

@@ -507,12 +507,12 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
     if (const StoredBatch* const batch = entry.predates_join ? batch_of(entry) : nullptr)
         step.predates_start = progress_.predates_start(
             {batch->header.publisher, batch->header.epoch}, batch->header.seq);
-    if (entry.number < cursor.doubts_to_)
-        entry.reread_to = std::max(entry.reread_to, cursor.doubts_to_);
     // What was fetched from a route comes late, but is as old.
     step.may_repeat =
-        entry.number < cursor.doubts_to_ ||
-        (cursor.doubts_to_ != 0 && !entry.is_kept && batch_of(entry)->spared_at < cursor.began_);
+        entry.number < cursor.doubts_to_ || (cursor.doubts_to_ != 0 && !entry.is_kept &&
+                                             batch_of(entry)->spared_at < cursor.reach.asked_at);
+    if (step.may_repeat)
+        entry.reread_to = std::max({entry.reread_to, cursor.doubts_to_, entry.number});
     if (!cursor.in_order_) return step;
     if (entry.first_read_at == 0) entry.first_read_at = ordered_.end();
     if (entry.is_kept) return step;
