@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "wire/limits.h"
+
 namespace hearsay::host {
 
 std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now) {
@@ -45,8 +47,8 @@ void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const
 }
 
 void FinishedJobs::follow_clock(Now now) {
-    // Messages from a clock that was further behind have not been accepted by other hosts.
-    constexpr std::int64_t kStepMaxMs = 600'000;
+    // No message stays longer: the longest lifetime, from a clock that is ahead by as much.
+    constexpr std::int64_t kStepMaxMs = 2 * std::int64_t{wire::kLifetimeMsMax};
     const std::int64_t step_ms = gossip::clock_step_ms(followed_at_.value_or(now), now);
     followed_at_ = now;
     if (step_ms <= gossip::kClockErrorMs) return;

@@ -60,11 +60,9 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Prog
     if (!rosters.by_group.contains(name))
         group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
     const Roster& roster = rosters.of(request.group);
-    const auto works_elsewhere = [&](const GroupMember& member) {
-        return member.is_alive && member.workers > 0 && member.host != node_.identity().id;
-    };
-    if (std::ranges::any_of(roster.members, works_elsewhere))
-        group.reader().note_read_elsewhere(roster.topics);
+    for (const GroupMember& member : roster.members)
+        if (member.is_alive && member.workers > 0 && member.host != node_.identity().id)
+            group.reader().note_read_elsewhere(roster.topics_by_host.at(member.host), roster.began);
     group.reader().note_catching_up(catching_up_until(), now());
     group.add_patterns(request.topics, client, now());
     group.follow(rosters, Others::awaited, now());

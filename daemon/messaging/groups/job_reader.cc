@@ -48,7 +48,8 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
     const auto is_read_elsewhere = [&](const auto& one) { return read_elsewhere_.contains(one); };
-    if (std::ranges::all_of(patterns, is_read_elsewhere)) cursor_.reach.asked_at = Instant::min();
+    if (began >= read_elsewhere_since_ && std::ranges::all_of(patterns, is_read_elsewhere))
+        cursor_.reach.asked_at = Instant::min();
     is_clock_in_doubt_ |= is_older || began > now.wall;
     node_.look_back(patterns, {.since = std::min<Duration>(age, kWholeStore)});
     ahead_for_.clear();

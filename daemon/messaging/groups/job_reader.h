@@ -18,10 +18,11 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
-    // Another host's workers have read these patterns until now, and have been told of any loss.
+    // Another host's workers have read these patterns since then, and have been told of any loss.
     // So it is no gap here if a route's earlier messages cannot be fetched.
-    void note_read_elsewhere(std::set<std::string> patterns) {
-        read_elsewhere_ = std::move(patterns);
+    void note_read_elsewhere(const std::vector<std::string>& patterns, WallTime since) {
+        read_elsewhere_.insert(patterns.begin(), patterns.end());
+        read_elsewhere_since_ = since;
     }
     // If the caller lowers it, it rewinds.
     GroupCut& cut() { return cut_; }
@@ -78,6 +79,7 @@ private:
     HiddenTopics hidden_;
     GroupCut cut_;
     std::set<std::string> read_elsewhere_;
+    WallTime read_elsewhere_since_;
     gossip::Cursor cursor_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
     // that are running empty. The first reads the same messages later, and reports the gaps.
