@@ -95,8 +95,10 @@ public:
     // The publisher's clock may have been set back, so that counts only for a message that is old,
     // and not if the same test takes an earlier batch of its own stream for later. Without a crash
     // the host's order tells, but it can miss a later batch of another route.
-    bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step) const {
-        if (message.kept_number != 0) return false;
+    // `is_new`: it has arrived since the name resumed.
+    bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step,
+                            bool is_new) const {
+        if (message.kept_number != 0 || !(message.may_repeat || is_new)) return false;
         if (const auto last = last_runs_.find(message.publisher);
             message.may_repeat && last != last_runs_.end() &&
             last->second > wire::run_of(message.epoch))
@@ -398,7 +400,7 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
         const bool may_have_had_later =
             order_ && is_resumed_ &&
             ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
-             resumed_->has_finished_later(delivery, step));
+             resumed_->has_finished_later(delivery, step, step.batch >= replay_end_));
         if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
