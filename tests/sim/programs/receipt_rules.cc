@@ -32,9 +32,12 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 // Dates have whole milliseconds, and a group's date is that of the request, before it is saved.
 bool is_dated_before_group(const History& history, const MessageHistory& job) {
     constexpr Duration kSavingTime = 10ms;
-    return job.published + kSavingTime < *history.group_began &&
-           std::ranges::none_of(history.hosts, [&](const HostHistory& host) {
-               return touches(host.wrong_clock, job.published, *history.group_began);
+    const Instant began = *history.group_began;
+    return job.published + kSavingTime < began &&
+           !touches(history.hosts[job.publisher].wrong_clock, job.published, job.published) &&
+           std::ranges::none_of(history.readers, [&](const ReaderHistory& worker) {
+               return worker.kind == ReaderHistory::Kind::worker && worker.began <= began &&
+                      touches(history.hosts[worker.host].wrong_clock, began - kSavingTime, began);
            });
 }
 
@@ -186,8 +189,10 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
         const MessageHistory& message = history.messages[receipt.message];
         const bool is_ordered = reader.in_order && !message.is_kept();
         const bool is_first = firsts.at(receipt.message) == &receipt;
-        // A reader that gets a message again has not kept up, and has had later ones.
-        if (receipt.is_out_of_order && (!is_ordered || (is_first && history.is_calm(receipt.at))))
+        // A reader that gets a message again, behind later ones, has not kept up.
+        const bool is_behind =
+            !is_first && had[message.publisher][message.connection] > receipt.message;
+        if (receipt.is_out_of_order && (!is_ordered || (!is_behind && history.is_calm(receipt.at))))
             findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
         if (!is_ordered) continue;
         raise_highest(had, history, receipt.message);
