@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Runs every check that a release must pass, keeps each result with the commit, and ends with one table.
 
-A step that has passed on this commit is not run again, so an interrupted run goes on where it stopped. The exit code
-is 0 only if all steps have passed."""
+A step that has passed on this commit is not run again, and neither is a test that has passed within a step. So an
+interrupted run goes on where it stopped. The exit code is 0 only if all steps have passed."""
 import argparse
 import dataclasses
 import json
+import os
 import pathlib
 import re
 import signal
@@ -79,9 +80,10 @@ def run(commit: str, step: str) -> None:
     log = path_of(commit, step, "log")
     print(f"== {step}: the output goes to {log.relative_to(ROOT)}", flush=True)
     began = time.monotonic()
-    with log.open("w") as output:
+    passes = {"HEARSAY_PASSES": str(path_of(commit, step, "passes"))} if STEPS[step].startswith("./dev test") else {}
+    with log.open("a") as output:
         child = subprocess.Popen(STEPS[step], shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output,
-                                 stderr=subprocess.STDOUT)
+                                 stderr=subprocess.STDOUT, env=os.environ | passes)
         try:
             child.wait()
         finally:
@@ -140,6 +142,9 @@ def main() -> int:
     if options.after:
         take_passes(commit_of(options.after), commit, options.steps)
     for step in options.steps:
+        if has_passed(commit, step):
+            for suffix in ("passes", "log"):
+                path_of(commit, step, suffix).unlink(missing_ok=True)
         path_of(commit, step, "json").unlink(missing_ok=True)
     try:
         for step in STEPS:

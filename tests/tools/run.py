@@ -176,8 +176,9 @@ class Run:
     ends_retries_at_failure = True  # the run has failed, whatever the other retries would show
 
     def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool,
-                 installer: int = 0, per_core: int = PER_CORE) -> None:
+                 installer: int = 0, per_core: int = PER_CORE, passes: pathlib.Path | None = None) -> None:
         self.installer = installer
+        self.passes = passes
         self.side_by_side = min(per_core * CORES, SIDE_BY_SIDE_MAX)
         self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
         self.running: dict[subprocess.Popen[bytes], Job] = {}
@@ -310,6 +311,10 @@ class Run:
             self.log_of(job).write_text(output + reports)
         self.say(job.verdict, f"{job.name} ({'stopped after ' if is_late else ''}{job.seconds:.0f} s, "
                               f"{job.processor_seconds:.0f} s of a core)")
+        # The copy of a job that is retried is not among the tests, and a flaky test has not passed.
+        if self.passes and job.verdict == "ok" and any(job is test for test in self.tests):
+            with self.passes.open("a") as passes:
+                print(job.name, file=passes)
         if job.verdict == "FAILED":
             print(*output.splitlines()[-100:], *reports.splitlines()[:100], sep="\n", flush=True)
 
@@ -432,13 +437,21 @@ def main() -> int:
     if options.list:
         print(*(f"{test.name:36} {' '.join(sorted(test.labels))}" for test in tests), sep="\n")
         return 0
+    # The tests of this runner must not inherit it.
+    passes = pathlib.Path(name).resolve() if (name := os.environ.pop("HEARSAY_PASSES", "")) else None
+    passed = set(passes.read_text().split()) if passes and passes.exists() else set()
+    if earlier := [test for test in tests if test.name in passed]:
+        print(f"{len(earlier)} tests are not run again, since {passes} lists them as passed")
+        tests = [test for test in tests if test.name not in passed]
+        if not tests:
+            return 0
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
     compile_shared_modules()
     builds_all = options.long and not options.words
     note = "" if options.words or options.long else left_out(known)
     run = Run(options.build.resolve(), tests, options.long, options.again, builds_all, options.installer,
-              options.per_core)
+              options.per_core, passes)
     return 0 if run.run(note) else 1
 
 

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 from clang_tidy import BATCH_SIZE_MAX, batches_of, llvm_headers
 
@@ -81,6 +82,14 @@ class Runner(InFolder):
         self.assertEqual(self.run_tests("fuzz", **tests), (1, "0 passed, 1 failed"))
         self.assertNotIn("left to later steps", self.said)
         self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 1 failed"))
+
+    def test_a_resumed_run_repeats_only_what_has_not_passed(self):
+        tests = dict(good=("unit", "mkdir good"), bad=("unit", "! mkdir bad"), flaky=("e2e", "! mkdir flaky"))
+        with unittest.mock.patch.dict(os.environ, HEARSAY_PASSES="passes"):
+            self.assertEqual(self.run_tests(**tests), (1, "1 passed, 1 failed, 1 flaky"))
+            self.assertEqual(self.run_tests(**tests), (0, "2 passed, 0 failed"))
+            self.assertEqual(self.run_tests(**tests)[0], 0)
+        self.assertIn("3 tests are not run again", self.said)
 
     def test_a_long_test_without_a_known_duration_starts_before_short_ones(self):
         tests = {name: (label, f"echo {name} >>../order") for name, label in (("a", "e2e"), ("b", '"e2e;long"'))}
