@@ -66,7 +66,11 @@ void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
 class ResumedPlace {
 public:
     ResumedPlace(const NamedReader& reader, const NodePort& node, Now now)
-        : reader_(reader), node_(node), began_(reader.saved().began), now_(now) {
+        : reader_(reader),
+          node_(node),
+          began_(reader.saved().began),
+          now_(now),
+          last_confirmed_(reader.last_confirmed()) {
         for (const std::string& pattern : reader.patterns) former_topics_.add(pattern);
         for (const auto& [name, stream] : reader.saved().streams) {
             if (stream.finished.all().empty() || marks_beginning(name)) continue;
@@ -90,42 +94,22 @@ public:
         return message.created >= began_ && topics.match(message.topic, created);
     }
 
-    // After a crash only the reader's own record says what it has had. Numbers do not compare
-    // across routes, but what expires over a longest lifetime after this message was made is later.
-    // The publisher's clock may have been set back, so that counts only for a message that is old,
-    // and not if the same test takes an earlier batch of its own stream for later. Without a crash
-    // the host's order tells, but it can miss a later batch of another route.
-    // `is_new`: it has arrived since the name resumed.
+    // After a crash only the reader's own record says what it has had. Otherwise the host's order
+    // tells, but a wrong date can mislead that for a batch that `is_new` since the name resumed.
     bool has_finished_later(const gossip::Delivery& message, const gossip::ReplayStep& step,
                             bool is_new) const {
         if (message.kept_number != 0 || !(message.may_repeat || is_new)) return false;
-        if (const auto last = last_runs_.find(message.publisher);
-            message.may_repeat && last != last_runs_.end() &&
-            last->second > wire::run_of(message.epoch))
-            return true;
-        const bool is_old = message.spared_at == Instant::max()
-                                ? step.predates_join
-                                : message.spared_at < now_.monotonic;
-        const auto seems_later = [&](const NumberRanges::Range& finished) {
-            return finished.ends_ms > message.created.ms + wire::kLifetimeMsMax;
-        };
-        if (const auto own = last_finished_.find({message.publisher, message.epoch});
-            own != last_finished_.end()) {
-            if (own->second.last > message.seq) return message.may_repeat;
-            if (seems_later(own->second)) return false;
+        if (message.may_repeat) {
+            const auto run = last_runs_.find(message.publisher);
+            if (run != last_runs_.end() && run->second > wire::run_of(message.epoch)) return true;
+            const auto own = last_finished_.find({message.publisher, message.epoch});
+            if (own != last_finished_.end() && own->second.last > message.seq) return true;
         }
-        for (auto each = last_finished_.lower_bound({message.publisher, 0});
-             each != last_finished_.end() && each->first.publisher == message.publisher; ++each) {
-            const std::uint64_t epoch = each->first.epoch;
-            const bool is_across_routes = wire::run_of(epoch) == wire::run_of(message.epoch) &&
-                                          wire::route_of(epoch) != wire::route_of(message.epoch);
-            if (!is_across_routes || !seems_later(each->second)) continue;
-            const gossip::BatchPlace finished{.seq = each->second.last};
-            if (message.may_repeat
-                    ? is_old
-                    : !gossip::says_it_follows({message.epoch, &step.place}, {epoch, &finished}))
+        for (auto each = last_confirmed_.lower_bound({message.publisher, 0});
+             each != last_confirmed_.end() && each->first.publisher == message.publisher; ++each)
+            if (gossip::is_signed_before({message.epoch, &step.place},
+                                         {each->first.epoch, &each->second}))
                 return true;
-        }
         return false;
     }
 
@@ -135,6 +119,7 @@ private:
     TopicPatterns former_topics_;
     WallTime began_;
     Now now_;
+    std::map<NamedReader::StreamName, gossip::BatchPlace> last_confirmed_;
     std::map<NamedReader::StreamName, NumberRanges::Range> last_finished_;
     std::map<crypto::NodeId, std::uint64_t> last_runs_;  // of each publisher among those
 };

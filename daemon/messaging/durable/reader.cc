@@ -3,11 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "wire/limits.h"
+
 namespace hearsay::host {
 namespace {
 
 // Clocks differ by minutes at most, or what their hosts say is not accepted.
 constexpr std::uint64_t kExpiredMs = 600'000;
+
+// The last confirmed batch of a stream is stored as a stream whose epoch has these bits too, and
+// which ends a longest lifetime after that batch was made. Older releases ignore it. The higher bit
+// is that of marks_beginning(), since it is no record of finished batches either.
+constexpr std::uint64_t kConfirmedEpoch = std::uint64_t{3} << 61;
 
 // The finished messages of a batch that has more are stored as a stream of their indexes, with
 // epoch 0. No host has this key, so older releases ignore it and go by `begun`.
@@ -118,7 +125,7 @@ void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::Repl
     sent_.push_back({delivery.id,
                      is_kept ? StreamName{{}, delivery.kept_epoch}
                              : StreamName{delivery.publisher, delivery.epoch},
-                     is_kept ? delivery.kept_number : delivery.seq,
+                     is_kept ? delivery.kept_number : delivery.seq, delivery.created.ms,
                      delivery.created.ms + delivery.lifetime_ms, step.position_of(delivery),
                      delivery.payload.size(), false, false, step.follows_open,
                      std::exchange(last_gap_, {})});
@@ -171,6 +178,7 @@ void NamedReader::take_out(const std::deque<Sent>::iterator& taken) {
     const Sent sent = *taken;
     sent_bytes_ -= sent.size;
     has_confirmed_kept_ |= sent.stream.publisher.is_zero();
+    if (saved_.in_order && !sent.stream.publisher.is_zero()) note_confirmed(sent);
     // Those of one batch stand together.
     const auto next = sent_.erase(taken);
     const bool has_earlier = next != sent_.begin() && std::prev(next)->id.uid == sent.id.uid;
@@ -184,6 +192,27 @@ void NamedReader::take_out(const std::deque<Sent>::iterator& taken) {
         if (!has_earlier) saved_.begun = sent.id;
         finish(stream_within(sent.id.uid), sent.id.index, sent.ends_ms);
     }
+}
+
+// Half of the streams are left to those that prevent repeats.
+void NamedReader::note_confirmed(const Sent& sent) {
+    const StreamName name{sent.stream.publisher, sent.stream.epoch | kConfirmedEpoch};
+    if (saved_.streams.size() >= kStreamsMax / 2 && !saved_.streams.contains(name)) return;
+    Stream& last = saved_.streams[name];
+    if (!last.finished.all().empty() && last.finished.all().back().last >= sent.seq) return;
+    last.ends_ms = sent.created_ms + wire::kLifetimeMsMax;
+    last.finished.forget(SIZE_MAX);
+    last.finished.add({sent.seq, sent.seq, last.ends_ms});
+}
+
+std::map<NamedReader::StreamName, gossip::BatchPlace> NamedReader::last_confirmed() const {
+    std::map<StreamName, gossip::BatchPlace> places;
+    for (const auto& [name, last] : saved_.streams)
+        if ((name.epoch & kConfirmedEpoch) == kConfirmedEpoch && !last.finished.all().empty())
+            places[{name.publisher, name.epoch & ~kConfirmedEpoch}] = {
+                .seq = last.finished.all().back().last,
+                .created_ms = last.ends_ms - wire::kLifetimeMsMax};
+    return places;
 }
 
 // After a restart the reader passes this batch again. If it has expired by then, only its uid is

@@ -93,6 +93,8 @@ public:
     bool has_finished(const gossip::Delivery& delivery) const;
     // Whether the batch was finished while an earlier message held the place on disk back.
     bool has_finished_ahead(const crypto::Uid& batch) const;
+    // Of an ordered reader: number and date of the last batch of each stream that it has confirmed.
+    std::map<StreamName, gossip::BatchPlace> last_confirmed() const;
     // Nothing more of that batch is for this reader.
     void note_skipped(const gossip::ReplayBatch& batch);
     // `delivery` is one of the step's.
@@ -130,6 +132,7 @@ private:
         gossip::MessageId id;
         StreamName stream;
         std::uint64_t seq = 0;
+        std::uint64_t created_ms = 0;
         std::uint64_t ends_ms = 0;
         gossip::Position position;
         std::size_t size = 0;
@@ -141,6 +144,7 @@ private:
     void end_batch();
     void take_out(const std::deque<Sent>::iterator& taken);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
+    void note_confirmed(const Sent& sent);
     void trim_ranges();
     void mark_ahead(const Sent& finished);
     void unmark_before(const gossip::Position& place);

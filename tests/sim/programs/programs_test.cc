@@ -123,6 +123,11 @@ TEST_CASE("ids are known again once a clock that was ahead after a crash is put 
     tell_story(1003081, Story::Routes::random);
 }
 
+TEST_CASE("after a crash a name gets the flag behind a short-lived message of the other stream",
+          "[sim][programs][flood]") {
+    tell_story(1004070, Story::Routes::none);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
