@@ -29,16 +29,20 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 
 // ---- too early
 
+bool has_wrong_worker_clock(const History& history, Instant from, Instant until) {
+    return std::ranges::any_of(history.readers, [&](const ReaderHistory& worker) {
+        return worker.kind == ReaderHistory::Kind::worker && worker.began <= until &&
+               touches(history.hosts[worker.host].wrong_clock, from, until);
+    });
+}
+
 // Dates have whole milliseconds, and a group's date is that of the request, before it is saved.
 bool is_dated_before_group(const History& history, const MessageHistory& job) {
     constexpr Duration kSavingTime = 10ms;
     const Instant began = *history.group_began;
     return job.published + kSavingTime < began &&
            !touches(history.hosts[job.publisher].wrong_clock, job.published, job.published) &&
-           std::ranges::none_of(history.readers, [&](const ReaderHistory& worker) {
-               return worker.kind == ReaderHistory::Kind::worker && worker.began <= began &&
-                      touches(history.hosts[worker.host].wrong_clock, began - kSavingTime, began);
-           });
+           !has_wrong_worker_clock(history, began - kSavingTime, began);
 }
 
 // Whether the group's first host had the job when the group began. A worker that starts during a
@@ -60,6 +64,8 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
+        if (is_second && has_forgotten && has_wrong_worker_clock(history, asked, started))
+            return false;
         if (is_second) continue;
         if (has_forgotten) return false;
         has_first_host = true;
