@@ -13,6 +13,7 @@ workers with two processes each. The rounds alternate.
 HEARSAY_BENCH_SCALE=0.02 makes it a short test of function."""
 import multiprocessing
 import os
+import signal
 import statistics
 import subprocess
 import time
@@ -27,6 +28,11 @@ SENDERS = 4
 ROUNDS = 3
 REDIS_PORT = 6379  # in the benchmark's namespace; a replica can only connect by TCP
 FORK = multiprocessing.get_context("fork")
+
+
+def pool_of(size):
+    """A pool ends its processes with SIGTERM. The inherited handler raises an exception, which a destructor can lose."""
+    return FORK.Pool(size, signal.signal, (signal.SIGTERM, signal.SIG_DFL))
 
 
 def application(broker, backend):
@@ -45,7 +51,7 @@ def throughput(urls, notes):
     each = int(2_500 * SCALE)
     notes.write_text("")
     began = time.monotonic()
-    with FORK.Pool(SENDERS) as senders:
+    with pool_of(SENDERS) as senders:
         senders.starmap(send, [(urls, each)] * SENDERS)
     while notes.stat().st_size < SENDERS * each * len("x 0\n"):
         if time.monotonic() > began + 300:
@@ -69,7 +75,7 @@ def count_workers(urls):
 
 def apart(function, urls):
     """Celery keeps connections and threads, which later senders must not inherit."""
-    with FORK.Pool(1) as process:
+    with pool_of(1) as process:
         return process.apply(function, (urls,))
 
 
