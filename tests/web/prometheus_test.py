@@ -121,7 +121,8 @@ class Figures(Viewed):
             away.stop()
             self.serve(worker, f"service/{away.name}")
             self.work(worker, 5)
-            eventually(lambda: {each: look(each) for each in wanted} == wanted, "the jobs to be counted")
+            eventually(lambda: all((look(each) or 0) >= wanted[each] for each in wanted), "the jobs to be counted")
+            self.assertEqual([look(each) for each in wanted], list(wanted.values()))
             # A holder's report is up to two seconds old, and its next one would look new to the next daemon.
             eventually(lambda: all(reported_count(each, holder) >= count for each in wanted
                                    for holder, count in reports.items()), "the holders' reports")
