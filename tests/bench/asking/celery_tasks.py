@@ -31,7 +31,7 @@ FORK = multiprocessing.get_context("fork")
 
 
 def pool_of(size):
-    """A pool ends its processes with SIGTERM. The inherited handler raises an exception, which a destructor can lose."""
+    """A pool ends its processes with SIGTERM. The inherited handler raises an error, which a destructor can lose."""
     return FORK.Pool(size, signal.signal, (signal.SIGTERM, signal.SIG_DFL))
 
 
