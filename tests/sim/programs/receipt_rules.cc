@@ -196,8 +196,12 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
         const bool is_ordered = reader.in_order && !message.is_kept();
         const bool is_first = firsts.at(receipt.message) == &receipt;
         // A reader that gets a message again, behind later ones, has not kept up.
-        const bool is_behind =
-            !is_first && had[message.publisher][message.connection] > receipt.message;
+        const auto may_be_late = [&] {
+            return std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
+                return may_be_later(history, entry.second, receipt.message);
+            });
+        };
+        const bool is_behind = !is_first && may_be_late();
         if (receipt.is_out_of_order && (!is_ordered || (!is_behind && history.is_calm(receipt.at))))
             findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
         if (!is_ordered) continue;
@@ -205,11 +209,7 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
         const std::size_t top = raise_highest(known, history, receipt.message);
         if (!is_first) continue;
         if (receipt.is_out_of_order) {
-            const bool may_be_late =
-                std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
-                    return may_be_later(history, entry.second, receipt.message);
-                });
-            ++findings.costs[may_be_late ? Cost::flagged_disorder : Cost::needless_flag];
+            ++findings.costs[may_be_late() ? Cost::flagged_disorder : Cost::needless_flag];
         } else if (top > receipt.message) {
             findings.object("order", describe_receipt(history, reader, receipt) +
                                          " unflagged behind " + history.describe(top, reader.host));
