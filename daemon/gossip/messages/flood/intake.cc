@@ -394,10 +394,15 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
         if (!is_news && now.monotonic - by >= kHistoryAge &&
             batch.header.seq <= parts_.streams.progress().route_start(stream.key, now.monotonic))
             batch.spared_at = by;
-    } else if (core_.was_auto_leaf)
+    } else if (core_.was_auto_leaf) {
+        // A clock may have been corrected since the last news, so the younger of both ages counts.
+        const Instant by_date =
+            now.monotonic - std::chrono::milliseconds(std::max<std::int64_t>(age_ms, 0));
         batch.spared_at = parts_.streams.progress().spared_at(
             stream.key, batch.header.seq,
-            batch.is_age_known ? std::optional(batch.published_at) : std::nullopt);
+            batch.is_age_known ? std::optional(std::max(batch.published_at, by_date))
+                               : std::nullopt);
+    }
 }
 
 void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
