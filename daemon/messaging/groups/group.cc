@@ -519,6 +519,10 @@ void Group::send_unsent() {
 void Group::leave(Now now) {
     has_left_ = true;
     workers_.remove_all(now);
+    // The end of an overdue job was taken from this host's clock, which may be far ahead. The next
+    // run must not wait for that time before it reports the job.
+    for (auto& [id, job] : jobs_.open())
+        if (job.message.is_overdue) job.ends_ms = std::min(job.ends_ms, job.message.created_ms);
     stop_ = last_stop_.value_or(view_.members().size() <= 1 ? Stop::alone : Stop::among_others);
     if (view_.self() == 0 || (jobs_.is_durable() && view_.other_hosts().empty())) return;
     if (view_.other_workers() == 0 && !jobs_.is_durable()) {

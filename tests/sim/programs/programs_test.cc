@@ -128,6 +128,16 @@ TEST_CASE("after a crash a name gets the flag behind a short-lived message of th
     tell_story(1004070, Story::Routes::none);
 }
 
+TEST_CASE("an automatic leaf gives a reader its past after the publisher's clock was corrected",
+          "[sim][programs][flood]") {
+    tell_story(1005114, Story::Routes::none);
+}
+
+TEST_CASE("a job is reported in time although its host stopped with a clock that was ahead",
+          "[sim][routed]") {
+    tell_story(1005303, Story::Routes::random);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
