@@ -230,13 +230,30 @@ bool is_true(const History& history, const ReaderHistory& reader, const ReaderHi
     return false;
 }
 
+// Whether the gap is for a restart after which its host has had no worker to tell it to.
+bool has_waited_for_worker(const History& history, const ReaderHistory& reader,
+                           const ReaderHistory::Gap& gap) {
+    if (reader.kind != ReaderHistory::Kind::worker || gap.reason != ReplayGap::restarted)
+        return false;
+    Instant restarted = Instant::max();
+    for (const Period& down : history.hosts[reader.host].down)
+        if (down.until <= gap.at) restarted = down.until;
+    return restarted != Instant::max() &&
+           std::ranges::none_of(history.readers, [&](const ReaderHistory& other) {
+               return other.kind == ReaderHistory::Kind::worker && other.host == reader.host &&
+                      touches(other.connected, restarted, gap.at - kNewsTime);
+           });
+}
+
 void check_gap(const History& history, const ReaderHistory& reader, const ReaderHistory::Gap& gap,
                Findings& findings) {
     const bool is_needless = !is_true(history, reader, gap);
     if (is_needless) ++findings.costs[Cost::needless_gap];
     const Instant from = gap.at - kCalmAfter;
-    const bool has_kept_up = !touches(reader.busy, from, gap.at) && !reader.connected.empty() &&
-                             (reader.connected.size() == 1 || reader.connected.back().from < from);
+    const bool has_kept_up =
+        !touches(reader.busy, from, gap.at) && !reader.connected.empty() &&
+        (reader.connected.size() == 1 || reader.connected.back().from < from) &&
+        !has_waited_for_worker(history, reader, gap);
     if (history.is_calm(gap.at) && (is_needless || has_kept_up))
         findings.object("false gap", history.describe(reader) + " gets the gap " +
                                          std::string(name_of(gap.reason)) + " " +
