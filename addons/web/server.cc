@@ -211,7 +211,9 @@ struct Server::Site {
 
 Server::Server(int listening, const std::string& socket, std::vector<std::string> names)
     : site_(std::make_unique<Site>(socket, std::move(names))) {
-    site_->http = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr,
+    // With epoll, version 0.9.75 waits for a further event whenever exactly 128 are ready, and
+    // meanwhile neither answers nor stops.
+    site_->http = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr,
                                    Site::handle, site_.get(), MHD_OPTION_LISTEN_SOCKET, listening,
                                    MHD_OPTION_NOTIFY_CONNECTION, Site::note_connection, site_.get(),
                                    MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax,

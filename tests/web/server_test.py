@@ -3,6 +3,7 @@
 import concurrent.futures
 import http.client
 import json
+import os
 import pathlib
 import re
 import signal
@@ -223,6 +224,20 @@ class Requests(Viewed):
         for _ in range(20):
             self.assertEqual(web.get("/state")[0], 200)
         self.assertLess(time.monotonic() - began, 5 * SLACK)  # the server drops idle connections after 30 s
+
+    def test_requests_that_fill_the_library_s_batch_of_events_are_answered(self):
+        web = self.web(self.alpha)
+        browsers = [http.client.HTTPConnection("127.0.0.1", web.port, timeout=2 * SLACK) for _ in range(128)]
+        for browser in browsers:
+            self.addCleanup(browser.close)
+            browser.request("GET", "/page.css")
+            browser.getresponse().read()
+        web.process.send_signal(signal.SIGSTOP)
+        os.waitpid(web.process.pid, os.WUNTRACED)
+        for browser in browsers:
+            browser.request("GET", "/page.css")
+        web.process.send_signal(signal.SIGCONT)
+        self.assertEqual({browser.getresponse().status for browser in browsers}, {200})
 
     def test_idle_connections_do_not_silence_the_health(self):
         web = self.web(self.alpha)
