@@ -344,8 +344,8 @@ void Conversation::handle_request() {
 void Conversation::list_without_memory(const ApiRequest& request) {
     if (is_unread_) return;
     Output& output = current_->output();
-    const std::string reply = output.divert([&] { serve_if_allowed(request); });
-    if (output.memory().admits(reply.size())) return output.reply(reply);
+    std::string reply = output.divert([&] { serve_if_allowed(request); });
+    if (output.memory().admits(reply.size())) return output.reply(std::move(reply));
     if (request.value_or("watch", false)) hub_.values().stop_watching(output);
     awaited_memory_ = reply.size();
     parked_ = ApiReader::Step::request;

@@ -267,16 +267,24 @@ void answer_kept(const ApiCall& to, const KeptRequest& request) {
                             [](const auto& one) { return has_key_prefixes(one.message->letter); }))
         known.emplace(to.context.target);
     const crypto::NodeId& self = expected.snapshot().self;
-    std::size_t room = kKeptPayloadsMax;
-    api::Kept reply{all.size(), {}, is_complete(to.context.target.sync().kept)};
-    for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
-        api::KeptMessage& entry = reply.messages.emplace_back(kept_entry(kept, expected, known));
-        add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);
-        if (request.payloads) add_payload(entry, to, kept, self, room);
-    }
-    // A line of megabytes that grew in steps would be there twice for a moment.
-    to.out.reserve((kKeptPayloadsMax - room) * 4 / 3 + listed * kKeptEntryBytes);
-    to.send(reply);
+    const auto newest = std::span(all).last(listed);
+    // The payloads can be megabytes. So that they are in memory only once, the line does not grow
+    // in steps, and the entries of api::Kept are made and written one by one.
+    std::size_t room = request.payloads ? kKeptPayloadsMax : 0;
+    std::size_t bytes = 0;
+    for (const gossip::ListedKept& kept : newest) bytes += kept.message->payload.size();
+    to.out.reserve(std::min(bytes, room) * 4 / 3 + listed * kKeptEntryBytes);
+    to.ok([&](JsonWriter& json) {
+        json.key("count").number(all.size()).key("kept").begin_array();
+        for (const gossip::ListedKept& kept : newest) {
+            api::KeptMessage entry = kept_entry(kept, expected, known);
+            add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);
+            if (request.payloads) add_payload(entry, to, kept, self, room);
+            api::write_fields(json.begin_object(), entry);
+            json.end_object();
+        }
+        json.end_array().key("complete").flag(is_complete(to.context.target.sync().kept));
+    });
 }
 
 void answer_withdraw(const ApiCall& to, const WithdrawRequest& request) {

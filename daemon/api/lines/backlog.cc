@@ -58,6 +58,13 @@ void ApiBacklog::add_reply(std::string_view line, ByteView payload) {
     recount();
 }
 
+void ApiBacklog::take_reply(std::string&& line) {
+    if (line.size() <= kOwnBytesMax) return add_reply(line);
+    size_ += line.size();
+    shared_.push_back(share_text(std::move(line), memory()));
+    recount();
+}
+
 void ApiBacklog::recount() { charge_.set(own_.capacity() + kSharedEntrySize * shared_.size()); }
 
 bool ApiBacklog::admit_message(std::size_t planned, std::size_t added) {

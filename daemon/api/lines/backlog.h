@@ -39,6 +39,8 @@ public:
 
     // Also for messages that have been admitted.
     void add_reply(std::string_view line, ByteView payload = {});
+    // A long line is taken over instead of copied.
+    void take_reply(std::string&& line);
     // Both: false when it was counted instead.
     bool add_message(std::string_view line, ByteView payload);
     bool add_event(std::string_view line);

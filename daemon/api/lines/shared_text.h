@@ -18,5 +18,7 @@ struct SharedText {
 // result is compared with recent ones, and an equal one is used again. For the loop's thread only.
 std::shared_ptr<const SharedText> share_text(std::string_view line, std::string_view payload,
                                              const MemoryAccount& account);
+// The same for a line that is taken over instead of copied.
+std::shared_ptr<const SharedText> share_text(std::string&& line, const MemoryAccount& account);
 
 }  // namespace hearsay::host

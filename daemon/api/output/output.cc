@@ -54,6 +54,13 @@ void Output::reply(const std::string& line) {
     wake();
 }
 
+void Output::reply(std::string&& line) {
+    if (!warnings_.empty() || (diverted_ && !diverted_->empty())) return reply(line);
+    if (diverted_) return void(diverted_ = std::move(line));
+    backlog_.take_reply(std::move(line));
+    wake();
+}
+
 void Output::reply_error(const ApiRequest& request, const ApiError& error) {
     std::string line;
     append_error(line, request.id, error);

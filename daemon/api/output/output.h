@@ -66,6 +66,8 @@ public:
     // The most memory that the request which is being served needs until its reply is sent.
     void set_cost(std::size_t bytes) { cost_ = bytes; }
     void reply(const std::string& line);
+    // A listing can have megabytes, which are not copied on their way to the backlog.
+    void reply(std::string&& line);
     void reply_error(const ApiRequest& request, const ApiError& error);
     void reply_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
                       const std::vector<std::string>& warnings = {});
