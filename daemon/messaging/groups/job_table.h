@@ -82,11 +82,12 @@ struct JobBudget {
     // What a job takes in a JobTable, beside its batch.
     static constexpr std::size_t kJobBytes = 320;
 
-    // The tables together get a sixteenth of the daemon's memory.
+    // The tables together get a sixteenth of the daemon's memory. They can reach twice
+    // `readable_max`, because they read ahead, and take whole batches.
     void fit_into(std::uint64_t memory) {
         readable_max = static_cast<std::size_t>(
-            std::min<std::uint64_t>(readable_max, memory / 16 / kJobBytes));
-        share = std::min(share, readable_max / 64);
+            std::min<std::uint64_t>(readable_max, memory / 16 / (2 * kJobBytes)));
+        share = std::min(share, readable_max / 32);
     }
 
     // Beyond it only a table that has less than its share takes more. Other jobs wait in the store.
