@@ -138,6 +138,11 @@ TEST_CASE("a job is reported in time although its host stopped with a clock that
     tell_story(1005303, Story::Routes::random);
 }
 
+TEST_CASE("a publisher that restarts with its clock ahead hides no loss from before its stop",
+          "[sim][programs][flood]") {
+    tell_story(1006178, Story::Routes::none);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
