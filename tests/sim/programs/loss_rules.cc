@@ -230,19 +230,19 @@ bool is_true(const History& history, const ReaderHistory& reader, const ReaderHi
     return false;
 }
 
-// Whether the gap is for a restart after which its host has had no worker to tell it to.
+// A group keeps a gap until its host has a worker again. Until then that host does not keep up,
+// just as a name does not while its program is disconnected.
 bool has_waited_for_worker(const History& history, const ReaderHistory& reader,
                            const ReaderHistory::Gap& gap) {
-    if (reader.kind != ReaderHistory::Kind::worker || gap.reason != ReplayGap::restarted)
-        return false;
-    Instant restarted = Instant::max();
-    for (const Period& down : history.hosts[reader.host].down)
-        if (down.until <= gap.at) restarted = down.until;
-    return restarted != Instant::max() &&
-           std::ranges::none_of(history.readers, [&](const ReaderHistory& other) {
-               return other.kind == ReaderHistory::Kind::worker && other.host == reader.host &&
-                      touches(other.connected, restarted, gap.at - kNewsTime);
-           });
+    const auto had_worker = [&](Instant from, Instant until) {
+        return std::ranges::any_of(history.readers, [&](const ReaderHistory& other) {
+            return other.kind == ReaderHistory::Kind::worker && other.host == reader.host &&
+                   touches(other.connected, from, until);
+        });
+    };
+    const Instant calm_from = gap.at - kCalmAfter;
+    return reader.kind == ReaderHistory::Kind::worker && had_worker(Instant::min(), calm_from) &&
+           !had_worker(calm_from, gap.at - kNewsTime);
 }
 
 void check_gap(const History& history, const ReaderHistory& reader, const ReaderHistory::Gap& gap,
