@@ -99,8 +99,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     parts_->board.begin(values, now);
     parts_->kept.begin(std::move(kept_before), now);
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
-    restore_progress(parts_->streams.progress(), progress, saved,
-                     parts_->core.config.flood.clock_skew_max, now);
+    restore_progress(parts_->streams.progress(), progress, saved, now);
     parts_->previous_run.restore(saved, deliveries, questions, last_epoch, is_first_start, now);
     if (remembered.empty())
         for (const Whereabouts& member : parts_->overlay.remembered())

@@ -33,8 +33,7 @@ Bytes encode_progress(const Progress& progress, ByteView state, Now now) {
     return out;
 }
 
-void restore_progress(Progress& progress, ByteView bytes, ByteView state, Duration clock_skew_max,
-                      Now now) {
+void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now now) {
     if (bytes.size() < crypto::Hash::kSize) return;
     const ByteView content = bytes.first(bytes.size() - crypto::Hash::kSize);
     ByteReader reader(content);
@@ -50,8 +49,7 @@ void restore_progress(Progress& progress, ByteView bytes, ByteView state, Durati
         const std::uint64_t reported_to = reader.u64();
         const std::uint64_t age_ms = now.wall.ms - std::min(now.wall.ms, reader.u64());
         const std::chrono::milliseconds age(std::min<std::uint64_t>(age_ms, UINT32_MAX));
-        const Instant grown_at = std::min(now.monotonic - age + 2 * clock_skew_max, now.monotonic);
-        progress.restore(key, head, reported_to, grown_at, now.monotonic);
+        progress.restore(key, head, reported_to, now.monotonic - age, now.monotonic);
     }
 }
 

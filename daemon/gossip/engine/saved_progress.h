@@ -8,11 +8,8 @@ namespace hearsay::gossip {
 //   "hearsay-progress-1\n" | checksum of that state[32] | has_joined u8 | stream... | checksum[32]
 //   stream: publisher[32] | epoch u64 | head u64 | reported_to u64 | grown_ms u64 (Unix time)
 Bytes encode_progress(const Progress& progress, ByteView state, Now now);
-// Damaged bytes, and those of another stop, restore nothing. Only the wall clock can tell how long
-// the host was stopped, and it may have been wrong by `clock_skew_max` both then and now. A head
-// that seems too old would excuse losses on other hosts, so each gets its latest possible date.
-void restore_progress(Progress& progress, ByteView bytes, ByteView state, Duration clock_skew_max,
-                      Now now);
+// Damaged bytes, and those of another stop, restore nothing.
+void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now now);
 
 // Which numbers of routes had which topics. Without that, a route that has ended could be a gap for
 // any reader that resumes. For each route: size u16 | a checkpoint (delivery_frames.h)

@@ -109,7 +109,7 @@ TEST_CASE("what is older than the start is missed only after a clean stop", "[ga
     const bool is_damaged = GENERATE(false, true);
     if (is_damaged) saved[60] ^= 1;
     Listener host;
-    restore_progress(host.streams.progress(), saved, bytes_of("state"), 0s, after(0s));
+    restore_progress(host.streams.progress(), saved, bytes_of("state"), after(0s));
     host.hear_head(5, 20'000);
     host.run(10s);
     CHECK(host.missed() == (is_damaged ? 0 : 4));
