@@ -272,7 +272,8 @@ void answer_kept(const ApiCall& to, const KeptRequest& request) {
     // in steps, and the entries of api::Kept are made and written one by one.
     std::size_t room = request.payloads ? kKeptPayloadsMax : 0;
     std::size_t bytes = 0;
-    for (const gossip::ListedKept& kept : newest) bytes += kept.message->payload.size();
+    for (const gossip::ListedKept& kept : newest)
+        bytes += kept.message->payload.size() + kept.message->letter.headers.size();
     to.out.reserve(std::min(bytes, room) * 4 / 3 + listed * kKeptEntryBytes);
     to.ok([&](JsonWriter& json) {
         json.key("count").number(all.size()).key("kept").begin_array();
