@@ -158,6 +158,9 @@ Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& 
     const Now now = feed_.now();
     if (options.start.after && !is_resumed_) return stated_beginning(options);
     if (!options.name) return now.monotonic - options.start.since.value_or(Duration::zero());
+    // This clock is behind the one that has dated the name, so the name is older than it seems.
+    if (is_resumed_ && named_->saved().began > now.wall)
+        return now.monotonic - feed_.node().config().flood.clock_skew_max;
     const bool is_added = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
     return now.monotonic - age_of(is_added ? named_->saved().used : named_->saved().began, now);
 }
@@ -182,9 +185,6 @@ void Follower::look_back(const std::vector<std::string>& patterns, const FollowO
         if (!start.after || is_resumed_) {
             from.after.reset();
             from.since = now - beginning_of(pattern, options);
-            // This clock is behind the one that has dated the name, so the name is older.
-            if (is_resumed_ && named_->saved().began > feed_.now().wall)
-                from.since = feed_.node().config().flood.clock_skew_max;
             from.is_resuming = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
         }
         if (feed_.node().look_back({&pattern, 1}, from))
