@@ -44,7 +44,12 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     began_ = began;
     const bool is_older = began < node_.identity().started_wall && !begins_now;
     if (is_older) note_catching_up(now.monotonic, now);
-    const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
+    Duration age = std::chrono::milliseconds(now.wall.ms - std::min(began, now.wall).ms);
+    // If the clock has been set back since the daemon started, either time may be the right one.
+    // The cut keeps out what the greater age would wrongly take in.
+    if (const auto& self = node_.identity(); cut_.older && !is_older && !begins_now)
+        age = std::max(age, now.monotonic - self.started -
+                                std::chrono::milliseconds(began.ms - self.started_wall.ms));
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
     const auto is_read_elsewhere = [&](const auto& one) { return read_elsewhere_.contains(one); };

@@ -143,6 +143,16 @@ TEST_CASE("a publisher that restarts with its clock ahead hides no loss from bef
     tell_story(1006178, Story::Routes::none);
 }
 
+TEST_CASE("a name gets the routed messages from its host's crash although both clocks are behind",
+          "[sim][routed]") {
+    tell_story(GENERATE(1007069U, 1007083U), Story::Routes::random);
+}
+
+TEST_CASE("a host whose clock has been set back joins a group and does its first jobs",
+          "[sim][programs][flood]") {
+    tell_story(1007186, Story::Routes::none);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
