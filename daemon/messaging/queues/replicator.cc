@@ -73,7 +73,6 @@ void Replicator::follow_holders() {
         // An older holder would run keyed jobs in any order.
         peer.is_alive = holder.is_alive && !(holder.is_excluded && record_.is_keyed);
         peer.epoch = holder.epoch;
-        peer.jobs = holder.state ? holder.state->counts.jobs() : 0;
         peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
     }
 }
@@ -82,6 +81,7 @@ void Replicator::compare_again() {
     completeness_.begin_round(now_().monotonic);
     for (auto& [host, peer] : peers_) {
         peer.has_compared = peer.has_brought_all = false;
+        peer.has_answered &= !holders_.has_self;
         peer.next_at = peer.heard_at = peer.comparing_since = now_().monotonic;
     }
 }
@@ -135,10 +135,12 @@ bool Replicator::is_filling() const {
 }
 
 // Its first page may have been on its way since before this host was away, so its count matters
-// too. That count lags behind busy workers, and is therefore believed only for a while.
+// too. Only an answer to this host has a current one, since its value can be seconds old. That
+// count lags behind busy workers, and is therefore believed only for a while.
 bool Replicator::has_more_jobs(const Peer& peer) const {
-    return peer.has_unfetched || (peer.jobs > database_.status().counts.jobs() &&
-                                  now_().monotonic < peer.comparing_since + kCompareWaitMax);
+    const bool may_have_more = !peer.has_answered || peer.jobs > database_.status().counts.jobs();
+    return peer.has_unfetched ||
+           (may_have_more && now_().monotonic < peer.comparing_since + kCompareWaitMax);
 }
 
 bool Replicator::is_catching_up() const {
@@ -226,7 +228,9 @@ void Replicator::serve(Alarm& alarm) {
 // A host that cannot hand its jobs over has to learn which of them are done.
 bool Replicator::wants_changes(const crypto::NodeId& host, const Peer& peer) const {
     if (!peer.is_holder) return false;
-    if (holders_.has_self) return !peer.has_compared || completeness_.lacks_echo_of(host);
+    if (holders_.has_self)
+        return !peer.has_compared || !(peer.has_answered || peer.has_brought_all) ||
+               completeness_.lacks_echo_of(host);
     return database_.status().counts.jobs() > 0 && holders_.count_able_others() < holders_.needed &&
            now_().monotonic >= peer.subscribed_until - kSubscribedFor / 2;
 }
@@ -356,6 +360,7 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     if (peer.is_refusing) return void(peer.next_at = now + kPause);
 
     peer.has_answered = true;
+    peer.jobs = ack.jobs;
     if (is_stopping_ && ack.is_stopping) stopping_.insert(sender);
     if (!ack.is_stopping) stopping_.erase(sender);
 

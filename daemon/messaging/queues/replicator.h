@@ -142,7 +142,7 @@ private:
         Instant next_at{};
         bool has_asked = false;
         bool is_refusing = false;   // it has just taken nothing, so no page to it is urgent
-        bool has_answered = false;  // as a holder of this term, and since stop()
+        bool has_answered = false;  // as a holder of this term, since stop() and compare_again()
 
         // What it has brought.
         bool has_compared = false;
@@ -152,7 +152,7 @@ private:
         bool is_booting = false;
         Instant heard_at{};
         Instant comparing_since{};
-        std::uint64_t jobs = 0;  // as its state last said
+        std::uint64_t jobs = 0;  // as its last answer said
     };
 
     bool has_more_jobs(const Peer& peer) const;
