@@ -30,6 +30,10 @@ public:
 
     // `since`: this host has just started, and must leave jobs that are older to the others.
     void serve(WallTime since, Instant now, Alarm& alarm);
+    // Whether another holder may have chosen between twins, and this one has not heard how.
+    bool awaits_choice() const {
+        return !arbiter_.is_zero() && database_.status().last_undecided > undecided_.last_batch;
+    }
 
 private:
     // Null if this host hands out its jobs without asking.

@@ -117,7 +117,9 @@ public:
     void leave();
     bool is_handing_over() const { return has_stopped_ && !handover_.is_over(); }
     // Whether no other holder is known to go on, or to know more.
-    bool is_last_holder() const { return !boot_ && !holders_.has_living_other(); }
+    bool is_last_holder() const {
+        return !boot_ && !holders_.has_living_other() && !arbitration_.awaits_choice();
+    }
     void flush();
     // The queue has been deleted, or this host has left its network. Nothing else may follow.
     void close(const std::string& why);

@@ -295,6 +295,11 @@ TEST_CASE("routine operation starts no job twice", "[sim][story][routine]") {
     }
 }
 
+TEST_CASE("a holder that stops together with the arbiter runs no twin that has lost",
+          "[sim][routine]") {
+    RoutineStory(116).tell();
+}
+
 TEST_CASE("routine operation keeps the limits of a queue", "[sim][story][routine][limits]") {
     const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 6);
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
