@@ -56,7 +56,7 @@ void Output::reply(const std::string& line) {
 
 void Output::reply(std::string&& line) {
     if (!warnings_.empty() || (diverted_ && !diverted_->empty())) return reply(line);
-    if (diverted_) return void(diverted_ = std::move(line));
+    if (diverted_) return diverted_->swap(line);
     backlog_.take_reply(std::move(line));
     wake();
 }
