@@ -1,5 +1,6 @@
 #include "daemon/gossip/routes/server.h"
 
+#include "daemon/gossip/messages/repair/told_dates.h"
 #include "daemon/gossip/statements/clock.h"
 
 namespace hearsay::gossip {
@@ -26,7 +27,7 @@ bool RouteServer::has_had_all(const StreamKey& key, const Stream& stream,
 RouteReply RouteServer::reply_about(const StreamKey& key, Instant now) const {
     RouteReply reply{key};
     if (const Progress::Entry* const entry = parts_.streams.progress().find(key))
-        reply.head = dated_now({entry->head, entry->grown_at}, now);
+        reply.head = dated_now(ToldDates(core_, parts_, key).head(*entry), now);
     const Stream* const stream = parts_.streams.find(key);
     const bool is_own = key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch;
     reply.is_final = stream == nullptr
@@ -42,7 +43,7 @@ RouteReply::Dated RouteServer::last_older_than(const StreamKey& key, Duration ag
     const Progress::Entry* const entry = parts_.streams.progress().find(key);
     if (entry == nullptr) return {};
     const Instant time = now - age - kDatingMargin;
-    Progress::Milestone last = entry->last_before(time);
+    Progress::Milestone last = ToldDates(core_, parts_, key).last_before(*entry, time);
     const Stream* const stream = parts_.streams.find(key);
     const auto published_by = [&](const auto& slot) {
         return parts_.store.at(slot.second).published_by();

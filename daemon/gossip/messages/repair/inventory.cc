@@ -1,20 +1,13 @@
 #include "daemon/gossip/messages/repair/inventory.h"
 
+#include "daemon/gossip/messages/repair/told_dates.h"
+
 namespace hearsay::gossip {
 namespace {
 
 Head head_of(const StreamKey& key, std::uint64_t number, Duration age) {
     const auto ms = std::clamp<std::int64_t>(age / std::chrono::milliseconds(1), 0, UINT32_MAX);
     return {key, number, static_cast<std::uint32_t>(ms)};
-}
-
-// The latest time at which that head may have grown. A neighbour excuses losses by this date.
-// Only the wall clock tells how long this host was stopped, and it may have been wrong by
-// `flood.clock_skew_max` both at the stop and at the start.
-Instant grown_by(const Progress::Entry& entry, const Core& core, const MessageParts& parts) {
-    const Instant started = parts.membership.own().started();
-    if (!parts.streams.progress().has_history() || entry.grown_at >= started) return entry.grown_at;
-    return std::min(entry.grown_at + 2 * core.config.flood.clock_skew_max, started);
 }
 
 }  // namespace
@@ -95,7 +88,7 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
         if (next == nullptr) break;
         const auto& [key, entry] = *next;
         told = entry.changed;
-        const Duration age = now - grown_by(entry, core_, parts_);
+        const Duration age = now - ToldDates(core_, parts_, key).head(entry).at;
         if (is_worth_telling(peer, key, age)) heads.push_back(head_of(key, entry.head, age));
     }
     const bool is_needed = !heads.empty() || !peer.told;
@@ -164,11 +157,8 @@ void Inventory::handle_checkpoint_request(Link& from, const CheckpointRequest& r
         const Instant joined_at =
             std::min(asked_at - request.joined_ago,
                      std::max(*greeted_at, progress.joined_at().value_or(now)));
-        const Instant after_join = joined_at + Duration(1);
-        const bool is_head_old = grown_by(*entry, core_, parts_) < after_join;
         checkpoint.old_to =
-            entry->last_before(is_head_old ? after_join : std::min(after_join, entry->grown_at))
-                .number;
+            ToldDates(core_, parts_, key).last_before(*entry, joined_at + Duration(1)).number;
         if (const Stream* const stream = parts_.streams.find(key))
             checkpoint.old_to =
                 std::max(checkpoint.old_to, last_stored_by(parts_.store, *stream, joined_at));
