@@ -395,6 +395,12 @@ JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
     return chosen;
 }
 
+bool SqliteJobStore::has_undecided_after(std::uint64_t batch) {
+    return database_
+        .query("SELECT 1 FROM jobs WHERE batch > ? AND key IS NOT NULL AND version = 0", batch)
+        .next();
+}
+
 std::uint64_t SqliteJobStore::new_place(bool may_follow) {
     return may_follow ? JobLines::kFollowerPlace : ++totals_.last_place;
 }

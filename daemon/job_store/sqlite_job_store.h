@@ -61,6 +61,7 @@ public:
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
     void drop_twin(const JobId& id) override;
     Chosen choose(const UndecidedJobs& jobs) override;
+    bool has_undecided_after(std::uint64_t batch) override;
     bool has(const BatchHead& head) override;
     std::optional<JobBatch> load(const BatchHead& head) override;
     std::vector<std::pair<std::uint64_t, BatchHead>> heads(std::uint64_t after, std::uint64_t until,

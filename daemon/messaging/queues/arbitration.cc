@@ -60,6 +60,15 @@ void Arbitration::await_arbiter(Instant now, Alarm& alarm) {
     if (awaited_ && now < awaited_->first) alarm.set(awaited_->first);
 }
 
+void Arbitration::look_for_undecided() {
+    if (!awaits_choice()) return;
+    database_.query([after = undecided_.last_batch](
+                        JobStore& store) { return store.has_undecided_after(after); },
+                    [this, last = database_.status().last_undecided](std::optional<bool> has_any) {
+                        if (!has_any.value_or(true)) decided_to_ = last;
+                    });
+}
+
 void Arbitration::choose_next() {
     if (undecided_.is_empty() || std::exchange(is_choosing_, true)) return;
     const auto on_chosen = [this, asked = undecided_,

@@ -32,8 +32,11 @@ public:
     void serve(WallTime since, Instant now, Alarm& alarm);
     // Whether another holder may have chosen between twins, and this one has not heard how.
     bool awaits_choice() const {
-        return !arbiter_.is_zero() && database_.status().last_undecided > undecided_.last_batch;
+        return !arbiter_.is_zero() &&
+               database_.status().last_undecided > std::max(undecided_.last_batch, decided_to_);
     }
+    // Makes awaits_choice() false after the next transaction, if all choices have come.
+    void look_for_undecided();
 
 private:
     // Null if this host hands out its jobs without asking.
@@ -54,6 +57,7 @@ private:
     // The batches up to this number have been waited for at that time.
     std::optional<std::pair<Instant, std::uint64_t>> awaited_;
     UndecidedJobs undecided_;  // that this host still has to choose
+    std::uint64_t decided_to_ = 0;  // no batch up to this number awaits the arbiter
     bool is_choosing_ = false;
 };
 

@@ -244,6 +244,8 @@ public:
     virtual void drop_twin(const JobId& id) = 0;
     // Chooses the first few of these jobs, so that they can be handed out.
     virtual Chosen choose(const UndecidedJobs& jobs) = 0;
+    // Whether a batch with a higher number has a job with an id that nobody has chosen yet.
+    virtual bool has_undecided_after(std::uint64_t batch) = 0;
     // Whether each message of the batch is here as a job, or done. Of any other message, another
     // holder may know that it is a job.
     virtual bool has(const BatchHead& head) = 0;

@@ -760,6 +760,7 @@ void LocalQueue::survey(Instant now, Alarm& alarm) {
 void LocalQueue::leave() {
     if (seat_) seat_->member.leave(true, services_.now());
     save_changes();
+    arbitration_.look_for_undecided();
     has_stopped_ = true;
     commands_.group = nullptr;
     stamps_.wake_all();

@@ -132,6 +132,25 @@ TEST_CASE("a holder that boots alone runs its own job with an id", "[sim][twins]
     CHECK(queue.workers.count_done() == 1);
 }
 
+TEST_CASE("a job with an id that is done does not make the last holder wait at its start",
+          "[sim][twins]") {
+    const auto works_alone = [](std::size_t host, const std::string& key) {
+        TwinQueue queue(2);
+        queue.add_workers();
+        queue.workers.publish(0, 1ms, {.key = key});
+        queue.workers.publish(0, 1ms, {.delay = 4s});
+        queue.network.run_for(2s);
+        queue.hosts.stop(1 - host);
+        queue.hosts.stop(host);
+        queue.network.run_for(3s);
+        queue.network.restart(host);
+        queue.network.run_for(12s);
+        return queue.workers.count_done() == 2;
+    };
+    REQUIRE((works_alone(0, "") || works_alone(1, "")));
+    for (const std::size_t host : {0U, 1U}) CHECK(works_alone(host, "id") == works_alone(host, ""));
+}
+
 TEST_CASE("a twin of a job that is cancelled at once does not wait for ever", "[sim][twins]") {
     TwinQueue queue(3);
     queue.publish_everywhere("nightly");
