@@ -381,14 +381,18 @@ bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& 
     if (!has_room_to_follow()) return false;
     if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
+        // What was in order the first time is so again, whatever the reader has confirmed since.
+        const bool was_in_order = named_ != nullptr && named_->take_sent_in_order(delivery.id);
         // Before it resumed, a name may have had later messages that it has not confirmed.
         const bool may_have_had_later =
             order_ && is_resumed_ &&
             ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
-             resumed_->has_finished_later(delivery, step, step.batch >= replay_end_));
+             (!was_in_order &&
+              resumed_->has_finished_later(delivery, step, step.batch >= replay_end_)));
         if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
+            if (named_ != nullptr) named_->note_flagged();
             program_.add_message(flagged);
         } else {
             program_.add_message(delivery);

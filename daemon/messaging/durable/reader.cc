@@ -75,8 +75,12 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
         cursor_.reset();
     }
     cursor_ = first_unfinished();
+    sent_in_order_.clear();
     if (cursor_) {
-        for (const Sent& sent : sent_) cursor_->add_gap(sent.gap_before);
+        for (const Sent& sent : sent_) {
+            cursor_->add_gap(sent.gap_before);
+            if (in_order && !sent.is_flagged) sent_in_order_.insert(sent.id);
+        }
         if (is_gap_queued_) cursor_->add_gap(last_gap_);
     }
     last_gap_ = {};

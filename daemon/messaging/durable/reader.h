@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -99,6 +100,10 @@ public:
     void note_skipped(const gossip::ReplayBatch& batch);
     // `delivery` is one of the step's.
     void note_sent(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
+    // The message of the last note_sent() has the flag `out_of_order`.
+    void note_flagged() { sent_.back().is_flagged = true; }
+    // True once for each unconfirmed message that the previous connection was sent in order.
+    bool take_sent_in_order(const gossip::MessageId& id) { return sent_in_order_.erase(id) > 0; }
     // A reader that ends before it has got to this gap, or within kGapReadMs, is sent it again.
     void note_gap(const gossip::Gap& gap, WallTime now);
     // An earlier place of this name had to make room for another reader.
@@ -140,6 +145,7 @@ private:
         bool is_batch_sent = false;  // to its end
         bool follows_open = false;   // so the place on disk must stay before it
         gossip::Gap gap_before;
+        bool is_flagged = false;
     };
     void end_batch();
     void take_out(const std::deque<Sent>::iterator& taken);
@@ -152,6 +158,7 @@ private:
     Saved saved_;
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
+    std::set<gossip::MessageId> sent_in_order_;      // at most kUnconfirmedMax
     std::map<gossip::Position, crypto::Uid> ahead_;  // see has_finished_ahead()
     std::optional<gossip::MessageId> newest_;  // the place once all that was sent is confirmed
     std::optional<gossip::Cursor> cursor_;  // of this run of the daemon, while nobody reads
