@@ -434,7 +434,7 @@ void Group::tell(Now now) {
     if (is_snapshot_due_) {
         jobs_.finished().append_to(jobs_.untold, view_.is_spokesman(), now.wall);
         next_.stopped = workers_.recent_stops(now.wall);
-        if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
+        if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
         base_ = serial_ + 1;
     }
     if (is_marker_due_ || is_snapshot_due_) {
@@ -529,7 +529,7 @@ void Group::leave(Now now) {
         jobs_.finished().append_to(jobs_.untold, true, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
-    if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
+    if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
     queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), now);
     send_unsent();
 }

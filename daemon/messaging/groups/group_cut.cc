@@ -10,6 +10,9 @@ namespace {
 using MaybeCut = std::optional<gossip::Cut>;
 
 constexpr std::uint16_t kNoCut = 0xffff;
+// An age is told shorter by one part in so many, since the uptimes of two hosts drift apart. NTP
+// corrects a clock's rate by at most one part in 2,000.
+constexpr int kDriftParts = 1000;
 
 void lower_cut(MaybeCut& cut, const MaybeCut& other) {
     if (!other) return;
@@ -49,24 +52,29 @@ bool GroupCut::merge(const GroupCut& other) {
     const GroupCut before = *this;
     lower_cut(older, other.older);
     lower_cut(newer, other.newer);
-    return *this != before;
+    made_by = std::min(made_by, other.made_by);
+    return older != before.older || newer != before.newer;
 }
 
-Bytes GroupCut::encode() const {
+Bytes GroupCut::encode(Instant now) const {
     Bytes bytes;
     if (!older && !newer) return bytes;
     ByteWriter writer(bytes);
     writer.u64(began.ms);
+    const Duration age = now - std::min(made_by, now);
+    writer.u32(static_cast<std::uint32_t>(whole_ms(age - age / kDriftParts)));
     write_cut(writer, older);
     write_cut(writer, newer);
     return bytes;
 }
 
-std::optional<GroupCut> GroupCut::decode(ByteView bytes) {
+std::optional<GroupCut> GroupCut::decode(ByteView bytes, Instant now) {
     ByteReader reader(bytes);
     GroupCut cut;
     cut.began.ms = reader.u64();
+    const std::chrono::milliseconds age(reader.u32());
     if (!read_cut(reader, cut.older) || !read_cut(reader, cut.newer)) return std::nullopt;
+    if (cut.older) cut.made_by = now - age;
     return cut;
 }
 

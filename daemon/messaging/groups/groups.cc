@@ -52,9 +52,11 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Prog
     const Rosters rosters = read_rosters(node_);
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
     WallTime began = now().wall;
-    if (!rosters.by_group.contains(name))
-        began.ms -=
-            std::min(began.ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
+    // The date is rounded up, so that a host without the cut takes no earlier message for a job.
+    if (since == Duration{})
+        ++began.ms;
+    else if (!rosters.by_group.contains(name))
+        began.ms -= std::min(began.ms, whole_ms(since));
     LocalGroup& group =
         groups_.try_emplace(name, node_, name, dispatch_.budget, began, left_, now()).first->second;
     if (!rosters.by_group.contains(name))
@@ -383,7 +385,7 @@ std::optional<Bytes> QueueGroups::take_second_file() {
     Bytes content;
     ByteWriter writer(content);
     for (const auto& [name, group] : groups_) {
-        const Bytes cut = group.save_cut();
+        const Bytes cut = group.save_cut(now().monotonic);
         write_short_text(writer, name);
         writer.u16(static_cast<std::uint16_t>(cut.size()));
         writer.bytes(cut);
@@ -397,7 +399,7 @@ void QueueGroups::decode_second_file(ByteView content) {
     for (ByteReader reader(content); reader.ok() && !reader.at_end();) {
         const auto group = groups_.find(std::string(text_of(reader.bytes(reader.u8()))));
         const ByteView cut = reader.bytes(reader.u16());
-        if (group != groups_.end()) group->second.restore_cut(cut);
+        if (group != groups_.end()) group->second.restore_cut(cut, now().monotonic);
     }
 }
 

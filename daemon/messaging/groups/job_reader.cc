@@ -12,8 +12,6 @@ namespace {
 // Batches and messages of one turn, which then takes about a millisecond.
 constexpr std::size_t kReadPerTurn = 2048;
 constexpr Duration kWholeStore = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
-// The store has a message for some seconds even if its publisher's clock is far behind.
-constexpr std::uint64_t kJobLifetimeMsMin = 1000;
 // A queue with so many jobs needs no more from the second reader: twice the largest `limit`.
 constexpr std::size_t kAheadMax = 16'384;
 // It starts before the queue is empty, because jobs that its workers have let time out stay in it.
@@ -40,7 +38,8 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     read_before_ = {};
     skipped_by_date_ = 0;
     // A group that begins now is not older, even if the clock has been set back.
-    const bool begins_now = began_ != began && now.wall.ms - began.ms <= 1;
+    const bool begins_now = began_ != began && now.wall.ms + 1 - began.ms <= 2;
+    if (began_ != began) has_begun_here_ = begins_now;
     began_ = began;
     const bool is_older = began < node_.identity().started_wall && !begins_now;
     if (is_older) note_catching_up(now.monotonic, now);
@@ -50,12 +49,15 @@ void JobReader::rewind(const std::vector<std::string>& patterns, WallTime began,
     if (const auto& self = node_.identity(); cut_.older && !is_older && !begins_now)
         age = std::max(age, now.monotonic - self.started -
                                 std::chrono::milliseconds(began.ms - self.started_wall.ms));
+    // Another host's cut also tells what is newer than the group within the millisecond that was
+    // rounded up.
+    if (cut_.older && !has_begun_here_) age += std::chrono::milliseconds(1);
     began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
     const auto is_read_elsewhere = [&](const auto& one) { return read_elsewhere_.contains(one); };
     if (began >= read_elsewhere_since_ && std::ranges::all_of(patterns, is_read_elsewhere))
         cursor_.reach.asked_at = Instant::min();
-    is_clock_in_doubt_ |= is_older || began > now.wall;
+    is_clock_in_doubt_ |= is_older || began.ms > now.wall.ms + 1;
     node_.look_back(patterns, {.since = std::min<Duration>(age, kWholeStore)});
     ahead_for_.clear();
 }
@@ -155,7 +157,8 @@ void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts,
                            one.letter != nullptr && !one.letter->to.empty(),
                            one.letter != nullptr && one.letter->is_sealed};
         const std::uint64_t dated_end_ms = one.created.ms + one.lifetime_ms;
-        const std::uint64_t ends_ms = std::max(dated_end_ms, now.wall.ms + kJobLifetimeMsMin);
+        const std::uint64_t ends_ms =
+            std::max(dated_end_ms, now.wall.ms + JobTable::kLifetimeMsMin);
         message.is_overdue = dated_end_ms + JobTable::kExpiryMarginMs <= now.wall.ms;
         if (!accepts || accepts(message)) jobs_.add(one.id, std::move(message), ends_ms, now);
     }

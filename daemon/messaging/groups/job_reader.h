@@ -91,6 +91,7 @@ private:
     std::uint64_t skipped_by_date_ = 0;
     WallTime began_;
     Instant began_at_{};               // the same moment
+    bool has_begun_here_ = false;      // that date is this host's own
     // The group is older than this daemon, so began_at_ is too late if the wall clock is behind.
     bool is_clock_in_doubt_ = false;
     gossip::Position caught_up_from_;  // before this place, the time of arrival means nothing

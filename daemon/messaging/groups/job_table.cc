@@ -132,9 +132,11 @@ void JobTable::make_room(Now now) {
     });
 }
 
-void JobTable::lose_message(Job& job, bool is_forbidden) {
+void JobTable::lose_message(Job& job, bool is_forbidden, WallTime now) {
     drop_message(job);
-    dropped += is_forbidden ? 0 : 1;
+    // A message that has left the store so near the job's end has expired, and has not lacked room.
+    const bool has_expired = job.ends_ms <= now.ms + kLifetimeMsMin;
+    dropped += is_forbidden || has_expired ? 0 : 1;
 }
 
 JobTable::Entry JobTable::erase(Entry entry) {

@@ -106,6 +106,9 @@ public:
     static constexpr std::size_t kOpenMax = 2 * kReadableMax;
     // A job is reported so long after its end, as another host may have taken it just before.
     static constexpr std::uint64_t kExpiryMarginMs = 1000;
+    // The store has a message for some seconds even if its publisher's clock is far behind. So a
+    // job ends no sooner than this after it was read.
+    static constexpr std::uint64_t kLifetimeMsMin = 1000;
     // A job can be held past its end. Its host then says so again and again, and the others forget
     // it if they have not heard of it for three times as long: they have missed how it ended.
     static constexpr Duration kRetellAfter = std::chrono::seconds(10);
@@ -147,7 +150,7 @@ public:
     void add(const JobId& id, JobMessage message, std::uint64_t ends_ms, Now now);
     // The message of a held job has left the store, or is forbidden now. Another host may still
     // have it. If none hands it out, it is reported when it expires.
-    void lose_message(Job& job, bool is_forbidden);
+    void lose_message(Job& job, bool is_forbidden, WallTime now);
     // Of all jobs that wait, as they are about to be read again.
     void drop_messages();
     // Takes what another host says, as far as it is newer. Resumes a job that was taken from this

@@ -1,6 +1,7 @@
 #include "daemon/messaging/groups/local_group.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "daemon/messaging/durable/beginning.h"
@@ -81,10 +82,13 @@ std::optional<Refusal> LocalGroup::announce(Now now) {
 void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     constexpr auto kMs = std::chrono::milliseconds(1);
     const WallTime of_roster = rosters.of(member_.name()).began;
+    clock_lag_ms_ = std::max<std::int64_t>(rosters.snapshot.clock_offset_ms.value_or(0), 0);
     bool has_moved = of_roster < began_;
     // Another host has begun the group earlier, so what this one had may be jobs after all.
     if (of_roster < announced_began_ && std::exchange(reader_.cut().older, {})) {
         has_moved = has_dropped_cut_ = true;
+        reader_.cut().made_by = Instant::max();
+        lacks_own_cut_ = true;
         cut_due_ = now.monotonic + kCutWait;
     }
     began_ = std::min(began_, of_roster);
@@ -119,7 +123,7 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
         if (is_clock_confirmed_ && was_set) {
             began_ = std::min(own_plus(0), of_roster);
             // By the corrected clock it may be the first host after all.
-            if (own_plus(0) <= of_roster && !reader_.cut().older) reader_.cut().older = own_older_;
+            if (own_plus(0) <= of_roster && !reader_.cut().older) merge_own_cut();
             has_moved = true;
         }
     }
@@ -133,18 +137,32 @@ void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
     if (has_moved) reader_.rewind(tracked_, began_, now);
 }
 
+bool LocalGroup::merge_own_cut() {
+    GroupCut& cut = reader_.cut();
+    lacks_own_cut_ = false;
+    return own_older_ && cut.merge({cut.began, own_older_, {}, made_at_.monotonic});
+}
+
+// A clock that has jumped ahead, or is behind the neighbours' clocks, may show a sleep that this
+// host's uptime has not counted.
+bool LocalGroup::may_have_begun_first(Now now) const {
+    const std::chrono::milliseconds sleep(
+        std::max<std::int64_t>(gossip::clock_step_ms(made_at_, now), 0) + clock_lag_ms_);
+    return made_at_.monotonic - sleep <= reader_.cut().made_by;
+}
+
 // Whatever heads a host learns after the beginning, all that lies above them is newer than that.
 void LocalGroup::follow_cut(Now now) {
     GroupCut& cut = reader_.cut();
     bool is_lowered = false;
     for (const Bytes& told : std::exchange(group_.told_cuts, {})) {
-        auto other = GroupCut::decode(told);
+        auto other = GroupCut::decode(told, now.monotonic);
         if (other) is_lowered |= cut.merge(*other);
         if (other && other->older && other->began < cut.began) early_cut_ = std::move(other);
     }
     if (early_cut_ && early_cut_->began >= cut.began)
         is_lowered |= cut.merge(*std::exchange(early_cut_, {}));
-    if (is_lowered && cut.older) cut.merge({cut.began, own_older_, {}});
+    if (lacks_own_cut_ && cut.older && may_have_begun_first(now)) is_lowered |= merge_own_cut();
     if (is_lowered) reader_.rewind(tracked_, began_, now);
     is_cut_changed_ |= is_lowered;
     const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
@@ -301,8 +319,8 @@ void LocalGroup::look_for_predecessor(bool has_left_values) {
     // With `since` it has begun in the past, which only dates can tell.
     if (began_.ms + 1 < made_at_.wall.ms) return;
     gossip::Cut seen = node_.begin_replay({.notes_present = true}).present().seen;
-    if (seen.numbers.size() <= GroupCut::kStreamsMax)
-        reader_.cut().older = own_older_ = std::move(seen);
+    if (seen.numbers.size() <= GroupCut::kStreamsMax) own_older_ = std::move(seen);
+    merge_own_cut();
 }
 
 std::uint64_t LocalGroup::take_dropped(Instant now) {
@@ -327,16 +345,21 @@ WallTime LocalGroup::saved_beginning() const {
     return is_lag_measured_ ? announced_began_ : began_;
 }
 
-Bytes LocalGroup::save_cut() const {
+// The age is rounded down to a power of two, or the file would have to be written again each time.
+Bytes LocalGroup::save_cut(Instant now) const {
     GroupCut cut = reader_.cut();
     cut.began = saved_beginning();
-    return cut.encode();
+    const Duration age = std::min(now - std::min(cut.made_by, now), kCutToldFor);
+    cut.made_by = now - std::chrono::milliseconds(std::bit_floor(whole_ms(age)));
+    return cut.encode(now);
 }
 
 // An older release may have run meanwhile, and begun the group anew.
-void LocalGroup::restore_cut(ByteView bytes) {
-    if (auto cut = GroupCut::decode(bytes); cut && cut->began == began_)
+void LocalGroup::restore_cut(ByteView bytes, Instant now) {
+    if (auto cut = GroupCut::decode(bytes, now); cut && cut->began == began_)
         reader_.cut() = std::move(*cut);
+    // A host that has stopped before it was told the cut still has to wait for it.
+    if (reader_.cut().older) cut_due_.reset();
 }
 
 void LocalGroup::save(ByteWriter& writer) const {
@@ -357,7 +380,6 @@ bool LocalGroup::restore(ByteReader& reader, Now now) {
     began_.ms = reader.u64();
     announced_began_ = began_;
     own_began_.reset();
-    cut_due_.reset();
     const unsigned gaps = reader.u8();
     if ((gaps & ~kSavedGapNeverCame) != 0) untold_gap.reason = gossip::ReplayGap::restarted;
     if ((gaps & kSavedGapNeverCame) != 0) untold_loss_.reason = gossip::ReplayGap::never_came;

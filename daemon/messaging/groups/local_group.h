@@ -69,8 +69,8 @@ public:
     void save(ByteWriter& writer) const;
     bool restore(ByteReader& reader, Now now);
     // The cut has a file of its own, which older releases leave alone.
-    Bytes save_cut() const;
-    void restore_cut(ByteView bytes);
+    Bytes save_cut(Instant now) const;
+    void restore_cut(ByteView bytes, Instant now);
     // True once after the cut has changed.
     bool take_cut_changed() { return std::exchange(is_cut_changed_, false); }
     // Adds what only a host of the group knows.
@@ -92,6 +92,9 @@ private:
         return !group_.view().members().empty() && group_.view().is_agreed();
     }
     void follow_cut(Now now);
+    // Returns whether that has lowered the cut.
+    bool merge_own_cut();
+    bool may_have_begun_first(Now now) const;
     // Both counts can have the same messages.
     std::uint64_t left_behind() const { return std::max(left_behind_, skipped_by_date_); }
     WallTime saved_beginning() const;
@@ -132,11 +135,12 @@ private:
     std::optional<Instant> tell_state_at_;
     std::optional<Instant> refetch_until_;
     // What this host had when it began the group. If another one has dated its beginning earlier,
-    // that may be a wrong clock, so no job above this is left out for that host's cut.
+    // that may be a wrong clock, so only a cut that is also older by uptime takes its place.
     std::optional<gossip::Cut> own_older_;
     std::optional<GroupCut> early_cut_;  // it has overtaken the value that names its beginning
     WallTime cut_told_for_;              // the beginning at which this host last had a lower cut
     std::optional<Instant> cut_due_ = made_at_.monotonic + kCutWait;
+    std::int64_t clock_lag_ms_ = 0;  // behind the neighbours
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
@@ -148,6 +152,7 @@ private:
     bool has_predecessor_ = false;
     bool is_cut_changed_ = false;
     bool has_dropped_cut_ = false;  // as another host has begun earlier
+    bool lacks_own_cut_ = false;    // since then, own_older_ has not been merged
     bool has_taken_heads_ = false;
     bool has_unread_ = false;
     bool has_new_rules_ = false;

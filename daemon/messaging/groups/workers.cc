@@ -502,7 +502,7 @@ Workers::Worker* Workers::choose(const Job& job, Instant now) {
 void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
     if (const auto handed = worker.port->hand(job, is_repeat); handed != WorkerPort::Handed::yes) {
         const bool is_forbidden = handed == WorkerPort::Handed::forbidden;
-        jobs_.lose_message(job, is_forbidden);
+        jobs_.lose_message(job, is_forbidden, now.wall);
         if (is_forbidden && jobs_.is_durable()) {
             note_failure(job,
                          "its publisher is banned, or may no longer publish on its topic, or it "

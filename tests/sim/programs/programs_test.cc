@@ -153,6 +153,21 @@ TEST_CASE("a host whose clock has been set back joins a group and does its first
     tell_story(1007186, Story::Routes::none);
 }
 
+TEST_CASE("no host does a job from the millisecond before its group began",
+          "[sim][programs][flood]") {
+    tell_story(GENERATE(305U, 410U, 1002200U), Story::Routes::none);
+}
+
+TEST_CASE("a host that begins a group again after a crash leaves the older cut as it is",
+          "[sim][programs][flood]") {
+    tell_story(GENERATE(164U, 1004012U), Story::Routes::none);
+}
+
+TEST_CASE("a job that expires just after a new worker's host has read it gives no gap",
+          "[sim][programs][flood]") {
+    tell_story(57, Story::Routes::none);
+}
+
 TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim][routed]") {
     tell_story(250, Story::Routes::all);
 }
