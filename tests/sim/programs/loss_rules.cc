@@ -230,30 +230,13 @@ bool is_true(const History& history, const ReaderHistory& reader, const ReaderHi
     return false;
 }
 
-// A group keeps a gap until its host has a worker again. Until then that host does not keep up,
-// just as a name does not while its program is disconnected.
-bool has_waited_for_worker(const History& history, const ReaderHistory& reader,
-                           const ReaderHistory::Gap& gap) {
-    const auto had_worker = [&](Instant from, Instant until) {
-        return std::ranges::any_of(history.readers, [&](const ReaderHistory& other) {
-            return other.kind == ReaderHistory::Kind::worker && other.host == reader.host &&
-                   touches(other.connected, from, until);
-        });
-    };
-    const Instant calm_from = gap.at - kCalmAfter;
-    return reader.kind == ReaderHistory::Kind::worker && had_worker(Instant::min(), calm_from) &&
-           !had_worker(calm_from, gap.at - kNewsTime);
-}
-
 void check_gap(const History& history, const ReaderHistory& reader, const ReaderHistory::Gap& gap,
                Findings& findings) {
     const bool is_needless = !is_true(history, reader, gap);
     if (is_needless) ++findings.costs[Cost::needless_gap];
     const Instant from = gap.at - kCalmAfter;
-    const bool has_kept_up =
-        !touches(reader.busy, from, gap.at) && !reader.connected.empty() &&
-        (reader.connected.size() == 1 || reader.connected.back().from < from) &&
-        !has_waited_for_worker(history, reader, gap);
+    const bool has_kept_up = !touches(reader.busy, from, gap.at) && !reader.connected.empty() &&
+                             (reader.connected.size() == 1 || reader.connected.back().from < from);
     if (history.is_calm(gap.at) && (is_needless || has_kept_up))
         findings.object("false gap", history.describe(reader) + " gets the gap " +
                                          std::string(name_of(gap.reason)) + " " +

@@ -29,22 +29,6 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 
 // ---- too early
 
-bool has_wrong_worker_clock(const History& history, Instant from, Instant until) {
-    return std::ranges::any_of(history.readers, [&](const ReaderHistory& worker) {
-        return worker.kind == ReaderHistory::Kind::worker && worker.began <= until &&
-               touches(history.hosts[worker.host].wrong_clock, from, until);
-    });
-}
-
-// Dates have whole milliseconds, and a group's date is that of the request, before it is saved.
-bool is_dated_before_group(const History& history, const MessageHistory& job) {
-    constexpr Duration kSavingTime = 10ms;
-    const Instant began = *history.group_began;
-    return job.published + kSavingTime < began &&
-           !touches(history.hosts[job.publisher].wrong_clock, job.published, job.published) &&
-           !has_wrong_worker_clock(history, began - kSavingTime, began);
-}
-
 // Whether the group's first host had the job when the group began. A worker that starts during a
 // fault may begin the group a second time, and then its host counts as a first one too.
 bool precedes_group(const History& history, const MessageHistory& job, Instant started) {
@@ -55,18 +39,12 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         const bool may_be_first =
             asked <= *history.group_began + kNewsTime ||
             (asked <= started && history.has_fault(asked - kRecoveryTime, asked));
-        if (!may_be_first) continue;
-        // Dates decide for a host that no cut has reached, and where two cuts differ.
-        const bool is_second = asked > *history.group_began;
-        if ((is_second || !worker.wants(job)) && !is_dated_before_group(history, job)) return false;
-        if (!worker.wants(job)) continue;
+        if (!may_be_first || !worker.wants(job)) continue;
         const Instant arrived = job.arrival_at(worker.host);
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
-        if (is_second && has_forgotten && has_wrong_worker_clock(history, asked, started))
-            return false;
-        if (is_second) continue;
+        if (asked > *history.group_began) continue;
         if (has_forgotten) return false;
         has_first_host = true;
     }
@@ -194,22 +172,18 @@ void check_order(const History& history, const ReaderHistory& reader, const Firs
                 known = highest_confirmed(history, reader, gap->at);
         const MessageHistory& message = history.messages[receipt.message];
         const bool is_ordered = reader.in_order && !message.is_kept();
-        const bool is_first = firsts.at(receipt.message) == &receipt;
-        // A reader that gets a message again, behind later ones, has not kept up.
-        const auto may_be_late = [&] {
-            return std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
-                return may_be_later(history, entry.second, receipt.message);
-            });
-        };
-        const bool is_behind = !is_first && may_be_late();
-        if (receipt.is_out_of_order && (!is_ordered || (!is_behind && history.is_calm(receipt.at))))
+        if (receipt.is_out_of_order && (!is_ordered || history.is_calm(receipt.at)))
             findings.object("flag", describe_receipt(history, reader, receipt) + " flagged");
         if (!is_ordered) continue;
         raise_highest(had, history, receipt.message);
         const std::size_t top = raise_highest(known, history, receipt.message);
-        if (!is_first) continue;
+        if (firsts.at(receipt.message) != &receipt) continue;
         if (receipt.is_out_of_order) {
-            ++findings.costs[may_be_late() ? Cost::flagged_disorder : Cost::needless_flag];
+            const bool may_be_late =
+                std::ranges::any_of(had[message.publisher], [&](const auto& entry) {
+                    return may_be_later(history, entry.second, receipt.message);
+                });
+            ++findings.costs[may_be_late ? Cost::flagged_disorder : Cost::needless_flag];
         } else if (top > receipt.message) {
             findings.object("order", describe_receipt(history, reader, receipt) +
                                          " unflagged behind " + history.describe(top, reader.host));
