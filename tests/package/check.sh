@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Everything a package must prove before anybody installs it: lintian, the sandbox of its service,
 # and its whole life on two clean Debian hosts that talk to each other.
-# Usage: check.sh [codec|setup|rolling|replace|trust|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
-# codec, setup, rolling, replace, trust: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
+# Usage: check.sh [codec|setup|rolling|replace|upgrade|trust|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from
+# build/deb; one word: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/package
@@ -99,6 +99,14 @@ check_trust() { check_fleet trust.sh "rights of local accounts, the audit trail,
 check_rolling() { check_fleet rolling.sh "one command upgrades and reboots hosts one at a time"; }
 check_replace() { check_fleet replace.sh "the holders of a queue are replaced one by one"; }
 
+check_upgrade() {
+    local root old
+    heading "a loaded network of the last release is upgraded host by host"
+    old=$("$here/released.sh" newest) || { fail "the last release could not be packaged"; return; }
+    root=$(clean_root) || { fail "mmdebstrap could not make a root"; return; }
+    "$here/world.sh" "$here/upgrade.sh" "$root" "$old" "$deb" || fail "upgrade.sh has ended early"
+}
+
 check_services() {
     local root mode debs=("$deb" "$packages"/hearsay-services_*.deb)
     root=$(services_root) ||
@@ -171,7 +179,7 @@ if [ "${1:-}" = repo ]; then
     exit
 fi
 case ${1:-} in
-    codec | setup | rolling | replace | trust)
+    codec | setup | rolling | replace | upgrade | trust)
         "check_$1"
         closing_line
         exit ;;
@@ -185,6 +193,7 @@ check_services
 check_setup
 check_rolling
 check_replace
+check_upgrade
 heading "a clean Debian root"
 if root=$(clean_root); then
     pass "$suite, $(du -sh "$root" | cut -f1)"

@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # The package of a released commit, built from the git history once; prints where it is.
-# Usage: released.sh COMMIT [RELEASE] (of Debian: bookworm, unless another is named)
+# Usage: released.sh COMMIT|newest [RELEASE] (of Debian: bookworm, unless another is named)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-commit=$1 release=${2:-bookworm} tree=$PWD/build/released-$1
+commit=$1 release=${2:-bookworm}
+[ "$commit" != newest ] ||
+    commit=$(cd tests/compat && python3 -c 'import os, release; print(release.newest_release(os.listdir("released")))')
+tree=$PWD/build/released-$commit
 [ "$release" = bookworm ] || tree+=-$release
 
 if [ ! -d "$tree/built" ]; then
