@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 
+from support import sanitizer_runtime
 from support.harness import Daemon
 from support.jobs import JobsCase
 from support.machine import Skip
@@ -76,12 +77,12 @@ class ConfinedCase(JobsCase):
 
     def confine(self, limit, member=None):
         """Starts it in a network of its own, or in that of `member`. Without a limit it gets no group."""
+        if sanitizer_runtime.preload():
+            self.skipTest("a sanitizer has a heap of its own")
         self.host = (Confined if limit else Daemon)(self.folder, "confined")
         if limit:
             self.host.group = self.enterContext(memory_group(limit))
         self.daemons.append(self.host.start())
-        if re.search("lib[at]san", pathlib.Path(f"/proc/{self.host.process.pid}/maps").read_text()):
-            self.skipTest("a sanitizer has a heap of its own")
         if not member:
             self.host.call("network.create", name="office")
             return self.host

@@ -4,10 +4,13 @@ import re
 import subprocess
 import sys
 
+from support.host import BUILD
+
 
 def preload():
     """The environment for that; empty in other builds."""
-    linked = subprocess.check_output(["ldd", os.environ["HEARSAY_LIBRARY"]], text=True)
+    library = os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so")
+    linked = subprocess.check_output(["ldd", library], text=True)
     runtime = re.search(r"=> (\S+/lib[at]san\S+)", linked)
     # The runtime looks for the C++ library's functions when it starts.
     return {"LD_PRELOAD": f"{runtime[1]} libstdc++.so.6"} if runtime else {}

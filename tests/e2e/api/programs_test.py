@@ -5,7 +5,7 @@ import signal
 import time
 import unittest
 
-from support import machine
+from support import machine, sanitizer_runtime
 from support.api import Refused
 from support.harness import key_of
 from support.jobs import JobsCase, fail, publish, queue_on
@@ -141,7 +141,8 @@ class Programs(ProgramsCase):
         self.assertEqual(totals(a)["request", "price/*"]["failed"], 6)
 
     def test_a_topic_for_each_user_makes_a_bounded_list_and_bounded_totals(self):
-        a, b = self.network_of("a", "b")
+        # Under a sanitizer so many subscriptions at once keep b from its heartbeats for seconds.
+        a, b = self.network_of("a", "b", config='[link]\ndead_after = "20s"\n' if sanitizer_runtime.preload() else "")
         responder = self.responder(b, *(f"user/{number}" for number in range(100)))
         for number in range(100):
             self.serve(b, responder, 1, topic=f"user/{number}", ask={"to": ["b"]})

@@ -13,6 +13,7 @@ import threading
 import time
 import unittest
 
+from support import sanitizer_runtime
 from support.harness import Case, key_of
 from support.syscalls import is_traced
 from support.waiting import eventually
@@ -188,6 +189,8 @@ class ShortLines(Case):
         self.assertEqual(outcomes.keys(), {"ok"})
 
     @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    @unittest.skipIf("libtsan" in sanitizer_runtime.preload().get("LD_PRELOAD", ""),
+                     "ThreadSanitizer has a thread that makes system calls of its own")
     def test_a_lone_request_costs_each_daemon_one_read_and_one_write_beside_its_datagrams(self):
         def round_trips(count):
             for number in range(count):

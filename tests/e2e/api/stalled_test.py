@@ -22,6 +22,13 @@ class Stalled(JobsCase):
         return self.calendar.follow(super().daemon(name, config))
 
     def assert_checks_pass(self, host):
+        # If a timer is the first to notice skipped time, the daemon warns for a minute that it has run late.
+        while any(each["code"] == "late" for each in host.call("status")["findings"]) and self.calendar.seconds < 3600:
+            self.calendar.skip(hours=70 / 3600)
+        # A write that was under way seems to have taken all that time, so its holder is failing for a moment.
+        eventually(lambda: all(each["code"].startswith("stalled_") or each.get("advice")
+                               for each in host.call("status")["findings"]), "the other warnings to end")
+        self.assertTrue(stalled(host))
         for words in ([], ["--programs"]):
             done = host.command("check", *words)
             self.assertEqual(done.returncode, 0, done)

@@ -44,7 +44,8 @@ class Stopping(JobsCase):
     def test_wait_means_the_next_daemon(self):
         a, old = self.slow_stop(lambda host: host.command("leave", check=True))
         a.start(wait=False).command("wait", "--members", "1", "--timeout", "60s", timeout=60, check=True)
-        self.assertEqual(old.poll(), 0)
+        self.assertIn("in the network office", a.log.partition("waiting for the hearsayd that is stopping")[2])
+        self.assertEqual(old.wait(PATIENCE), 0)
 
     def test_a_running_daemon_is_not_waited_for(self):
         a, = self.queue_network("a")

@@ -205,7 +205,8 @@ class Requests(Case):
 
     def test_a_request_to_all_that_is_asked_during_a_crash_is_not_refused(self):
         self.keeps_ports = True
-        a, b = self.network_of("a", "b")
+        # A start that takes longer than the failure detection would rightly give the answer `gone`.
+        a, b = self.network_of("a", "b", config='[link]\ndead_after = "10s"\n')
         self.assertEqual(len(b.memory_files()), 1)
         b.stop()  # after a clean restart the record counts once a neighbour has confirmed the last run
         b.start()
