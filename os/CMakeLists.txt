@@ -1,7 +1,7 @@
 file(GLOB OS_SOURCES CONFIGURE_DEPENDS *.cc)
 add_library(hearsay_os STATIC ${OS_SOURCES})
 hearsay_unite(hearsay_os)
-target_link_libraries(hearsay_os PUBLIC hearsay_config)
+target_link_libraries(hearsay_os PUBLIC hearsay_config PRIVATE Threads::Threads)
 
 # Apart, so that hearsayd has no code that starts a process.
 file(GLOB PROCESS_SOURCES CONFIGURE_DEPENDS process/*.cc)

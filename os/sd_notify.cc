@@ -1,5 +1,6 @@
 #include "os/sd_notify.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -8,9 +9,14 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
+#include <memory>
+
+#include "os/thread.h"
 
 namespace hearsay::os {
 namespace {
+
+constexpr std::chrono::milliseconds kFlushPause(50);  // a guess
 
 std::optional<std::uint64_t> parse_number(const char* text) {
     if (text == nullptr) return std::nullopt;
@@ -37,30 +43,53 @@ SdNotify SdNotify::from_environment() {
     SdNotify notify(std::getenv("NOTIFY_SOCKET"), std::getenv("WATCHDOG_USEC"),
                     std::getenv("WATCHDOG_PID"));
     const auto fd = parse_number(std::getenv(kWatchdogFdVariable));
-    if (fd && notify.watchdog_interval_)
+    if (fd && notify.watchdog_interval_) {
         notify.own_watchdog_ = FileDescriptor(static_cast<int>(*fd));
+        if (!notify.relay_hang_reports()) notify.give_counting_back();
+    }
     return notify;
+}
+
+// The manager listens only to the main process. A thread of its own can report a hang even while
+// the loop's thread waits for a dead disk.
+bool SdNotify::relay_hang_reports() const {
+    const auto reports =
+        std::make_shared<FileDescriptor>(fcntl(own_watchdog_.get(), F_DUPFD_CLOEXEC, 0));
+    if (!reports->is_open()) return false;
+    auto thread = start_thread([reports, socket = socket_] {
+        SdNotify manager(socket.c_str(), nullptr, nullptr);
+        for (char report{}; read(reports->get(), &report, 1) == 1;) {
+            manager.send("WATCHDOG=trigger");
+            manager.flush();
+        }
+    });
+    if (thread) thread->detach();
+    return thread.has_value();
+}
+
+void SdNotify::give_counting_back() {
+    own_watchdog_.reset();
+    const auto timeout = 2 * watchdog_interval_.value_or(Duration{});
+    send("WATCHDOG_USEC=" + std::to_string(timeout / std::chrono::microseconds(1)));
 }
 
 void SdNotify::ready() { send("READY=1"); }
 void SdNotify::status(std::string_view text) { send("STATUS=" + std::string(text)); }
 void SdNotify::disable_watchdog() { send("WATCHDOG_USEC=0"); }
-void SdNotify::trigger_watchdog() { send("WATCHDOG=trigger"); }
 
 void SdNotify::watchdog() {
     if (own_watchdog_.is_open()) {
         if (::send(own_watchdog_.get(), "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1 || errno == EAGAIN)
             return;
-        // hearsay-watchdog has been killed, so the manager has to count again.
-        own_watchdog_.reset();
-        const auto timeout = 2 * watchdog_interval_.value_or(Duration{});
-        send("WATCHDOG_USEC=" + std::to_string(timeout / std::chrono::microseconds(1)));
+        give_counting_back();  // hearsay-watchdog has been killed
     }
     send("WATCHDOG=1");
 }
 
 void SdNotify::stopping() {
-    own_watchdog_.reset();  // the manager has another timeout for a stop
+    // The manager has another timeout for a stop. Closing would not do, as the thread has a copy.
+    if (own_watchdog_.is_open()) shutdown(own_watchdog_.get(), SHUT_RDWR);
+    own_watchdog_.reset();
     send("STOPPING=1");
 }
 
@@ -83,6 +112,10 @@ void SdNotify::send(std::string lines) {
 // In order: of two the manager believes the later one.
 void SdNotify::retry() {
     while (!unsent_.empty() && send_now(unsent_.front())) unsent_.pop_front();
+}
+
+void SdNotify::flush() {
+    for (retry(); has_unsent(); retry()) std::this_thread::sleep_for(kFlushPause);
 }
 
 bool SdNotify::send_now(std::string_view lines) const {

@@ -12,10 +12,11 @@ namespace hearsay::os {
 
 // The service manager's notification protocol, sd_notify(3): one datagram of NAME=value lines to
 // the Unix socket in $NOTIFY_SOCKET. Without a service manager every call does nothing. Nothing
-// here fails or waits: what a busy manager has no room for is kept, and sent by the next call.
+// fails, and only flush() waits: what a busy manager has no room for is sent by the next call.
 class SdNotify {
 public:
-    // Names the descriptor of the socket on which hearsay-watchdog awaits signs of life.
+    // Names the descriptor of the socket on which hearsay-watchdog awaits signs of life. It
+    // writes a byte there when they have stopped.
     static constexpr const char* kWatchdogFdVariable = "HEARSAY_WATCHDOG_FD";
 
     // `socket`: the value of $NOTIFY_SOCKET, '@' in front for the abstract namespace; null or
@@ -34,17 +35,21 @@ public:
     // To be followed by ready(). `monotonic` is CLOCK_MONOTONIC.
     void reloading(Duration monotonic);
     void stopping();
-    // hearsay-watchdog uses these to stop the manager's counting, and to report a hung service.
+    // hearsay-watchdog uses this to stop the manager's counting.
     void disable_watchdog();
-    void trigger_watchdog();
     // Sends what found no room; to be called now and then while there is some.
     void retry();
+    // Waits until the manager has had room for everything.
+    void flush();
     bool has_unsent() const { return !unsent_.empty(); }
 
 private:
     // A status, a watchdog, two reloads and a stop: more are not under way at once.
     static constexpr std::size_t kUnsentMax = 8;
 
+    // Returns false if no thread can be started.
+    bool relay_hang_reports() const;
+    void give_counting_back();
     void send(std::string lines);
     // False: no room.
     bool send_now(std::string_view lines) const;

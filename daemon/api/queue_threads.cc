@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/loop/thread.h"
+#include "os/thread.h"
 
 namespace hearsay::host {
 
@@ -34,7 +34,8 @@ void QueueThreads::freeze(bool is_on, std::function<void(bool)> on_done) {
 void QueueThreads::post(Task task) {
     std::unique_lock lock(mutex_);
     if (threads_.size() < std::min(running_.size() + waiting_.size() + 1, kThreadsMax))
-        if (auto thread = start_thread([this] { serve(); })) threads_.push_back(std::move(*thread));
+        if (auto thread = os::start_thread([this] { serve(); }))
+            threads_.push_back(std::move(*thread));
     if (threads_.empty()) {
         task.outcome.problem = "the system gives no thread for the database";
         done_.push_back(std::move(task));

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/loop/thread.h"
+#include "os/thread.h"
 
 namespace hearsay::host {
 
@@ -34,7 +34,7 @@ Background::~Background() {
 bool Background::run(std::function<Finish()> work) {
     const std::lock_guard lock(shared_->mutex);
     if (shared_->threads < kThreadsMax) {
-        if (auto thread = start_thread([shared = shared_] { serve(shared); })) {
+        if (auto thread = os::start_thread([shared = shared_] { serve(shared); })) {
             thread->detach();
             ++shared_->threads;
         }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/loop/thread.h"
+#include "os/thread.h"
 
 namespace hearsay::host {
 
@@ -18,7 +18,7 @@ VerifyPool::VerifyPool(Loop& loop, const crypto::Verifier& verifier, std::uint32
       wakeup_(loop, [this] { collect(); }) {
     const std::size_t count = worker_count(workers, std::thread::hardware_concurrency());
     while (threads_.size() < count) {
-        auto thread = start_thread([this] { work(); });
+        auto thread = os::start_thread([this] { work(); });
         if (!thread) break;  // those there are do, or the loop's own thread does
         threads_.push_back(std::move(*thread));
     }

@@ -3,8 +3,8 @@
 // then kills a healthy service (docs/decisions/building.md#watchdog).
 //
 // This process becomes PROGRAM, so it stays the unit's main process. Its child takes over the
-// counting for the unit's WatchdogSec=, and asks systemd to act when PROGRAM has hung. The unit
-// needs NotifyAccess=all for that.
+// counting for the unit's WatchdogSec=. When PROGRAM has hung, the child tells a thread of PROGRAM,
+// which asks systemd to act.
 #include <poll.h>
 #include <sys/socket.h>
 #include <sysexits.h>
@@ -46,7 +46,7 @@ bool start_ticks(Duration period) {
 }
 
 // Returns when the service has closed its end of `signs`. Counting begins with its first sign.
-void count_silence(int signs, Duration timeout, SdNotify& manager) {
+void count_silence(pid_t service, int signs, Duration timeout) {
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, nullptr);  // signals to the whole unit are meant for the service
@@ -61,9 +61,9 @@ void count_silence(int signs, Duration timeout, SdNotify& manager) {
             if (read(signs, ignored.data(), ignored.size()) <= 0) return;
             silent_ticks = 0;
         } else if (ticks.take() && silent_ticks && ++*silent_ticks == kTicksPerTimeout + 1) {
-            manager.trigger_watchdog();
+            send(signs, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+            kill(service, SIGCONT);  // a stopped process cannot pass the report on
         }
-        manager.retry();
     }
 }
 
@@ -73,20 +73,18 @@ void take_over_watchdog() {
     const auto interval = manager.watchdog_interval();
     std::array<int, 2> ends{};
     if (!interval || socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) != 0) return;
+    const pid_t service = getpid();
     const pid_t child = fork();
     if (child == 0) {
         close(ends[1]);
-        count_silence(ends[0], 2 * *interval, manager);
+        count_silence(service, ends[0], 2 * *interval);
         _exit(0);
     }
     close(ends[0]);
     // Without a child, the service's first sign fails, and it gives the counting back to systemd.
     setenv(SdNotify::kWatchdogFdVariable, std::to_string(ends[1]).c_str(), 1);
     manager.disable_watchdog();
-    while (manager.has_unsent()) {
-        poll(nullptr, 0, 50);
-        manager.retry();
-    }
+    manager.flush();
 }
 
 }  // namespace

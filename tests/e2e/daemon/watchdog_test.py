@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import socket
+import struct
 import time
 import unittest
 
@@ -26,6 +27,7 @@ class Watchdog(Case):
         super().setUp()
         self.manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         self.manager.bind(f"{self.folder}/notify")
+        self.manager.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         self.host = self.daemon("alpha")
         self.host.environment = {"NOTIFY_SOCKET": f"{self.folder}/notify", "WATCHDOG_USEC": str(TIMEOUT * 10**6)}
         arguments = [str(BUILD / "os/hearsay-watchdog"), *self.host.daemon_arguments()]
@@ -37,27 +39,38 @@ class Watchdog(Case):
     def next_about_watchdog(self, seconds=PATIENCE):
         self.manager.settimeout(seconds)
         with contextlib.suppress(TimeoutError):
-            while not (line := self.manager.recv(4096).decode()).startswith("WATCHDOG"):
-                pass
-            return line
+            while True:
+                line, [(_, _, credentials)], _, _ = self.manager.recvmsg(4096, socket.CMSG_SPACE(12))
+                self.assertEqual(struct.unpack("3i", credentials)[0], self.pid, "systemd hears only the main process")
+                if line.startswith(b"WATCHDOG"):
+                    return line.decode()
 
-    def trace(self, request):
+    def trace(self, request, pid):
         libc = ctypes.CDLL(None, use_errno=True)
-        if libc.ptrace(request, self.counter, None, None) != 0:
+        if libc.ptrace(request, pid, None, None) != 0:
             self.skipTest(f"ptrace: {os.strerror(ctypes.get_errno())}")
 
+    def freeze(self, pid):
+        self.trace(PTRACE_SEIZE, pid)
+        self.trace(PTRACE_INTERRUPT, pid)  # unlike SIGSTOP, this outlasts a SIGCONT
+        os.waitpid(pid, 0x40000000)  # __WALL
+
     def test_a_pause_of_both_processes_is_no_hang_but_a_stopped_daemon_is(self):
-        self.trace(PTRACE_SEIZE)
-        self.trace(PTRACE_INTERRUPT)  # unlike SIGSTOP, this outlasts the counter's own SIGCONT
-        os.waitpid(self.counter, 0x40000000)  # __WALL
+        self.freeze(self.counter)
         os.kill(self.pid, signal.SIGSTOP)
         time.sleep(2 * TIMEOUT)
-        self.trace(PTRACE_DETACH)
+        self.trace(PTRACE_DETACH, self.counter)
         time.sleep(TIMEOUT / 10)  # the counter wakes first, as systemd did when it killed a healthy daemon
         os.kill(self.pid, signal.SIGCONT)
         self.assertIsNone(self.next_about_watchdog(1.5 * TIMEOUT))
         for pid in (self.pid, self.counter):  # as `systemctl kill --signal=STOP` does
             os.kill(pid, signal.SIGSTOP)
+        self.assertEqual(self.next_about_watchdog(), "WATCHDOG=trigger")
+
+    def test_a_hang_is_reported_although_the_loop_cannot_even_take_a_signal(self):
+        time.sleep(TIMEOUT)  # counting begins with its first sign
+        self.freeze(self.pid)  # only that thread, as on a dead disk
+        self.addCleanup(self.trace, PTRACE_DETACH, self.pid)
         self.assertEqual(self.next_about_watchdog(), "WATCHDOG=trigger")
 
     def test_systemd_counts_again_if_the_counter_is_killed(self):

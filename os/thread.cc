@@ -1,4 +1,4 @@
-#include "daemon/loop/thread.h"
+#include "os/thread.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 std::optional<std::thread> start_thread(std::function<void()> work) {
     sigset_t all;
@@ -23,4 +23,4 @@ std::optional<std::thread> start_thread(std::function<void()> work) {
     return started;
 }
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os
