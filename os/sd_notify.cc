@@ -27,6 +27,24 @@ std::optional<std::uint64_t> parse_number(const char* text) {
     return value;
 }
 
+FileDescriptor open_sender() {
+    return FileDescriptor(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+}
+
+// Returns false if the manager has no room.
+bool send_datagram(const FileDescriptor& sender, const std::string& path, std::string_view lines) {
+    sockaddr_un address{};
+    if (path.size() >= sizeof address.sun_path) return true;
+    address.sun_family = AF_UNIX;
+    std::memcpy(address.sun_path, path.data(), path.size());
+    if (path[0] == '@') address.sun_path[0] = '\0';
+    // The size tells an abstract name from one padded with zeros.
+    const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
+    const ssize_t sent = sendto(sender.get(), lines.data(), lines.size(), MSG_NOSIGNAL,
+                                reinterpret_cast<const sockaddr*>(&address), size);
+    return sent >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK && errno != ENOBUFS);
+}
+
 }  // namespace
 
 SdNotify::SdNotify(const char* socket, const char* watchdog_usec, const char* watchdog_pid) {
@@ -51,16 +69,17 @@ SdNotify SdNotify::from_environment() {
 }
 
 // The manager listens only to the main process. A thread of its own can report a hang even while
-// the loop's thread waits for a dead disk.
+// the loop's thread waits for a dead disk. A report takes no new descriptor and no memory, since
+// the hung loop may have used those up or hold the heap's lock.
 bool SdNotify::relay_hang_reports() const {
     const auto reports =
         std::make_shared<FileDescriptor>(fcntl(own_watchdog_.get(), F_DUPFD_CLOEXEC, 0));
-    if (!reports->is_open()) return false;
-    auto thread = start_thread([reports, socket = socket_] {
-        SdNotify manager(socket.c_str(), nullptr, nullptr);
+    const auto sender = std::make_shared<FileDescriptor>(open_sender());
+    if (!reports->is_open() || !sender->is_open()) return false;
+    auto thread = start_thread([reports, sender, path = socket_] {
         for (char report{}; read(reports->get(), &report, 1) == 1;) {
-            manager.send("WATCHDOG=trigger");
-            manager.flush();
+            while (!send_datagram(*sender, path, "WATCHDOG=trigger"))
+                std::this_thread::sleep_for(kFlushPause);
         }
     });
     if (thread) thread->detach();
@@ -119,18 +138,8 @@ void SdNotify::flush() {
 }
 
 bool SdNotify::send_now(std::string_view lines) const {
-    sockaddr_un address{};
-    if (socket_.size() >= sizeof address.sun_path) return true;
-    address.sun_family = AF_UNIX;
-    std::memcpy(address.sun_path, socket_.data(), socket_.size());
-    if (socket_[0] == '@') address.sun_path[0] = '\0';
-    // The size tells an abstract name from one padded with zeros.
-    const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket_.size());
-    const os::FileDescriptor fd(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (!fd.is_open()) return false;
-    const ssize_t sent = sendto(fd.get(), lines.data(), lines.size(), MSG_NOSIGNAL,
-                                reinterpret_cast<const sockaddr*>(&address), size);
-    return sent >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK && errno != ENOBUFS);
+    const FileDescriptor sender = open_sender();
+    return sender.is_open() && send_datagram(sender, socket_, lines);
 }
 
 }  // namespace hearsay::os

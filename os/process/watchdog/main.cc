@@ -60,8 +60,9 @@ void count_silence(pid_t service, int signs, Duration timeout) {
             std::array<char, 64> ignored{};
             if (read(signs, ignored.data(), ignored.size()) <= 0) return;
             silent_ticks = 0;
-        } else if (ticks.take() && silent_ticks && ++*silent_ticks == kTicksPerTimeout + 1) {
-            send(signs, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+        } else if (ticks.take() && silent_ticks && ++*silent_ticks > kTicksPerTimeout) {
+            const bool is_new = *silent_ticks == kTicksPerTimeout + 1;
+            if (is_new) send(signs, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
             kill(service, SIGCONT);  // a stopped process cannot pass the report on
         }
     }

@@ -3,6 +3,7 @@ import contextlib
 import ctypes
 import os
 import pathlib
+import resource
 import signal
 import socket
 import struct
@@ -67,10 +68,13 @@ class Watchdog(Case):
             os.kill(pid, signal.SIGSTOP)
         self.assertEqual(self.next_about_watchdog(), "WATCHDOG=trigger")
 
-    def test_a_hang_is_reported_although_the_loop_cannot_even_take_a_signal(self):
+    def test_a_hang_is_reported_although_the_loop_can_take_no_signal_and_has_left_no_descriptor(self):
         time.sleep(TIMEOUT)  # counting begins with its first sign
         self.freeze(self.pid)  # only that thread, as on a dead disk
         self.addCleanup(self.trace, PTRACE_DETACH, self.pid)
+        limits = resource.prlimit(self.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(self.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+        self.addCleanup(resource.prlimit, self.pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(self.next_about_watchdog(), "WATCHDOG=trigger")
 
     def test_systemd_counts_again_if_the_counter_is_killed(self):
