@@ -18,6 +18,7 @@ from support.waiting import PATIENCE, eventually
 RESTARTS = int(os.environ.get("HEARSAY_RESTARTS", 100))
 JOB_SECONDS = 15
 LANGUAGES = ("c", "python", "asyncio", "go", "node")
+WORKERS = 2 * 3 + len(LANGUAGES)
 
 
 class Restarts(JobsCase, HandlersCase):
@@ -62,8 +63,10 @@ class Restarts(JobsCase, HandlersCase):
         topics = []
         for number in range(RESTARTS):
             # Some workers stay idle, and would take at once a job that a restart has freed.
-            if number % 3 > 0 and len(topics) <= len(self.starts()):
-                topics.append(f"jobs/{number}")
+            count = 1 if number % 3 > 0 and len(topics) <= len(self.starts()) else 0
+            # Single jobs go to the workers that reconnect soonest, so now and then there is one for each.
+            for _ in range(WORKERS if number % 25 == 4 else count):
+                topics.append(f"jobs/{len(topics)}")
                 hosts[number % 2].call("publish", topic=topics[-1], size=0)
             self.restart(hosts[number % 3])
             self.await_holders(hosts, 3)
