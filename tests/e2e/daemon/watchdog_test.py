@@ -71,10 +71,7 @@ class Watchdog(Case):
     def test_a_hang_is_reported_although_the_loop_can_take_no_signal_and_has_left_no_descriptor(self):
         time.sleep(TIMEOUT)  # counting begins with its first sign
         self.freeze(self.pid)  # only that thread, as on a dead disk
-        self.addCleanup(self.trace, PTRACE_DETACH, self.pid)
-        limits = resource.prlimit(self.pid, resource.RLIMIT_NOFILE)
-        resource.prlimit(self.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
-        self.addCleanup(resource.prlimit, self.pid, resource.RLIMIT_NOFILE, limits)
+        resource.prlimit(self.pid, resource.RLIMIT_NOFILE, (0, 0))
         self.assertEqual(self.next_about_watchdog(), "WATCHDOG=trigger")
 
     def test_systemd_counts_again_if_the_counter_is_killed(self):
