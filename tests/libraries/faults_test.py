@@ -30,6 +30,9 @@ LANGUAGE = sys.argv.pop(1)
 SEED = int(os.environ.get("HEARSAY_SEED", random.randrange(1 << 32)))
 ROUNDS = int(os.environ.get("HEARSAY_ROUNDS", 1))
 RETRYABLE = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed")  # and no_responders, of requests
+# Seconds for which a job stays parked if its worker is killed while the daemon restarts (docs/use/LEASES.md#restarts).
+# The daemon cannot free it sooner, since the process that it sees is the proxy.
+PARKING = 30
 
 
 def frames(sock):
@@ -160,7 +163,10 @@ class Worker(Faults, unittest.TestCase):
         eventually(lambda: self.program(f"enqueue {topic} 0 {topic} 0") == "ok", "the job to be accepted")
 
     def take(self, is_told=False):
-        said = self.program.answer() if is_told else self.program("job")
+        if not is_told:
+            self.program.tell("job")
+            self.program.has_answer(PARKING)
+        said = self.program.answer()
         self.assertRegex(said, r"^t/\d+ \d+ [01] -$", self.program.log)
         topic, _, repeat, _ = said.split()
         self.runs[topic] += 1
@@ -177,7 +183,8 @@ class Worker(Faults, unittest.TestCase):
     def finish(self):
         while True:
             self.program.tell("job")
-            eventually(lambda: self.program.has_answer() or self.is_empty(), "a job, or an empty queue")
+            eventually(lambda: self.program.has_answer() or self.is_empty(), "a job, or an empty queue",
+                       PARKING + PATIENCE)
             if not self.program.has_answer():
                 return self.assertIsNone(self.program.process.poll())
             self.take(is_told=True)
