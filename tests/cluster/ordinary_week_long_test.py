@@ -22,6 +22,7 @@ LONGEST_JOB = 60  # seconds
 # Seconds: beyond the six after which a host once took itself for complete, and in a long run beyond the 30 for which a
 # holder withholds its backlog. Messages live for 60, and an isolated host gives up held values after 45.
 LATE_MIN, LATE_MAX = 8, 35
+NEARLY_ALONE = 25  # a holder that has no network for so long is left without it until it has gone on alone
 LAPTOP_MBIT, LAPTOP_DELAY = 1, 40  # milliseconds, each way
 WIFI_MBIT = 10
 BACKLOG = 60  # transfers: more than the clerks prefetch
@@ -132,6 +133,7 @@ class OrdinaryWeek(Plan):
         late = min(max(self.share / 5, LATE_MIN), LATE_MAX)
         holder = self.choices.choice([name for name in self.shop.holders() if kind_of(name) == "app"])
         names = [holder, *(self.choices.choice(self.shop.names_of(kind)) for kind in ("web", "books", "admin"))]
+        warnings = {(name, code) for name in names for code in ("interface_down", "alone", "queue_copies")}
         for name in self.in_turn(names):
             host, programs = self.hosts[name], [each for each in self.shop.programs_of(name) if each != "watcher"]
             self.shop.drain(name)
@@ -145,12 +147,15 @@ class OrdinaryWeek(Plan):
                     if program != "gateway":  # the load balancer would find it unhealthy
                         self.shop.start_program(name, program, self.version)
                 time.sleep(late)
+                if late >= NEARLY_ALONE and kind_of(name) == "books":  # it holds the keyed queue, and is drained
+                    self.review.note(self.review.monitor.require_warning("queue_order", [name], 10))
+                    warnings |= {"queue_order", (name, "queue_no_worker")}
                 run("ip", "-n", host.namespace, "link", "set", "eth0", "up")
                 self.shop.await_copies(name)
                 self.shop.hearsay(name, "drain", "--undo")
                 if "gateway" in programs:
                     self.shop.start_program(name, "gateway", self.version)
-        self.conclude({(name, code) for name in names for code in ("interface_down", "alone", "queue_copies")})
+        self.conclude(warnings)
 
     def replacement(self):
         """Every machine gets a successor under a new name, and is then decommissioned."""
