@@ -126,16 +126,19 @@ class OrdinaryWeek(Plan):
         self.conclude()
 
     def late_reboots(self):
-        """Of one host of each kind. The daemon and the programs start long before the network is up.
+        """Of one host of each kind, and a holder of each queue. Daemon and programs start long before the network.
 
         The watcher runs on, as one that keeps what it knew: a new one could not be told of a deletion.
         """
         late = min(max(self.share / 5, LATE_MIN), LATE_MAX)
         holder = self.choices.choice([name for name in self.shop.holders() if kind_of(name) == "app"])
         names = [holder, *(self.choices.choice(self.shop.names_of(kind)) for kind in ("web", "books", "admin"))]
+        if not set(names) & set(keyed_holders := self.shop.holders("transfers")):
+            names.append(self.choices.choice(keyed_holders))
         warnings = {(name, code) for name in names for code in ("interface_down", "alone", "queue_copies")}
         for name in self.in_turn(names):
             host, programs = self.hosts[name], [each for each in self.shop.programs_of(name) if each != "watcher"]
+            holds_keyed_queue = name in self.shop.holders("transfers")
             self.shop.drain(name)
             with self.shop.closed(name):
                 self.shop.stop_programs(name, programs)
@@ -147,9 +150,9 @@ class OrdinaryWeek(Plan):
                     if program != "gateway":  # the load balancer would find it unhealthy
                         self.shop.start_program(name, program, self.version)
                 time.sleep(late)
-                if late >= NEARLY_ALONE and kind_of(name) == "books":  # it holds the keyed queue, and is drained
+                if late >= NEARLY_ALONE and holds_keyed_queue:
                     self.review.note(self.review.monitor.require_warning("queue_order", [name], 10))
-                    warnings |= {"queue_order", (name, "queue_no_worker")}
+                    warnings |= {"queue_order", (name, "queue_no_worker")}  # the host is drained
                 run("ip", "-n", host.namespace, "link", "set", "eth0", "up")
                 self.shop.await_copies(name)
                 self.shop.hearsay(name, "drain", "--undo")

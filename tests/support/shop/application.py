@@ -187,12 +187,13 @@ class Shop:
     def stop_daemon(self, name):
         assert self.hosts[name].stop(STOP_TIME) == 0, f"{name} did not stop cleanly"
 
-    def queue(self, name=None):
-        return self.hosts[name or self.names_of("admin")[0]].ask(op="queues")["queues"][0]
+    def queue(self, name=None, queue="shipping"):
+        queues = self.hosts[name or self.names_of("admin")[0]].ask(op="queues")["queues"]
+        return {each["name"]: each for each in queues}[queue]
 
-    def holders(self):
+    def holders(self, queue="shipping"):
         """Those that work."""
-        return sorted(holder["label"] for holder in self.queue()["holders"] if holder["state"] == "ok")
+        return sorted(holder["label"] for holder in self.queue(queue=queue)["holders"] if holder["state"] == "ok")
 
     # ---- programs
 
