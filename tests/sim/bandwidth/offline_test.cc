@@ -106,6 +106,37 @@ TEST_CASE("1,000 alarms between expired logs wait for offline hosts",
     CHECK(run.network.snapshot(2).delivery.losses.empty());
 }
 
+TEST_CASE("the first host back from a power failure warns of no loss", "[sim][offline]") {
+    Scenario run(ethernet(3));
+    run.workload.start({.duration = 10s});
+    run.network.run_for(12s);
+    run.workload.kill(2, Stop::crash_members_kept);
+    for (const std::size_t node : {0U, 1U}) run.network.stop_and_wait(node);
+    run.network.run_for(100s);
+    run.network.restart(2);
+    run.network.run_for(GENERATE(1s, 40s));
+    for (const std::size_t node : {0U, 1U}) run.network.restart(node);
+    run.network.run_for(30s);
+    CHECK(!run.workload.gaps(2).empty());  // no neighbour can rule a loss out
+    CHECK(run.network.snapshot(2).delivery.losses.empty());
+}
+
+TEST_CASE("a crashed host warns of what it has missed since its start", "[sim][offline]") {
+    const bool has_met_publisher = GENERATE(false, true);
+    Scenario run(ethernet(3));
+    run.workload.kill(2, Stop::crash_members_kept);
+    if (!has_met_publisher) run.network.partition({{2}});
+    run.network.restart(2);
+    run.network.run_for(20s);
+    run.network.partition({{2}});
+    run.workload.start({.duration = 1s, .lifetime = 2s});
+    run.network.run_for(20s);
+    if (has_met_publisher) run.network.stop_and_wait(0);
+    run.network.heal();
+    run.network.run_for(60s);
+    CHECK(run.network.snapshot(2).delivery.losses.size() == 1);
+}
+
 TEST_CASE("the end of a stream that expires in a partition is a gap", "[sim][slow_links][gaps]") {
     Scenario run(ethernet(4));
     run.workload.start({.duration = 1s});
