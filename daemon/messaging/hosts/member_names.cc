@@ -40,6 +40,12 @@ const MemberNames::Names& MemberNames::of(const crypto::NodeId& id) {
 
 // Refreshing waits, but nobody should be told of a member without its name.
 void MemberNames::handle_event(const gossip::Event& event) {
+    // This event is useless unless its labels tell the two members apart.
+    if (event.kind == gossip::EventKind::duplicate_name &&
+        (of(event.member).label == event.name || of(event.other).label == event.name)) {
+        names_at_.reset();
+        refresh();
+    }
     if (!changes_names(event.kind)) return;
     are_names_stale_ = true;
     Names& names = names_[event.member];

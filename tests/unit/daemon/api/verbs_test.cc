@@ -204,6 +204,28 @@ TEST_CASE("members, links, events and messages carry the label that tells names 
     CHECK(message["label"] == label);
 }
 
+TEST_CASE("a duplicate name has its labels although names were copied a moment ago") {
+    Fixture f;
+    f.ask(R"({"op":"events"})");
+    gossip::Event event;
+    event.kind = gossip::EventKind::link_up;
+    event.member = f.id(1);
+    f.hub.handle_event(event);
+    REQUIRE(Json::parse(f.take())["label"] == "beta");
+
+    f.target.node_snapshot.members[2].name = event.name = "beta";
+    event.member = f.id(2);
+    event.kind = gossip::EventKind::member_updated;
+    f.hub.handle_event(event);
+    f.take();
+    event.kind = gossip::EventKind::duplicate_name;
+    event.other = f.id(1);
+    f.hub.handle_event(event);
+    const Json line = Json::parse(f.take());
+    CHECK(line["label"] == "beta#" + crypto::to_text(f.id(2)).substr(0, 4));
+    CHECK(line["by_label"] == "beta#" + crypto::to_text(f.id(1)).substr(0, 4));
+}
+
 TEST_CASE("topics are listed with their messages and bytes") {
     Fixture f;
     f.hub.handle_delivery(delivery("t", "abc"));
