@@ -122,16 +122,19 @@ TEST_CASE("the first host back from a power failure warns of no loss", "[sim][of
 }
 
 TEST_CASE("a crashed host warns of what it has missed since its start", "[sim][offline]") {
-    const bool has_met_publisher = GENERATE(false, true);
+    const auto [has_met_publisher, has_publisher_stopped, until_loss] =
+        GENERATE(table<bool, bool, Duration>(
+            {{false, false, 20s}, {true, true, 20s}, {false, true, 11min}}));
+    CAPTURE(has_met_publisher, has_publisher_stopped);
     Scenario run(ethernet(3));
     run.workload.kill(2, Stop::crash_members_kept);
     if (!has_met_publisher) run.network.partition({{2}});
     run.network.restart(2);
-    run.network.run_for(20s);
+    run.network.run_for(until_loss);
     run.network.partition({{2}});
     run.workload.start({.duration = 1s, .lifetime = 2s});
     run.network.run_for(20s);
-    if (has_met_publisher) run.network.stop_and_wait(0);
+    if (has_publisher_stopped) run.network.stop_and_wait(0);
     run.network.heal();
     run.network.run_for(60s);
     CHECK(run.network.snapshot(2).delivery.losses.size() == 1);
