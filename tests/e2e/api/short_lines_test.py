@@ -189,8 +189,7 @@ class ShortLines(Case):
         self.assertEqual(outcomes.keys(), {"ok"})
 
     @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
-    @unittest.skipIf("libtsan" in sanitizer_runtime.preload().get("LD_PRELOAD", ""),
-                     "ThreadSanitizer has a thread that makes system calls of its own")
+    @unittest.skipIf(sanitizer_runtime.preload(), "a sanitizer makes system calls of its own")
     def test_a_lone_request_costs_each_daemon_one_read_and_one_write_beside_its_datagrams(self):
         def round_trips(count):
             for number in range(count):
