@@ -49,6 +49,7 @@ struct Job {
     bool is_leased = false;       // to a worker of this host
     bool began_cut_off = false;   // this host was cut off when that lease began
     bool is_lease_told = false;   // to the other hosts
+    bool is_lease_saved = false;  // in the lease file: once it is told, or has been resumed
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
     std::shared_ptr<const JobLease> lease{};  // null: it does not run, or its host has not said how
     std::optional<Instant> parked_until{};

@@ -216,6 +216,7 @@ bool Workers::resume_job(Worker& worker, const JobId& id, const std::optional<Sa
         lease.host = saved->job.lease.host;
         lease.since_ms = saved->job.lease.since_ms;
         job->lease = std::make_shared<const JobLease>(std::move(lease));
+        job->is_lease_saved = true;
         if (job->message.topic.empty()) job->message = saved->message;
     }
     parked_.note_resumed(id);
@@ -229,7 +230,7 @@ std::vector<SavedLease> Workers::leases_to_save(WallTime now) const {
         if (!worker.options.resumes) continue;
         for (const auto& [id, deadline] : worker.leases)
             if (const Job* const job = jobs_.find(id); job != nullptr && job->lease &&
-                                                       job->is_lease_told &&
+                                                       job->is_lease_saved &&
                                                        (is_own(*job) || job->state.is_untaken()))
                 leases.push_back(saved_lease(*job, worker.options.user, worker.number, now));
     }
@@ -310,7 +311,7 @@ OpenWork Workers::jobs_of(const WorkerPort& port) const {
 
 void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
     worker.cancelled.erase(id);
-    if (worker.options.resumes && (job == nullptr || job->is_lease_told)) ++revision_;
+    if (worker.options.resumes && (job == nullptr || job->is_lease_saved)) ++revision_;
 }
 
 // The job may have been finished or taken over meanwhile, if this host was believed dead.
@@ -477,7 +478,7 @@ void Workers::tell_leases(Now now) {
             tell_leases_at_ = now.monotonic + kLeaseToldAfter;
             if (now.monotonic < job->changed_at + kLeaseToldAfter) continue;
             if (count++ == kLeasesToldMax) return;
-            job->is_lease_told = true;
+            job->is_lease_told = job->is_lease_saved = true;
             jobs_.untold_leases.insert(id);
             if (worker.options.resumes) ++revision_;
         }
@@ -536,7 +537,7 @@ void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now n
             JobLease{host_, options.name, now.wall.ms, attempt, attempt >= attempts_of(worker),
                      static_cast<std::uint32_t>(whole_ms(options.grace))});
     job.lease = last;
-    job.is_lease_told = false;
+    job.is_lease_told = job.is_lease_saved = false;
     if (last->grace_ms > 0) jobs_.untold_leases.insert(job.id);
     tell_leases_at_ = std::min(tell_leases_at_, now.monotonic + kLeaseToldAfter);
 }
