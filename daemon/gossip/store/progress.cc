@@ -47,6 +47,11 @@ Progress::Milestone Progress::Entry::last_before(Instant time) const {
     return last;
 }
 
+std::optional<Instant> Progress::Entry::published_by(std::uint64_t number) const {
+    const auto later = std::ranges::lower_bound(milestones, number, {}, &Milestone::number);
+    return later == milestones.end() ? std::nullopt : std::optional(later->at);
+}
+
 const Progress::Entry* Progress::find(const StreamKey& key) const {
     const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second;

@@ -94,6 +94,8 @@ public:
         }
         // The highest number that is known to have been published before that time.
         Milestone last_before(Instant time) const;
+        // The date of the first milestone that covers that number.
+        std::optional<Instant> published_by(std::uint64_t number) const;
         // Up to here there is nothing left to report.
         std::uint64_t reported_to() const {
             const auto hole = first_owed_hole();

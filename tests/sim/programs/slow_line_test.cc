@@ -64,7 +64,9 @@ private:
 
 TEST_CASE("a laptop that joins over a slow line reads routed topics, whole and in order",
           "[sim][slow_links][join]") {
-    const std::uint64_t seed = base_seed() + GENERATE(0U, 1U);
+    // With the last two, a page of history arrives after a quicker reply has dated it as too old.
+    const std::uint64_t seed =
+        GENERATE(as<std::uint64_t>(), base_seed(), base_seed() + 1, 109, 128);
     CAPTURE(seed);
     BusyNetwork busy(seed);
     Network& network = busy.network;

@@ -319,9 +319,11 @@ void Intake::accept_routed(PendingBatch& pending, Instant published_at, Now now)
     batch->is_routed = batch->is_age_known = true;
     batch->published_at = published_at;
     batch->is_history = now.monotonic - published_at >= kHistoryAge;
-    if (batch->is_history &&
-        batch->header.seq <= parts_.streams.progress().route_start(stream.key, now.monotonic))
-        batch->spared_at = published_at;
+    // Its age lacks the time that it has travelled. A quicker reply may have dated it as older, and
+    // ordered readers have then stopped waiting for it.
+    const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
+    const auto dated = known == nullptr ? std::nullopt : known->published_by(batch->header.seq);
+    note_spared(*batch, std::min(published_at, dated.value_or(published_at)), now.monotonic);
     note_stored(stream, *batch, now.monotonic);
     store_chunks(*batch, pending, now);
 }
@@ -388,12 +390,8 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
         age >= kHistoryAge && from != nullptr && batch.published_at < from->opened_at;
     // Of a route only what somebody has asked for is flooded late.
     if (wire::route_of(stream.key.epoch) != 0 && known != nullptr) {
-        const auto later = std::ranges::lower_bound(known->milestones, batch.header.seq, {},
-                                                    &Progress::Milestone::number);
-        const Instant by = later == known->milestones.end() ? known->grown_at : later->at;
-        if (!is_news && now.monotonic - by >= kHistoryAge &&
-            batch.header.seq <= parts_.streams.progress().route_start(stream.key, now.monotonic))
-            batch.spared_at = by;
+        const Instant by = known->published_by(batch.header.seq).value_or(known->grown_at);
+        if (!is_news) note_spared(batch, by, now.monotonic);
     } else if (core_.was_auto_leaf) {
         // A clock may have been corrected since the last news, so the younger of both ages counts.
         const Instant by_date =
@@ -403,6 +401,13 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
             batch.is_age_known ? std::optional(std::max(batch.published_at, by_date))
                                : std::nullopt);
     }
+}
+
+// Of a route's batch. Above the start of its stream, no age may keep it from a reader.
+void Intake::note_spared(StoredBatch& batch, Instant published_by, Instant now) const {
+    if (now - published_by >= kHistoryAge &&
+        batch.header.seq <= parts_.streams.progress().route_start(stream_of(batch.header), now))
+        batch.spared_at = published_by;
 }
 
 void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
