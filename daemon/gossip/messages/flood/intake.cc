@@ -320,10 +320,13 @@ void Intake::accept_routed(PendingBatch& pending, Instant published_at, Now now)
     batch->published_at = published_at;
     batch->is_history = now.monotonic - published_at >= kHistoryAge;
     // Its age lacks the time that it has travelled. A quicker reply may have dated it as older, and
-    // ordered readers have then stopped waiting for it.
+    // ordered readers have then stopped waiting for it. A date that no queue explains is that of a
+    // wrong clock.
     const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
     const auto dated = known == nullptr ? std::nullopt : known->published_by(batch->header.seq);
-    note_spared(*batch, std::min(published_at, dated.value_or(published_at)), now.monotonic);
+    const bool is_better =
+        dated && *dated < published_at && published_at - *dated <= Link::kLaneTimeMax;
+    note_spared(*batch, is_better ? *dated : published_at, now.monotonic);
     note_stored(stream, *batch, now.monotonic);
     store_chunks(*batch, pending, now);
 }
