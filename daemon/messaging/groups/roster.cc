@@ -16,6 +16,10 @@ MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_
     return std::max<MemberId>(gossip::first_bytes_of(host) + epoch + (left << 48), 1);
 }
 
+std::uint64_t epoch_in(MemberId member, const crypto::NodeId& host) {
+    return (member - gossip::first_bytes_of(host)) % (std::uint64_t{1} << 48);
+}
+
 std::string state_key(const GroupName& group) { return group.key().append(api::kStateSuffix); }
 
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,

@@ -49,6 +49,8 @@ struct Rosters {
 };
 
 MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left);
+// The epoch in that id, if it is of that host. Otherwise the result is any number below 2^48.
+std::uint64_t epoch_in(MemberId member, const crypto::NodeId& host);
 
 // Takes time in the number of values and members.
 Rosters read_rosters(const NodePort& node);

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "daemon/messaging/groups/roster.h"
+
 namespace hearsay::host {
 
 using Return = JobTable::Return;
@@ -32,10 +34,21 @@ std::string_view error_of_sealed_job(std::string_view error) {
     return "its worker has failed; the error of a sealed job is not kept";
 }
 
-// A job that is still held is saved as it would be after a crash, whose attempt counts.
+// The attempt of a job that was still held counts.
+JobState after_crash(const JobState& before, WallTime now) {
+    JobState state = before.parked(std::max(before.due_ms, now.ms));
+    if (before.status == JobStatus::held) ++state.version;
+    return state;
+}
+
+// An epoch is the time at which its run began.
+bool is_held_by_later_run(const JobState& state, const JobLease& lease, WallTime now) {
+    const std::uint64_t epoch = epoch_in(state.holder, lease.host);
+    return state.status == JobStatus::held && lease.since_ms <= epoch && epoch <= now.ms;
+}
+
 SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker, WallTime now) {
-    JobState state = job.state.parked(std::max(job.state.due_ms, now.ms));
-    if (job.state.status == JobStatus::held) ++state.version;
+    const JobState state = after_crash(job.state, now);
     const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.ms, UINT32_MAX);
     return {{job.id, state, *job.lease, static_cast<std::uint32_t>(left_ms)},
             {.topic = job.message.topic, .is_sealed = job.message.is_sealed},
@@ -203,7 +216,11 @@ bool Workers::resume_job(Worker& worker, const JobId& id, const std::optional<Sa
                          Now now) {
     if (saved) jobs_.merge({id, 1, kNever, saved->job.state}, now);
     Job* const job = jobs_.find(id);
-    if (job == nullptr || job->is_leased || !job->state.is_untaken()) return false;
+    if (job == nullptr || job->is_leased) return false;
+    // That run had resumed the job too, and has crashed before it saved the lease again.
+    if (saved && is_held_by_later_run(job->state, saved->job.lease, now.wall))
+        jobs_.merge({id, 1, kNever, after_crash(job->state, now.wall)}, now);
+    if (!job->state.is_untaken()) return false;
     const bool is_parked_for_another =
         job->parked_until && (!saved || (job->lease && job->lease->host != saved->job.lease.host));
     if (is_parked_for_another || (!saved && (!job->state.is_repeat || job->message.topic.empty() ||
@@ -216,9 +233,9 @@ bool Workers::resume_job(Worker& worker, const JobId& id, const std::optional<Sa
         lease.host = saved->job.lease.host;
         lease.since_ms = saved->job.lease.since_ms;
         job->lease = std::make_shared<const JobLease>(std::move(lease));
-        job->is_lease_saved = true;
         if (job->message.topic.empty()) job->message = saved->message;
     }
+    job->is_lease_saved = true;
     parked_.note_resumed(id);
     return true;
 }

@@ -54,19 +54,6 @@ class Leases(JobsCase):
         self.connect(a, [job]).call("confirm", message=job)
         self.await_count([a], done=1)
 
-    def test_a_job_that_has_just_been_resumed_outlasts_a_crash(self):
-        a, = self.queue_network("a")
-        publish(a, [1])
-        job = next_job(self.connect(a))
-        self.restart(a)
-        file, = a.folder.rglob("leases")
-        at_stop = file.stat().st_mtime_ns
-        self.connect(a, [job])
-        eventually(lambda: not file.exists() or file.stat().st_mtime_ns != at_stop, "the next save")
-        self.assertIn(b"jobs/a", file.read_bytes())
-        self.restart(a, number=signal.SIGKILL)
-        self.connect(a, [job])
-
     def test_a_cancelled_job_runs_on_until_it_is_stopped(self):
         a, b = self.queue_network("a", "b")
         worker = self.connect(b)

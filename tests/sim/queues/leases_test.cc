@@ -119,6 +119,27 @@ TEST_CASE("a worker resumes after a crash or a long stop, though another connect
     CHECK(scene.hosts.stored(0).done == 1);
 }
 
+TEST_CASE("a job outlasts a crash that comes just after it was resumed", "[sim][leases]") {
+    // The lease file is saved at a start, and then at most once a second.
+    const Duration resumed_after = GENERATE(200ms, 950ms);
+    const Duration down_for = GENERATE(0s, 10s);
+    const Duration resumed_again_after = GENERATE(1ms, 20ms, 200ms, 2000ms);
+    CAPTURE(resumed_after / 1ms, down_for / 1ms, resumed_again_after / 1ms);
+    LeaseScene scene(3);
+    LeaseWorkers::Worker& worker =
+        scene.start_job(1min, {.host = 1, .grace = 10min, .reconnects_after = resumed_after});
+    scene.hosts.stop_and_wait(1);
+    scene.network.restart(1);
+    scene.network.run_for(resumed_after + 600ms);
+    scene.network.kill(1);
+    worker.reconnects_after = resumed_again_after;
+    scene.network.run_for(down_for);
+    scene.network.restart(1);
+    CHECK(scene.starts_after(70s) == 1);
+    CHECK(worker.refusals == 0);
+    CHECK(scene.hosts.stored(0).done == 1);
+}
+
 TEST_CASE("jobs that a worker does not resume are free at once", "[sim][leases]") {
     LeaseScene scene(1);
     LeaseWorkers::Worker& worker = scene.start_job(1min, {.limit = 2});
