@@ -33,6 +33,8 @@ def copy_of(old: Build, folder: pathlib.Path) -> pathlib.Path:
     (folder / "build").mkdir(parents=True)
     unpack(old.commit, folder)
     run("git", "init", cwd=folder)  # tests of `go get` and npm ask git for the files
+    objects = run("git", "rev-parse", "--path-format=absolute", "--git-path", "objects")
+    (folder / ".git/objects/info/alternates").write_text(objects)  # others take earlier releases from the history
     (ROOT / "build/go-cache").mkdir(parents=True, exist_ok=True)
     for name in CACHES:
         (folder / "build" / name).symlink_to(ROOT / "build" / name)
