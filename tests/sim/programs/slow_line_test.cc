@@ -62,11 +62,7 @@ private:
     std::size_t step_ = 0;
 };
 
-TEST_CASE("a laptop that joins over a slow line reads routed topics, whole and in order",
-          "[sim][slow_links][join]") {
-    // With the last two, a page of history arrives after a quicker reply has dated it as too old.
-    const std::uint64_t seed =
-        GENERATE(as<std::uint64_t>(), base_seed(), base_seed() + 1, 109, 128);
+void join_over_slow_line(std::uint64_t seed) {
     CAPTURE(seed);
     BusyNetwork busy(seed);
     Network& network = busy.network;
@@ -96,6 +92,18 @@ TEST_CASE("a laptop that joins over a slow line reads routed topics, whole and i
     CHECK(viewer.gaps.empty());
     CHECK(std::ranges::count(viewer.receipts, true, &ReaderHistory::Receipt::is_out_of_order) == 0);
     CHECK(viewer.seen.size() >= network.size() * 200);
+}
+
+TEST_CASE("a laptop that joins over a slow line reads routed topics, whole and in order",
+          "[sim][slow_links][join]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 2);
+    for (std::uint64_t i = 0; i < count; ++i) join_over_slow_line(base_seed() + i);
+}
+
+TEST_CASE("a page of history stays out once a quicker reply has dated it as too old",
+          "[sim][slow_links][join]") {
+    // With the last two seeds the page travels for longer than any link's queue.
+    join_over_slow_line(GENERATE(109U, 128U, 149U, 159U));
 }
 
 // The others keep the values of a host that is out, for an hour, and one that restarts refuses

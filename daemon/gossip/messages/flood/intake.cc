@@ -319,14 +319,7 @@ void Intake::accept_routed(PendingBatch& pending, Instant published_at, Now now)
     batch->is_routed = batch->is_age_known = true;
     batch->published_at = published_at;
     batch->is_history = now.monotonic - published_at >= kHistoryAge;
-    // Its age lacks the time that it has travelled. A quicker reply may have dated it as older, and
-    // ordered readers have then stopped waiting for it. A date that no queue explains is that of a
-    // wrong clock.
-    const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
-    const auto dated = known == nullptr ? std::nullopt : known->published_by(batch->header.seq);
-    const bool is_better =
-        dated && *dated < published_at && published_at - *dated <= Link::kLaneTimeMax;
-    note_spared(*batch, is_better ? *dated : published_at, now.monotonic);
+    note_spared(*batch, best_date_of(*batch), now.monotonic);
     note_stored(stream, *batch, now.monotonic);
     store_chunks(*batch, pending, now);
 }
@@ -404,6 +397,21 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
             batch.is_age_known ? std::optional(std::max(batch.published_at, by_date))
                                : std::nullopt);
     }
+}
+
+// A routed batch's own age lacks the time that it has travelled, and a quicker reply may have dated
+// it as older. If the fetch has already passed over the number by that date, a straggler shares the
+// fate of those that were never sent. Otherwise a date that no queue explains is taken for that of
+// a wrong clock.
+Instant Intake::best_date_of(const StoredBatch& batch) const {
+    const std::uint64_t seq = batch.header.seq;
+    const Progress::Entry* const known = parts_.streams.progress().find(stream_of(batch.header));
+    const auto dated = known == nullptr ? std::nullopt : known->published_by(seq);
+    if (!dated || *dated >= batch.published_at) return batch.published_at;
+    const bool is_passed_over =
+        known->accounted.contains(seq) && !known->is_owed(seq) && seq < known->unwanted_from;
+    const bool is_plausible = batch.published_at - *dated <= Link::kLaneTimeMax;
+    return is_passed_over || is_plausible ? *dated : batch.published_at;
 }
 
 // Of a route's batch. Above the start of its stream, no age may keep it from a reader.

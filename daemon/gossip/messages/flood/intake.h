@@ -144,6 +144,7 @@ private:
     Gate check_room_for_large(const wire::BatchHeader& header, Instant now);
     void fetch_rest(const StoredBatch& batch, const PendingBatch& pending, Instant now);
     void note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now);
+    Instant best_date_of(const StoredBatch& batch) const;
     void note_spared(StoredBatch& batch, Instant published_by, Instant now) const;
     void note_stored(Stream& stream, StoredBatch& batch, Instant now);
     std::span<const Section> sections_of(const StoredBatch& batch);
