@@ -172,6 +172,11 @@ TEST_CASE("the network falls quiet while a route's copies wait for room", "[sim]
     tell_story(250, Story::Routes::all);
 }
 
+TEST_CASE("later batches that overtake each other do not prolong an ordered reader's wait",
+          "[sim][routed]") {
+    tell_story(1010081, Story::Routes::random);
+}
+
 TEST_CASE("programs get what they were promised, whatever befalls their hosts",
           "[sim][programs][flood]") {
     tell_stories(Story::Routes::none, "[programs]", {{24, {{70, 2000, 800, 20}}}});

@@ -239,10 +239,12 @@ void PublisherOrder::hold(const StreamKey& key, Held held, Duration youth, Insta
         settling_.emplace(run->second.settles_at, run->first);
     }
     Queue& queue = run->second.queues[key.epoch];
-    if (held.place.is_history || (!queue.empty() && seq < queue.begin()->first))
-        run->second.advanced_at = now;
+    const bool fills_hole = !queue.empty() && seq < queue.begin()->first;
     const auto [added, is_added] = queue.emplace(seq, std::move(held));
     if (!is_added) return;  // its stream was forgotten in between, so it has come twice
+    // Later batches that overtake each other say nothing of what the first one waits for.
+    if (added->second.place.is_history || (fills_hole && next_stream_of(run) == key))
+        run->second.advanced_at = now;
     if (StoredBatch* const stored = ordered_.batch_of(added->second.batch)) {
         StoreShares::hold_back(*stored, true);
         added->second.bytes = stored->byte_count;
