@@ -80,6 +80,7 @@ void Group::serve(Now now, bool awaits_farewells) {
         if (view_.may_grant()) free_orphans(now);
         // Under a limit the coordinator's own claims take turns with those of the others.
         if (view_.may_grant()) answer_claims(limits_.turn_of(view_.self()).last, now);
+        doubt_until_ = std::max(doubt_until_, jobs_.take_doubt(now.wall));
         workers_.hand_out(doubt_until_, now);
         if (!awaits_farewells) claim_jobs(now);
         if (view_.may_grant()) answer_claims(UINT64_MAX, now);
@@ -138,7 +139,7 @@ void Group::resume_after_restart(Now now) {
     if (stop == Stop::among_others && !view_.lists_others()) doubt_until_ = now.wall;
     // The others may have done what has ended meanwhile, and no longer say which.
     if (!is_alone && stop != Stop::alone)
-        jobs_.forgotten += jobs_.forget_if([&](const Job& job) {
+        jobs_.forgotten += jobs_.forget_if(now, [&](const Job& job) {
             return job.ends_ms + FinishedJobs::kMarginMs / 2 <= now.wall.ms &&
                    !job.message.is_addressed;
         });

@@ -11,12 +11,13 @@ constexpr Duration kSweepPause = std::chrono::milliseconds(500);
 constexpr Duration kForgetPause = std::chrono::seconds(10);
 // A wrong clock may prolong a parking or a group's delay by this much before a host steps in.
 constexpr std::uint64_t kDelaySkewMs = 1000;
+// The wall clock may be set meanwhile, so a timer is never far ahead.
+constexpr std::uint64_t kTimerAheadMsMax = 10'000;
+constexpr std::uint64_t kEndAheadMsMax = gossip::KeptMessage::kLifetimeMsMax;
 
-// The wall clock may be set meanwhile, so this is never far ahead.
-Instant instant_of(std::uint64_t wall_ms, Now now) {
-    constexpr std::uint64_t kAheadMsMax = 10'000;
+Instant instant_of(std::uint64_t wall_ms, Now now, std::uint64_t ahead_ms_max = kTimerAheadMsMax) {
     const std::uint64_t ahead_ms = wall_ms - std::min(wall_ms, now.wall.ms);
-    return now.monotonic + std::chrono::milliseconds(std::min(ahead_ms, kAheadMsMax));
+    return now.monotonic + std::chrono::milliseconds(std::min(ahead_ms, ahead_ms_max));
 }
 
 bool is_available(const Job& job) { return !job.is_running() && job.message.is_readable(); }
@@ -51,6 +52,8 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     set_line(*job, message.line);
     set_message(*job, std::move(message));
     job->ends_ms = std::max(job->ends_ms, ends_ms);
+    if (!is_durable_)
+        job->ends_at = std::max(job->ends_at, instant_of(ends_ms, now, kEndAheadMsMax));
     job->changed_at = now.monotonic;
     ++revision_;
     if (is_available(*job)) enqueue(*job, now);
@@ -123,7 +126,7 @@ bool JobTable::is_full(bool more) const {
 // Jobs that can be done here go before those that cannot, which are reported before their end.
 void JobTable::make_room(Now now) {
     if (std::exchange(room_made_at_, now.monotonic) == now.monotonic) return;  // once in a turn
-    forget_if([&](const Job& job) {
+    forget_if(now, [&](const Job& job) {
         if (job.message.is_readable() || job.is_running()) return false;
         if (job.message.topic.empty() || is_durable_ || job.state.is_set_aside()) return true;
         expired.push_back({job.id, job.message.topic, job.message.is_sealed});
@@ -147,6 +150,31 @@ JobTable::Entry JobTable::erase(Entry entry) {
     uncount_held(entry->second.state);
     lines_.erase({entry->second.line, entry->first});
     return open_.erase(entry);
+}
+
+JobTable::Entry JobTable::forget(Entry entry, Instant now) {
+    const Job& job = entry->second;
+    if (is_durable_ || job.state.version == 0) return erase(entry);
+    if (now < job.ends_at) {
+        // A restored job has no date until its message is back, so the present has to do, by the
+        // clock as it stood at the restore.
+        const std::uint64_t present_ms = job.ends_ms - whole_ms(job.ends_at - now);
+        const std::uint64_t created_ms = job.message.created_ms;
+        doubt_ms_ = std::max(doubt_ms_, created_ms != 0 ? created_ms : present_ms);
+    } else {
+        forgotten_end_ms_ = std::max(forgotten_end_ms_, job.ends_ms);
+    }
+    return erase(entry);
+}
+
+// A clock that was ahead from the start shows only when it is set back. A job that is read later
+// than the margin after its end is flagged as overdue.
+WallTime JobTable::take_doubt(WallTime now) {
+    if (forgotten_end_ms_ > now.ms - kExpiryMarginMs) {
+        forgotten_end_ms_ = 0;
+        doubt_ms_ = std::max(doubt_ms_, now.ms);
+    }
+    return {std::exchange(doubt_ms_, 0)};
 }
 
 void JobTable::uncount_held(const JobState& state) {
@@ -423,7 +451,7 @@ void JobTable::handle_timeout(Now now) {
     // What a host decides while it is cut off outlasts the table only in a database of its own.
     const bool must_revise = is_cut_off && has_database;
     if (is_durable_)
-        forget_if([&](const Job& job) {
+        forget_if(now, [&](const Job& job) {
             if (must_revise && (job.state.is_provisional || job.state.taken_from != 0))
                 return false;
             return !job.is_running() && !job.message.is_readable() &&
@@ -445,7 +473,7 @@ void JobTable::sweep(Now now) {
                 ++counts_.expired;
             }
             ++revision_;
-            erase(std::prev(entry));
+            forget(std::prev(entry), now.monotonic);
             continue;
         }
         first_end_ms_ = std::min(first_end_ms_, job.ends_ms);
@@ -468,10 +496,10 @@ std::optional<Instant> JobTable::next_deadline(Now now) const {
     return next == Instant::max() ? std::nullopt : std::optional(next);
 }
 
-std::uint64_t JobTable::forget_if(const std::function<bool(const Job&)>& is_forgotten) {
+std::uint64_t JobTable::forget_if(Now now, const std::function<bool(const Job&)>& is_forgotten) {
     const std::size_t before = open_.size();
     for (auto entry = open_.begin(); entry != open_.end();)
-        entry = is_forgotten(entry->second) ? erase(entry) : std::next(entry);
+        entry = is_forgotten(entry->second) ? forget(entry, now.monotonic) : std::next(entry);
     revision_ += before - open_.size();
     return before - open_.size();
 }

@@ -45,6 +45,7 @@ struct Job {
     std::uint64_t line = 0;       // as in its message, or as another host has told it
     std::uint64_t order = 0;      // in which this host has learnt that it is due
     std::optional<Instant> leased_at{};  // when a worker of this host last got it
+    Instant ends_at{};                   // `ends_ms`, as the clock stood when its message was read
     Instant changed_at{};         // when it arrived, became due, or its state was last told
     bool is_leased = false;       // to a worker of this host
     bool began_cut_off = false;   // this host was cut off when that lease began
@@ -201,7 +202,10 @@ public:
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline(Now now) const;
     // Drops the jobs for which this returns true, and returns their number.
-    std::uint64_t forget_if(const std::function<bool(const Job&)>& is_forgotten);
+    std::uint64_t forget_if(Now now, const std::function<bool(const Job&)>& is_forgotten);
+    // A clock that is ahead ends a started job early, and its message can then be read again as a
+    // new job. Returns, once, the time up to which such jobs were created, or else 0.
+    WallTime take_doubt(WallTime now);
 
     // All that differs from a job that nobody has touched.
     JobRanges open_states() const;
@@ -246,6 +250,7 @@ private:
     using Entry = std::map<JobId, Job>::iterator;
 
     Entry erase(Entry entry);
+    Entry forget(Entry entry, Instant now);
     void set_message(Job& job, JobMessage message);
     void drop_message(Job& job);
     std::vector<Job*> others_of_key(const Job& job);
@@ -276,6 +281,8 @@ private:
     Instant confirmed_at_ = Instant::min();
     std::uint64_t last_order_ = 0;
     std::uint64_t first_end_ms_ = UINT64_MAX;  // no open job ends before
+    std::uint64_t forgotten_end_ms_ = 0;       // the latest end of a started job that is forgotten
+    std::uint64_t doubt_ms_ = 0;               // see take_doubt()
     Instant swept_at_{};
     Instant room_made_at_{};
     Instant forget_at_{};

@@ -177,6 +177,11 @@ TEST_CASE("later batches that overtake each other do not prolong an ordered read
     tell_story(1010081, Story::Routes::random);
 }
 
+TEST_CASE("a started job is flagged if it returns after a clock that was ahead has ended it",
+          "[sim][routed]") {
+    tell_story(1010084, Story::Routes::all);
+}
+
 TEST_CASE("programs get what they were promised, whatever befalls their hosts",
           "[sim][programs][flood]") {
     tell_stories(Story::Routes::none, "[programs]", {{24, {{70, 2000, 800, 20}}}});

@@ -65,6 +65,38 @@ TEST_CASE("a host with a database keeps what it has to revise while it is cut of
     CHECK(jobs.open().empty());
 }
 
+TEST_CASE("a started job that a wrong clock has ended leaves a doubt", "[groups]") {
+    const auto after = [](Duration time, Duration error = {}) {
+        return Now{Instant(1h) + time, {1'800'000'000'000 + whole_ms(time + error)}};
+    };
+    JobBudget budget;
+    JobTable jobs(budget);
+    WallTime created = after(0s).wall;
+    const bool was_started = GENERATE(true, false);
+    const auto add_and_expire = [&](Now added, Now swept) {
+        jobs.add({}, {.topic = "jobs", .created_ms = created.ms}, after(60s).wall.ms, added);
+        if (was_started) jobs.decide(*jobs.find({}), {.attempts = 1, .is_repeat = true}, added);
+        jobs.handle_timeout(swept);
+        REQUIRE(jobs.expired.size() == 1);
+    };
+    SECTION("a right clock leaves none") { add_and_expire(after(0s), after(61s)); }
+    SECTION("a clock that is set forward leaves it at once") {
+        add_and_expire(after(0s), after(1s, 5min));
+        CHECK(jobs.take_doubt(after(1s, 5min).wall) == (was_started ? created : WallTime{}));
+    }
+    SECTION("a restored job without a date leaves none about the future") {
+        created = {};
+        add_and_expire(after(0s), after(1s, 5min));
+        CHECK(jobs.take_doubt(after(1s, 5min).wall) == (was_started ? after(1s).wall : WallTime{}));
+    }
+    SECTION("a clock that was ahead from the start leaves it when it is put right") {
+        add_and_expire(after(0s, 5min), after(1s, 5min));
+        CHECK(jobs.take_doubt(after(1s, 5min).wall) == WallTime{});
+        CHECK(jobs.take_doubt(after(2s).wall) == (was_started ? after(2s).wall : WallTime{}));
+    }
+    CHECK(jobs.take_doubt(after(61s).wall) == WallTime{});
+}
+
 TEST_CASE("a clock that is ahead does not put off a group's retry", "[groups]") {
     enum class Teller : std::uint8_t { self, holder, bystander };
     constexpr MemberId kHolder = 7;
