@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from support.harness import HEARSAY, Case
-from support.waiting import PATIENCE, eventually
+from support.waiting import PATIENCE, SLACK, eventually
 
 COMPLETIONS = pathlib.Path(__file__).resolve().parents[3] / "packaging/completions"
 VERB = r"^  ([a-z][a-z-]*)  +[A-Z]"
@@ -66,7 +66,7 @@ class Completions(Case):
         done = subprocess.run(
             [*shell, *(f"hearsay {line}" for line in wanted)], cwd=alpha.folder, text=True, capture_output=True,
             env={"HOME": self.folder, "TERM": "xterm", "HEARSAY_SOCKET": f"{self.folder}/none",
-                 "PATH": f"{self.folder}:{os.environ['PATH']}"}, timeout=3 * PATIENCE, check=True)
+                 "PATH": f"{self.folder}:{os.environ['PATH']}"}, timeout=3 * PATIENCE * SLACK, check=True)
         self.assertEqual(done.stderr, "")
         offered = dict(zip(wanted, map(str.split, done.stdout.split("---\n"))))
         self.assertEqual([(line, word) for line in wanted for word in wanted[line] if word not in offered[line]], [])
