@@ -115,18 +115,32 @@ void JobCommands::ask(const crypto::NodeId& holder, JobCommand command, OnResult
                       Now now) {
     command.serial = last_serial_ = std::max(last_serial_ + 1, now.wall.ms << 10);
     const bool is_list = !command.changes_jobs();
-    asked_[command.serial] = {holder, command, std::move(on_result),
+    asked_[command.serial] = {holder,
+                              command,
+                              std::move(on_result),
+                              now.monotonic,
                               now.monotonic + (is_list ? kListPatience : kChangePatience),
                               is_list ? kListTries - 1 : 0};
     send_(holder, std::move(command));
 }
 
 void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult result) {
+    if (!result.batch.empty()) renew_tries(sender);
     const auto asked = asked_.find(result.serial);
     if (asked == asked_.end() || asked->second.holder != sender) return;
     if (ask_further(asked->second, result)) return;
     Asked done = std::move(asked_.extract(asked).mapped());
     done.on_result(done.best ? std::move(done.best) : std::move(result));
+}
+
+// Results take turns on a link, so a holder that sends jobs is busy and not silent. A list still
+// waits no longer than a change, or other programs could keep it open for ever.
+void JobCommands::renew_tries(const crypto::NodeId& holder) {
+    const Instant now = now_().monotonic;
+    for (auto& [serial, asked] : asked_)
+        if (asked.holder == holder && !asked.command.changes_jobs() &&
+            now < asked.since + kChangePatience)
+            asked.tries_left = kListTries - 1;
 }
 
 // Only the holder that has cancelled a job, or has heard its confirmation, knows how it has ended.

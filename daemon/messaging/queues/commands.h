@@ -47,6 +47,7 @@ private:
         crypto::NodeId holder;
         JobCommand command;
         OnResult on_result;
+        Instant since;
         Instant until;
         int tries_left = 0;
         // Of a search for the end of a job: who has answered, and the best that they have said.
@@ -74,6 +75,7 @@ private:
                 CommandResult result);
     void list(const Pending& asked);
     void list_again_later(const Pending& asked);
+    void renew_tries(const crypto::NodeId& holder);
     bool ask_further(Asked& asked, const CommandResult& result);
     void add_leases(CommandResult& result) const;
 

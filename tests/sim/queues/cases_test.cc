@@ -125,6 +125,31 @@ TEST_CASE("a queue can be listed as soon as it is created", "[sim]") {
     CHECK(result->problem.empty());
 }
 
+TEST_CASE("large jobs that take turns on a slow link are all fetched", "[sim]") {
+    constexpr std::size_t kCount = 24;  // 20 s on that link, which is more than all tries of a list
+    Options options = ethernet(2, base_seed());
+    if (GENERATE(false, true)) options.config.limits.store = 16 << 20;
+    QueueHosts hosts(options);
+    Network& network = hosts.network();
+    hosts.create(
+        0, {.name = QueueHosts::kQueue, .topics = {"jobs/*"}, .holders = {{network.node(0).id}}});
+    network.run_for(2s);
+    hosts.publish(0, {.size = 1'000'000});
+    network.run_for(2s);
+    REQUIRE(hosts.holders(1) == std::vector<std::size_t>{0});
+    network.bottlenecks().set_access(0, {10 * kMbit, 1ms}, {10 * kMbit, 1ms});
+    host::JobCommand fetch{.verb = host::JobCommand::Verb::list};
+    fetch.query.ids = {hosts.jobs.at(0).id.value()};
+    const auto are_fetched = std::make_shared<std::vector<bool>>();
+    for (std::size_t i = 0; i < kCount; ++i)
+        REQUIRE_FALSE(hosts.queues(1).ask(QueueHosts::kQueue, fetch, [are_fetched](auto result) {
+            are_fetched->push_back(result && !result->batch.empty());
+        }));
+    network.settle(1);
+    network.run_until([&] { return are_fetched->size() == kCount; }, 3min);
+    CHECK(*are_fetched == std::vector(kCount, true));
+}
+
 TEST_CASE("an old queue can be deleted after more newer ones than are remembered", "[.][many]") {
     QueueHosts hosts(ethernet(3, base_seed()));
     Network& network = hosts.network();
