@@ -69,6 +69,7 @@ class _Feed(Generic[_Item]):
         self._reconnect = reconnect
         self._lock = threading.RLock()  # held for moments, never while waiting
         self._process = _this_process()
+        # close() clears it without the lock, perhaps from a signal handler, so methods read it only once.
         self._connection: _Connection | None = None
         self._retry_at = 0.0
         self._trouble: Error | None = None  # why there is no connection now
@@ -162,7 +163,7 @@ class _Feed(Generic[_Item]):
         """Puts the next item that has come into `taken`. False: there is none yet."""
         with self._lock if self._process == _this_process() else self._new_lock():
             try:
-                while self._connection is not None and self._connection.take(taken):
+                while (connection := self._connection) is not None and connection.take(taken):
                     item = taken[0]
                     if isinstance(item, Message):
                         if self._followed is not None and not self._followed.receive(item.id):
@@ -230,10 +231,11 @@ class _Feed(Generic[_Item]):
     def _put_back(self, taken: list[Any]) -> None:
         """A signal handler of the program has raised before it could have the item."""
         with self._lock:
-            if taken and self._connection is not None:
+            connection = self._connection
+            if taken and connection is not None:
                 if self._followed is not None and isinstance(taken[0], Message):
                     self._followed.put_back(taken[0].id, _who())
-                self._connection.put_back(taken.pop())
+                connection.put_back(taken.pop())
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
         if not reply["ok"]:
@@ -259,8 +261,9 @@ class _Feed(Generic[_Item]):
             if not self._is_open:
                 raise Closed(self._lost or "this connection has been closed")
             try:
-                if self._connection is not None and self._connection.is_ours():
-                    self._connection.fill()
+                connection = self._connection
+                if connection is not None and connection.is_ours():
+                    connection.fill()
                 elif time.monotonic() >= self._retry_at:
                     self._connect()
             except _NoChannels:

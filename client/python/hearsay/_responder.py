@@ -211,9 +211,10 @@ class _Responder(_Feed[Question]):
         if "id" in item:
             self._note_answer(item)
             return False
-        if '"limit" is not a key' in item.get("error", {}).get("message", "") and self._connection is not None:
+        connection = self._connection
+        if '"limit" is not a key' in item.get("error", {}).get("message", "") and connection is not None:
             del self._request["limit"]  # a daemon before 0.3.0
-            self._connection.send(_line_of(self._request), self._timeout)
+            connection.send(_line_of(self._request), self._timeout)
             return False
         return super()._has_noted(item)
 
