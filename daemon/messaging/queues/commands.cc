@@ -119,13 +119,14 @@ void JobCommands::ask(const crypto::NodeId& holder, JobCommand command, OnResult
                               command,
                               std::move(on_result),
                               now.monotonic,
+                              now.monotonic,
                               now.monotonic + (is_list ? kListPatience : kChangePatience),
                               is_list ? kListTries - 1 : 0};
     send_(holder, std::move(command));
 }
 
 void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult result) {
-    if (!result.batch.empty()) renew_tries(sender);
+    if (!result.batch.empty()) note_job_from(sender, result.serial);
     const auto asked = asked_.find(result.serial);
     if (asked == asked_.end() || asked->second.holder != sender) return;
     if (ask_further(asked->second, result)) return;
@@ -135,12 +136,18 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
 
 // Results take turns on a link, so a holder that sends jobs is busy and not silent. A list still
 // waits no longer than a change, or other programs could keep it open for ever.
-void JobCommands::renew_tries(const crypto::NodeId& holder) {
+void JobCommands::note_job_from(const crypto::NodeId& holder, std::uint64_t answered_serial) {
     const Instant now = now_().monotonic;
-    for (auto& [serial, asked] : asked_)
-        if (asked.holder == holder && !asked.command.changes_jobs() &&
-            now < asked.since + kChangePatience)
-            asked.tries_left = kListTries - 1;
+    for (auto& [serial, asked] : asked_) {
+        if (asked.holder != holder || asked.command.changes_jobs() ||
+            now >= asked.since + kChangePatience)
+            continue;
+        asked.tries_left = kListTries - 1;
+        const Duration pace = now - std::exchange(asked.progress_at, now);
+        // Asking again for a result that is still in line would put a second copy on the link.
+        if (serial > answered_serial)
+            asked.until = now + std::clamp(2 * pace, kListPatience, kListTries * kListPatience);
+    }
 }
 
 // Only the holder that has cancelled a job, or has heard its confirmation, knows how it has ended.

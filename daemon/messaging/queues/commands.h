@@ -48,6 +48,7 @@ private:
         JobCommand command;
         OnResult on_result;
         Instant since;
+        Instant progress_at;  // when the holder last sent any job, or else `since`
         Instant until;
         int tries_left = 0;
         // Of a search for the end of a job: who has answered, and the best that they have said.
@@ -75,7 +76,7 @@ private:
                 CommandResult result);
     void list(const Pending& asked);
     void list_again_later(const Pending& asked);
-    void renew_tries(const crypto::NodeId& holder);
+    void note_job_from(const crypto::NodeId& holder, std::uint64_t answered_serial);
     bool ask_further(Asked& asked, const CommandResult& result);
     void add_leases(CommandResult& result) const;
 

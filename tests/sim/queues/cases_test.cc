@@ -126,9 +126,12 @@ TEST_CASE("a queue can be listed as soon as it is created", "[sim]") {
 }
 
 TEST_CASE("large jobs that take turns on a slow link are all fetched", "[sim]") {
-    constexpr std::size_t kCount = 24;  // 20 s on that link, which is more than all tries of a list
+    // They need 20 s or 48 s. All tries of a list take 9 s, and mail expires after 30 s.
+    const auto [count, mbit, is_small] = GENERATE(
+        table<std::size_t, unsigned, bool>({{24, 10, false}, {24, 10, true}, {12, 2, false}}));
+    CAPTURE(count, mbit, is_small);
     Options options = ethernet(2, base_seed());
-    if (GENERATE(false, true)) options.config.limits.store = 16 << 20;
+    if (is_small) options.config.limits.store = 16 << 20;
     QueueHosts hosts(options);
     Network& network = hosts.network();
     hosts.create(
@@ -137,17 +140,21 @@ TEST_CASE("large jobs that take turns on a slow link are all fetched", "[sim]") 
     hosts.publish(0, {.size = 1'000'000});
     network.run_for(2s);
     REQUIRE(hosts.holders(1) == std::vector<std::size_t>{0});
-    network.bottlenecks().set_access(0, {10 * kMbit, 1ms}, {10 * kMbit, 1ms});
+    network.bottlenecks().set_access(0, {mbit * kMbit, 1ms}, {mbit * kMbit, 1ms});
+    const std::uint64_t bytes_before = network.traffic().bytes;
     host::JobCommand fetch{.verb = host::JobCommand::Verb::list};
     fetch.query.ids = {hosts.jobs.at(0).id.value()};
     const auto are_fetched = std::make_shared<std::vector<bool>>();
-    for (std::size_t i = 0; i < kCount; ++i)
+    for (std::size_t i = 0; i < count; ++i)
         REQUIRE_FALSE(hosts.queues(1).ask(QueueHosts::kQueue, fetch, [are_fetched](auto result) {
             are_fetched->push_back(result && !result->batch.empty());
         }));
     network.settle(1);
-    network.run_until([&] { return are_fetched->size() == kCount; }, 3min);
-    CHECK(*are_fetched == std::vector(kCount, true));
+    network.run_until([&, all = count] { return are_fetched->size() == all; }, 3min);
+    CHECK(*are_fetched == std::vector(count, true));
+    network.run_for(1min);
+    // A job is not sent twice, unless it takes longer than one try.
+    if (mbit == 10) CHECK(network.traffic().bytes - bytes_before < count * 1'500'000);
 }
 
 TEST_CASE("an old queue can be deleted after more newer ones than are remembered", "[.][many]") {
