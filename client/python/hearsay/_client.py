@@ -264,6 +264,9 @@ class Client:
 
     def _own(self, feed: _Listening) -> _Listening:
         self._feeds.add(feed)
+        if not self._is_open:  # another thread has closed this client while the feed was opening
+            feed.close()
+        self._check_open()
         return feed
 
     def _connection(self) -> _Connection:

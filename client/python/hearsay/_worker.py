@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import itertools
 import math
+import operator
 import threading
 import time
 import weakref
@@ -342,8 +343,17 @@ class _Worker(_Feed["Job"]):
         except BaseException:  # of a signal handler
             super()._put_back(taken)
             raise
-        while self._is_leaving and self._waiting:
-            self._waiting.popitem(last=False)[1].release()
+        while self._is_leaving and self._take_oldest(taken):
+            taken.pop().release()
+
+    def _take_oldest(self, taken: list[Any]) -> bool:
+        """Moves a waiting job to `taken` in one instruction. A signal handler can run between any two, and raise
+        or close this worker."""
+        try:
+            taken.extend(map(operator.itemgetter(1), map(self._waiting.popitem, (False,))))
+        except KeyError:
+            return False
+        return True
 
     def _note_job(self, job: Job) -> None:
         if job.repeat and {"op": "confirm", "message": job.id} in self._unanswered.values():
@@ -396,8 +406,7 @@ class _Worker(_Feed["Job"]):
             if self._is_joined and self._is_ours():  # until then, the jobs that wait may be another worker's
                 if wants_reply:
                     taken.append(True)
-                elif self._waiting:
-                    taken.extend(map(self._waiting.pop, list(itertools.islice(self._waiting, 1))))
+                elif self._waiting and self._take_oldest(taken):
                     taken[0]._claim.is_started = True
             return bool(taken)
 
@@ -405,7 +414,8 @@ class _Worker(_Feed["Job"]):
         with self._lock:
             if taken and (job := taken.pop()) is not True and not job._claim.is_lost:
                 self._waiting[job.id] = job
-                self._waiting.move_to_end(job.id, last=False)
+                with contextlib.suppress(KeyError):  # close() has forgotten it meanwhile
+                    self._waiting.move_to_end(job.id, last=False)
                 self._postpone(job._claim)
 
     def _catch_up(self) -> bool:
