@@ -302,6 +302,22 @@ func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
 	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
 }
 
+func TestAWorkerCanBeClosedFromItsOnGap(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	workers, closed := make(chan *hearsay.Worker, 1), make(chan error, 1)
+	options := &hearsay.WorkOptions{OnGap: func(hearsay.Gap) { closed <- (<-workers).Close() }}
+	handler := func(context.Context, *hearsay.Job) error { return nil }
+	workers <- must(hosts[0].Client().Work(ctx, "workers", []string{"t"}, handler, options))
+	hosts[0].Kill() // the group cannot know what it has missed
+	hosts[0].Start()
+	select {
+	case err := <-closed:
+		equal(t, err, nil)
+	case <-ctx.Done():
+		t.Fatal("Close has not returned")
+	}
+}
+
 func TestTheContextOfAGroupsJobLastsAsLongAsItsConnection(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client, contexts := hosts[0].Client(), make(chan context.Context, 2)

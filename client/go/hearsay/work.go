@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,7 +48,7 @@ type WorkOptions struct {
 	RetryDelay time.Duration
 	// Since makes a new queue or group begin with what this host has received in that time.
 	Since time.Duration
-	// OnGap must not block. By default gaps are logged. A queue has none.
+	// OnGap must not block, but may call Close. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
 
 	// These two are for queues, and off by default. docs/use/LEASES.md explains them.
@@ -71,6 +72,8 @@ type Worker struct {
 	leave      context.CancelFunc
 	arrived    chan *Job // these wait for a place
 	held       *heldJobs
+
+	isReportingGap atomic.Bool
 
 	// The mutex of held guards these, and keeps a change of the limit from following `unsubscribe`.
 	limit, told int         // the concurrency, and what the daemon was last told of it
@@ -226,7 +229,10 @@ func (w *Worker) endIfDrained() {
 
 // Close ends the worker at once. The jobs that it holds go to others, flagged as repeats.
 func (w *Worker) Close() error {
-	w.stream.stop()
+	w.stream.cancel()
+	if !w.isReportingGap.Load() { // OnGap may be the caller, and the stream waits for it
+		<-w.stream.done
+	}
 	return nil
 }
 
@@ -268,7 +274,9 @@ func (w *Worker) handle(on *conn, f *frame) error {
 		if err := f.decode(&gap); err != nil {
 			return err
 		}
+		w.isReportingGap.Store(true)
 		client.reportGap(gap, w.options.OnGap, "jobs of the group "+w.name)
+		w.isReportingGap.Store(false)
 	case "job_failed", "job_expired":
 		report := struct {
 			Message, Text string
