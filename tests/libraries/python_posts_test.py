@@ -117,6 +117,7 @@ class Posts(unittest.TestCase):
             self.assertEqual([text for text in texts if text[0] == name], [f"{name} {n}" for n in range(3000)])
 
     def test_the_thread_and_its_connection_end_when_nothing_is_left(self):
+        eventually(lambda: threading.active_count() == 1, "the threads of earlier tests to end")
         before = threading.active_count(), self.client.status()["api"]["clients"]
         self.client.post("t", "")
         self.client.flush()
