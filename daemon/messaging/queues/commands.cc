@@ -255,7 +255,8 @@ void JobCommands::list(const Pending& asked) {
 }
 
 // A host with little memory keeps only a few jobs on a link. The pause doubles, or a slow link
-// would only ever have room for the first part of a job. After kListPatience the sender asks again.
+// would only ever have room for the first part of a job. A list is dropped after kListPatience, and
+// its sender asks again once no more jobs arrive.
 void JobCommands::list_again_later(const Pending& asked) {
     const Instant now = now_().monotonic;
     if (now >= asked.since + kListPatience || unsent_.size() >= kWaitingListsMax) return;
