@@ -1,7 +1,7 @@
 # A daemon beside an application: docs/start/INSTALLATION.md, Containers.
 services:
   hearsay:
-    image: hearsay:0.6.0
+    image: hearsay:0.7.0
     user: "998:999"
     network_mode: host  # so that other machines reach it
     restart: unless-stopped
@@ -21,7 +21,7 @@ services:
       - ./rights.toml:/etc/hearsay/conf.d/00-rights.toml:ro
   # Retried until the daemon is there. It changes nothing on a host that has joined already.
   join:
-    image: hearsay:0.6.0
+    image: hearsay:0.7.0
     entrypoint: ["/usr/bin/hearsay"]
     command: ["network", "join", "--token-file", "/run/secrets/token"]  # without multicast, add "--seed", "HOST"
     user: "0:999"

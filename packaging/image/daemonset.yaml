@@ -57,7 +57,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: folders  # a new hostPath belongs to root
-          image: hearsay:0.6.0
+          image: hearsay:0.7.0
           command:
             - sh
             - -ec
@@ -77,7 +77,7 @@ spec:
             - {name: socket, mountPath: /run/hearsay}
       containers:
         - name: hearsay
-          image: hearsay:0.6.0
+          image: hearsay:0.7.0
           # Joins, and is retried until that succeeds. On a node that has joined already it changes nothing.
           startupProbe:
             exec:

@@ -30,7 +30,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: hearsay
-          image: hearsay:0.6.0
+          image: hearsay:0.7.0
           restartPolicy: Always  # this makes it a sidecar, which starts before the application and stops after it
           # The application starts once this has succeeded. After --seed, name a host or a Service of your network.
           startupProbe:
