@@ -1,5 +1,7 @@
 #include "api/reply.h"
 
+#include <resolv.h>
+
 #include "api/clients.h"
 #include "api/groups.h"
 #include "api/json/fields.h"
@@ -79,18 +81,13 @@ HEARSAY_API_STRUCT(Value);
 HEARSAY_API_STRUCT(Values);
 #undef HEARSAY_API_STRUCT
 
+// By the C library and not by libsodium, so that libhearsay builds with nothing but a compiler.
 std::string decoded(const Base64& text) {
-    constexpr std::string_view kDigits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     if (!text || !*text) return "";
-    const std::string_view digits = **text;
-    std::string bytes;
-    std::size_t bits = 0;
-    unsigned count = 0;
-    for (const char digit : digits.substr(0, digits.find('='))) {
-        bits = bits << 6 | kDigits.find(digit);
-        if ((count += 6) >= 8) bytes += static_cast<char>(bits >> (count -= 8));
-    }
+    std::string bytes((*text)->size(), '\0');
+    const int size =
+        b64_pton((*text)->c_str(), reinterpret_cast<unsigned char*>(bytes.data()), bytes.size());
+    bytes.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
     return bytes;
 }
 

@@ -27,6 +27,7 @@ using Entries = std::vector<std::pair<std::string, Value>>;
 using Texts = std::vector<std::string>;
 // Bytes that are left out unless they were asked for, and null if the caller may not have them.
 using Base64 = std::optional<std::optional<std::string>>;
+// Returns the bytes; they are empty if the text is absent, null or not base64.
 std::string decoded(const Base64& text);
 
 // These two exist for the types that api/reply.cc lists.

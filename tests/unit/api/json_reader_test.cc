@@ -5,10 +5,21 @@
 #include <random>
 #include <vector>
 
+#include "api/reply.h"
 #include "base/utf8.h"
 #include "tests/catch.h"
 
 namespace hearsay::client {
+
+TEST_CASE("base64 in a reply is decoded as RFC 4648 says") {
+    CHECK(api::decoded("").empty());
+    CHECK(api::decoded("Zg==") == "f");
+    CHECK(api::decoded("Zm8=") == "fo");
+    CHECK(api::decoded("Zm9vYmFy") == "foobar");
+    CHECK(api::decoded("AP/+") == std::string("\0\xff\xfe", 3));
+    CHECK(api::decoded("Zm9v*mFy").empty());
+    CHECK(api::decoded(std::nullopt).empty());
+}
 
 TEST_CASE("the members of an object come one by one, nested ones as their text") {
     ObjectScanner scanner(R"( {"a":1, "b" : "x,}\"" ,"c":{"d":[1,{"e":"]"}]},"f":[],"g":null} )");
