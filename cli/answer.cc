@@ -36,12 +36,10 @@ void answer(const Globals& globals, const AnswerOptions& options) {
     if (const std::string why = os::why_not_run(words.front()); !why.empty())
         throw Stop{kExitUsage, why};
     const Milliseconds drain_timeout = duration_argument("--drain-timeout", options.drain_timeout);
-    std::vector<std::string> topics;
-    for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));
     Visit visit(globals);
     set_headers(visit, options.headers);
     visit.client().set_reconnect();
-    answer_each(visit, topics, {words, options.jobs}, drain_timeout);
+    answer_each(visit, options.topics, {words, options.jobs}, drain_timeout);
 }
 
 }  // namespace

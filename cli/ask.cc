@@ -164,7 +164,7 @@ void ask(const Globals& globals, const AskOptions& options) {
             options.is_json);
     }
     const std::string question = typed_payload(options.question);
-    const std::string topic = typed_text(options.topic);
+    const std::string& topic = options.topic;
     Visit visit(globals);
     set_headers(visit, options.headers);
     Client& client = visit.client();

@@ -91,7 +91,7 @@ api::Clients ask_for_clients(const Globals& globals, const ClientsOptions& optio
     if (timeout < Milliseconds(100) || timeout > std::chrono::minutes(1))
         throw CLI::ValidationError("--timeout", "is from 0.1s to 1min");
     Json request = selection_json(options.to);
-    if (options.topic) request["topic"] = typed_text(*options.topic);
+    if (options.topic) request["topic"] = *options.topic;
     request["local"] = options.is_local;
     request["errors"] = true;
     request["timeout"] = seconds_in(timeout);

@@ -211,6 +211,7 @@ int run_command(int count, char** arguments) {
     globals.decide_installation();  // for mistakes in the arguments
     CLI::App app("Use and administer a hearsay network through the daemon of this host.");
     build(app, globals);
+    require_utf8(app);
     unguard(app);
     std::vector<std::string> words(arguments + 1, arguments + count);
     const Way way = follow(app, words);

@@ -55,8 +55,7 @@ void with_files(const Globals& globals, const std::function<void(Visit&)>& work)
     throw Stop{kExitRefused, printable(trouble.what())};
 }
 
-std::string typed_file_name(const std::string& typed) {
-    std::string name = typed_text(typed);
+std::string typed_file_name(const std::string& name) {
     if (!is_utf8(name) || name.size() > 1024)
         throw files::Trouble(
             "\"" + name.substr(0, 255) +

@@ -119,8 +119,7 @@ void set_role(const Globals& globals, const KeepingOptions& options) {
 void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
         throw Stop{kExitUsage, "give one or more roles that may publish there, or --everyone"};
-    Visit(globals).ask("network.allow",
-                       {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
+    Visit(globals).ask("network.allow", {{"topic", options.topic}, {"roles", options.roles}});
 }
 
 void warn_of_hosts_without_limits(Visit& visit) {
@@ -145,7 +144,7 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
     std::set<std::string> wanted;
     for (const std::string& topic : options.topics) {
         if (topic.empty()) throw Stop{kExitUsage, "a topic is empty"};
-        wanted.insert(config::acl_subject({options.role, typed_text(topic)}));
+        wanted.insert(config::acl_subject({options.role, topic}));
     }
     for (const std::string& subject : wanted)
         visit.ask("network.allow", {{"topic", subject}, {"roles", Json::array({options.role})}});

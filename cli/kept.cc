@@ -96,10 +96,9 @@ void add_kept(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<KeptOptions>();
     CLI::App& listing =
         *app.add_subcommand("kept", "List durable messages that wait for offline hosts");
-    listing
-        .add_option("TOPIC", options->topics,
-                    "List only the messages on these topics; * matches any characters (quote it)")
-        ->transform(typed_text);
+    listing.add_option(
+        "TOPIC", options->topics,
+        "List only the messages on these topics; * matches any characters (quote it)");
     add_json_flag(listing, options->is_json);
     on_run(listing, options, [&globals](const KeptOptions& chosen) { list_kept(globals, chosen); });
 
@@ -111,7 +110,6 @@ void add_kept(CLI::App& app, Globals& globals) {
         .add_option("--topic", options->topics,
                     "Cancel all durable messages that this host has published on these topics")
         ->type_name("TOPIC")
-        ->transform(typed_text)
         ->excludes(ids);
     add_json_flag(ending, options->is_json);
     on_run(ending, options, [&globals](const KeptOptions& chosen) { withdraw(globals, chosen); });

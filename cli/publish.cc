@@ -199,10 +199,9 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     await_queue(visit, options);
     Json sent{{"schema", 1}};
     sent["message"] = visit.use([&](Client& client) {
-        const std::string topic = typed_text(options.topic);
         while (true) {
             try {
-                return publish_alone(client, options, topic, payload);
+                return publish_alone(client, options, options.topic, payload);
             } catch (const Error&) {
                 if (!is_worth_retry(client, options)) throw;
             }
@@ -392,12 +391,10 @@ void add_publish(CLI::App& app, Globals& globals) {
             "--job-id", options->job_id,
             "Drop the job if its durable queue has taken one with this id in the last 24 hours")
         ->type_name("ID")
-        ->transform(typed_text)
         ->excludes("--lines");
     verb.add_option("--job-key", options->job_key,
                     "In a keyed queue, run the jobs with this key one at a time and in order")
         ->type_name("KEY")
-        ->transform(typed_text)
         ->excludes("--delay");
     verb.add_option("--copies", options->copies,
                     "Fail unless a durable queue stores the job on N disks")

@@ -298,12 +298,10 @@ struct QueueVerb {
             app.add_option("--job-id", options.job_id, help)
                 ->check([](const std::string& id) { return id.empty() ? "it is empty" : ""; })
                 ->type_name("ID")
-                ->transform(typed_text)
                 ->excludes(ids);
         app.add_option("--topic", options.topic,
                        "Topic of the job with that --job-id; needed if the queue's topics have a *")
             ->type_name("TOPIC")
-            ->transform(typed_text)
             ->needs(job_id);
         return job_id;
     }
@@ -364,8 +362,7 @@ void add_set_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
     app.add_option("TOPIC", options.topics,
                    "Replace the queue's topics by these, to which workers then add none; * matches "
-                   "any characters (quote it)")
-        ->transform(typed_text);
+                   "any characters (quote it)");
     app.add_option("--attempts", options.attempts,
                    "Mark a job as failed after N attempts; 0 uses each worker's limit")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
@@ -377,8 +374,7 @@ void add_create_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
     app.add_option("TOPIC", options.topics,
                    "Topics whose messages become jobs, added to those that the queue has; * "
-                   "matches any characters (quote it)")
-        ->transform(typed_text);
+                   "matches any characters (quote it)");
     add_duration(
         app, "--since", options.since,
         "Fill a new queue with the stored messages from this long ago, or from this time, onwards")

@@ -47,7 +47,7 @@ Json account_of(const RightsOptions& options) {
 
 void show_rights(const Globals& globals, const RightsOptions& options) {
     Json request = options.user.empty() ? Json::object() : account_of(options);
-    if (!options.subject.empty()) request["topic"] = typed_text(options.subject);
+    if (!options.subject.empty()) request["topic"] = options.subject;
     const auto reply = Visit(globals).ask<api::Rights>(request);
     if (options.is_json) return print_json(Json::parse(reply.json));
     std::printf("%s (uid %s)%s\n\n", printable(reply.user).c_str(),

@@ -431,8 +431,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         const hearsay_subscribe_options how = subscribe_options(chosen);
         Visit visit(globals);
         visit.client().set_reconnect(chosen.reconnects);
-        std::vector<std::string> topics;
-        for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
+        const std::vector<std::string>& topics = chosen.topics;
         visit.use([&](Client& client) {
             if (chosen.queue)
                 client.join_queue_with(*chosen.queue, topics, worker_options(chosen));

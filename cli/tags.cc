@@ -33,22 +33,20 @@ void print_tags(const Json& reply, const TagsOptions& options) {
 
 // "role=db,zone=b" is two tags to whoever types it, and one to the daemon.
 std::vector<std::string> checked(const std::vector<std::string>& words) {
-    std::vector<std::string> tags;
     for (const std::string& word : words) {
-        tags.push_back(typed_text(word));
         std::string apart;
-        std::istringstream parts(tags.back());
+        std::istringstream parts(word);
         for (std::string part; std::getline(parts, part, ',');) {
             const auto sign = part.find('=');
             if (sign == part.npos || sign == 0 || part.find('=', sign + 1) != part.npos)
                 apart = "?";
             if (apart != "?") apart += " " + part;
         }
-        if (apart != "?" && tags.back().find(',') != std::string::npos)
+        if (apart != "?" && word.find(',') != std::string::npos)
             throw Stop{kExitUsage,
                        "give each tag as a separate argument: hearsay tags set" + printable(apart)};
     }
-    return tags;
+    return words;
 }
 
 void change(CLI::App& tags, Globals& globals, const char* name, const char* op, const char* word,

@@ -51,8 +51,8 @@ hearsay_set_options set_options(const SetOptions& options) {
 
 void set(const Globals& globals, const SetOptions& options) {
     const hearsay_set_options how = set_options(options);
-    const std::string key = typed_text(options.key);
-    const std::string value = typed_text(options.value);
+    const std::string& key = options.key;
+    const std::string& value = options.value;
     if (struct stat input{}; value == "-" && fstat(STDIN_FILENO, &input) == 0 &&
                              (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
         warn_once(R"-(the value is "-": standard input is not read; for that, write "$(cat)")-");
@@ -219,8 +219,7 @@ void watch(const Globals& globals, const GetOptions& options,
 }
 
 void get(const Globals& globals, const GetOptions& options) {
-    std::vector<std::string> keys;
-    for (const std::string& key : options.keys) keys.push_back(typed_text(key));
+    std::vector<std::string> keys = options.keys;
     const bool is_all = keys.empty();
     if (is_all) keys.emplace_back("*");
     if (options.is_watch) watch(globals, options, keys);
@@ -241,7 +240,7 @@ void get(const Globals& globals, const GetOptions& options) {
 }
 
 void unset(const Globals& globals, const SetOptions& options) {
-    const std::string key = typed_text(options.key);
+    const std::string& key = options.key;
     Visit(globals).ask("unset", {{"key", key}});
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", nullptr}});
 }

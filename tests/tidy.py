@@ -122,12 +122,12 @@ MAY_INCLUDE = {
     "addons/services/dns": {"base", "config/text", "os", "addons/services/names"},
     "addons/handlers": above("os/process addons/duties addons/files/local"),
     "addons/web": above("platform/metrics addons/duties addons/files/local addons/services/view"),
-    "cli/shared": above("os/process addons/files/local"),
+    "cli/shared": above("crypto os/process addons/files/local"),
     "cli/doctor": above("os/process cli/shared"),
     "cli/exec": above("os/process addons/duties cli/shared"),
     "cli/image": above("os/process addons/files/local cli/shared"),
     "cli/backup": above("crypto cli/image cli/shared"),
-    "cli": above("os/process platform/metrics addons/duties addons/files/local addons/services/view "
+    "cli": above("crypto os/process platform/metrics addons/duties addons/files/local addons/services/view "
                  "cli/backup cli/doctor cli/exec cli/image cli/shared"),
 }
 # Mechanisms that exist once: their calls, and the folder that has them.

@@ -7,6 +7,7 @@
 #include "api/json/writer.h"
 #include "base/utf8.h"
 #include "cli/shared/text.h"
+#include "crypto/ids.h"
 
 namespace hearsay::client {
 
@@ -80,7 +81,7 @@ void LiveOutput::add_line(std::string& text, const std::string& key, int stream,
     if (is_utf8(line))
         append_json_string(text += R"(,"line":)", line);
     else
-        append_json_string(text += R"(,"line_base64":)", base64(line));
+        append_json_string(text += R"(,"line_base64":)", crypto::base64(bytes_of(line)));
     text += "}\n";
 }
 

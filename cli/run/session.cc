@@ -20,6 +20,7 @@
 #include "cli/shared/grant_hint.h"
 #include "cli/shared/sending.h"
 #include "config/text/hint.h"
+#include "crypto/ids.h"
 #include "os/signals.h"
 
 namespace hearsay::client {
@@ -66,7 +67,7 @@ void print_run_host(const std::string& id, const hearsay_run_host& host, const J
     if (is_utf8(output))
         line["output"] = output;
     else
-        line["output_base64"] = base64(output);
+        line["output_base64"] = crypto::base64(bytes_of(output));
     line.update(details);
     print_json_line(line);
     std::fflush(stdout);

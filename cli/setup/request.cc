@@ -36,7 +36,7 @@ std::vector<std::string> listed_words(const std::string& option,
                                       const std::vector<std::string>& values) {
     std::vector<std::string> words;
     for (const std::string& value : values) {
-        std::string text = config::as_typed(typed_text(value));
+        std::string text = config::as_typed(value);
         std::ranges::replace(text, ',', ' ');
         const std::size_t before = words.size();
         std::istringstream parts(text);
@@ -64,8 +64,7 @@ std::vector<std::string> read_grantees(const std::string& option,
 
 std::vector<config::Tag> read_tags(const std::vector<std::string>& values) {
     std::map<std::string, std::string> by_key;
-    for (const std::string& value : values) {
-        const std::string text = typed_text(value);
+    for (const std::string& text : values) {
         const std::size_t sign = text.find('=');
         if (sign == 0 || sign == std::string::npos)
             refuse_option("--tag", text, "a tag is KEY=VALUE");

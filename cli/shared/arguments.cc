@@ -1,11 +1,14 @@
 #include "cli/shared/arguments.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstring>
 #include <ctime>
 #include <optional>
 #include <sstream>
 
+#include "base/utf8.h"
 #include "cli/shared/text.h"
 #include "cli/shared/visit.h"
 #include "config/text/duration.h"
@@ -184,6 +187,26 @@ void unguard(CLI::App& app) {
             });
     for (CLI::App* const verb : app.get_subcommands([](const CLI::App*) { return true; }))
         unguard(*verb);
+}
+
+void require_utf8(CLI::App& app) {
+    constexpr std::array kBytes{"FILE",    "PATH", "DIR",  "COMMAND",
+                                "PAYLOAD", "TEXT", "USER", "GROUP"};
+    for (CLI::Option* const option : app.get_options()) {
+        const std::string placeholder =
+            option->get_positional() ? option->get_name() : option->get_type_name();
+        const auto is_placeholder = [&](const char* kind) { return placeholder.starts_with(kind); };
+        if (option->get_items_expected_max() == 0 || std::ranges::any_of(kBytes, is_placeholder))
+            continue;
+        // `share` checks the name itself, because it may also come from the path.
+        if (option->check_lname("as")) continue;
+        option->transform([](std::string word) {
+            if (!is_utf8(word)) throw CLI::ValidationError(not_utf8_text(word));
+            return word;
+        });
+    }
+    for (CLI::App* const verb : app.get_subcommands([](const CLI::App*) { return true; }))
+        require_utf8(*verb);
 }
 
 }  // namespace hearsay::client

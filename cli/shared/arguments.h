@@ -41,6 +41,10 @@ const CLI::Option* command_option(const CLI::App& verb);
 std::vector<std::string> guarded(const std::vector<std::string>& words, const CLI::App& verb);
 void unguard(CLI::App& app);
 
+// Makes all options of `app` and of its verbs refuse a value that is not UTF-8. Exempt are those
+// whose placeholder stands for bytes: a path, a command, a payload or a local account.
+void require_utf8(CLI::App& app);
+
 // A verb whose options live as long as its callback. `run` is called with them once the whole
 // command line has been read.
 template <typename Options, typename Run>

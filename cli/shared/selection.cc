@@ -51,7 +51,6 @@ void add_selecting_option(CLI::App& verb, const std::string& name, const std::st
     verb.add_option_function<std::vector<std::string>>(name, add, help)
         ->type_name("WHOM")
         ->allow_extra_args(false)
-        ->transform(typed_text)
         ->check([name](const std::string& word) { return selection_mistake(name, word); });
 }
 
@@ -74,7 +73,7 @@ public:
     // Every host that a word of the command could mean. nullopt: it is no selector here.
     std::optional<HostKeys> meant_by(const std::string& option, const std::string& word) {
         HostKeys keys;
-        for (const std::string& part : split_host_words(typed_text(word), ","))
+        for (const std::string& part : split_host_words(word, ","))
             keys.merge(keys_of({"&" + part}));
         if (option == "--to-file") keys.merge(keys_in_file(word));
         if (!keys.empty() || (option == "--where" && has_known_key(word))) return keys;
@@ -132,7 +131,7 @@ void judge_doubts(const Globals& globals, const CLI::App& verb,
     for (const auto& [option, mark] :
          {std::pair("--where", "&"), {"--except", "!"}, {"--except-exactly", "!"}})
         for (const std::string& word : verb.get_option(option)->results())
-            conditions.push_back(mark + typed_text(word));
+            conditions.push_back(mark + word);
     SelectionProbe probe(globals);
     const bool changes_hosts = verb.get_name() == "run" || verb.get_name() == "share";
     const auto is_left_out = [&](const std::string& word) {

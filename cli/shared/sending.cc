@@ -12,6 +12,7 @@
 #include "api/json/reader.h"
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
+#include "crypto/ids.h"
 
 namespace hearsay::client {
 namespace {
@@ -48,15 +49,13 @@ bool read_input(std::string& to) {
     return size > 0;
 }
 
-std::string typed_payload(const std::string& typed) {
-    return typed == "-" ? whole_input() : typed_text(typed);
-}
+std::string typed_payload(const std::string& typed) { return typed == "-" ? whole_input() : typed; }
 
 void add_payload(Json& object, std::string_view payload) {
     if (is_utf8(payload))
         object["payload"] = payload;
     else
-        object["payload_base64"] = base64(payload);
+        object["payload_base64"] = crypto::base64(bytes_of(payload));
 }
 
 void add_header_option(CLI::App& verb, std::vector<std::string>& headers) {
@@ -77,7 +76,7 @@ void set_headers(Visit& visit, const std::vector<std::string>& typed) {
         const std::size_t value =
             header[end] == ':' ? header.find_first_not_of(' ', end + 1) : end + 1;
         headers.push_back(header.substr(0, end) + "=" +
-                          typed_text(header.substr(std::min(value, header.size()))));
+                          header.substr(std::min(value, header.size())));
     }
     try {
         visit.client().set_headers(headers);

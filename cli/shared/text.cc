@@ -1,15 +1,11 @@
 #include "cli/shared/text.h"
 
-#include <iconv.h>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <cstdio>
-#include <cstdlib>
 #include <ctime>
 
-#include "base/utf8.h"
 #include "config/text/timestamp.h"
 
 namespace hearsay::client {
@@ -30,35 +26,11 @@ std::size_t width(std::string_view text) {
     }));
 }
 
-// "ISO-8859-1" of "de_DE.ISO-8859-1@euro".
-std::string terminal_encoding() {
-    for (const char* const name : {"LC_ALL", "LC_CTYPE", "LANG"}) {
-        const char* const value = std::getenv(name);
-        if (value == nullptr || *value == '\0') continue;
-        const std::string locale(value);
-        const std::size_t dot = locale.find('.');
-        return dot == locale.npos ? "" : locale.substr(dot + 1, locale.find('@') - dot - 1);
-    }
-    return "";
-}
-
 }  // namespace
 
-std::string typed_text(const std::string& text) {
-    const std::string encoding = is_utf8(text) ? "" : terminal_encoding();
-    if (encoding.empty()) return text;
-    const iconv_t converter = iconv_open("UTF-8", encoding.c_str());
-    if (converter == reinterpret_cast<iconv_t>(-1)) return text;
-    std::string from = text;
-    std::string result(text.size() * 4, '\0');
-    char* in = from.data();
-    char* out = result.data();
-    std::size_t in_left = from.size();
-    std::size_t out_left = result.size();
-    const bool is_good = iconv(converter, &in, &in_left, &out, &out_left) != std::size_t(-1);
-    iconv_close(converter);
-    result.resize(result.size() - out_left);
-    return is_good ? result : text;
+std::string not_utf8_text(std::string_view typed) {
+    return "\"" + printable(typed) +
+           "\" is not UTF-8 text: type it in a terminal whose locale is UTF-8 (see `locale`)";
 }
 
 std::string wrapped(std::string_view text, std::size_t indent, std::size_t columns) {
@@ -79,21 +51,6 @@ std::string wrapped(std::string_view text, std::size_t indent, std::size_t colum
         text.remove_prefix(std::min(end + 1, text.size()));
     }
     return result;
-}
-
-std::string base64(std::string_view bytes) {
-    constexpr std::string_view kDigits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string out;
-    for (std::size_t i = 0; i < bytes.size(); i += 3) {
-        unsigned group = 0;
-        for (std::size_t j = 0; j < 3; ++j)
-            group =
-                group << 8 | (i + j < bytes.size() ? static_cast<unsigned char>(bytes[i + j]) : 0);
-        for (std::size_t j = 0; j < 4; ++j)
-            out += i + j > bytes.size() ? '=' : kDigits[group >> (18 - 6 * j) & 63];
-    }
-    return out;
 }
 
 std::string age_text(double seconds) {

@@ -16,11 +16,8 @@ using config::count_text;
 using config::printable;
 using config::shell_word;
 
-// What was typed into a terminal, in UTF-8: as $LC_ALL, $LC_CTYPE or $LANG say how it is encoded.
-// Stays as it is if it is UTF-8 already, or they do not say.
-std::string typed_text(const std::string& text);
-// RFC 4648.
-std::string base64(std::string_view bytes);
+// The error for something that was typed in another encoding.
+std::string not_utf8_text(std::string_view typed);
 
 // "0.4s", "45s", "12min", "5h", "9d": the largest unit that says something.
 std::string age_text(double seconds);

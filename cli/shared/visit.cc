@@ -47,10 +47,7 @@ std::string removed(const std::string& path) {
 std::string line_of(const Json& request) {
     for (const Json& value : request.flatten()) {
         if (!value.is_string() || is_utf8(value.get_ref<const std::string&>())) continue;
-        const std::string text = value;
-        throw Stop{kExitUsage, "\"" + printable(text) +
-                                   "\" is not UTF-8 text: type it in a terminal whose locale is "
-                                   "UTF-8 (see `locale`)"};
+        throw Stop{kExitUsage, not_utf8_text(value.get_ref<const std::string&>())};
     }
     return request.dump();
 }

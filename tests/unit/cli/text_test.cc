@@ -13,15 +13,6 @@ TEST_CASE("what a terminal might obey is escaped, what people read is not") {
     CHECK(printable(std::string_view("\0\x7f\xff", 3)) == "\\x00\\x7f\\xff");
 }
 
-TEST_CASE("base64 is that of RFC 4648") {
-    CHECK(base64("") == "");
-    CHECK(base64("f") == "Zg==");
-    CHECK(base64("fo") == "Zm8=");
-    CHECK(base64("foo") == "Zm9v");
-    CHECK(base64("foobar") == "Zm9vYmFy");
-    CHECK(base64("\xff\xfe") == "//4=");
-}
-
 TEST_CASE("ages have the largest unit that says something") {
     CHECK(age_text(0.04) == "0.0s");
     CHECK(age_text(9.94) == "9.9s");

@@ -211,12 +211,20 @@ TEST_CASE("lines for a host without a network end at once, with the reason") {
     CHECK_THAT(outcome.err, Catch::Contains("messages were refused: join"));
 }
 
-TEST_CASE("what is typed in another encoding is sent in UTF-8") {
+TEST_CASE("an argument that is not UTF-8 is refused, whatever the locale says") {
     setenv("LC_ALL", "de_DE.ISO-8859-1", 1);
-    CHECK(typed_text("K\xf6ln") == "K\xc3\xb6ln");
-    CHECK(typed_text("K\xc3\xb6ln") == "K\xc3\xb6ln");
-    setenv("LC_ALL", "C.UTF-8", 1);
-    CHECK(typed_text("K\xf6ln") == "K\xf6ln");
+    for (const std::string before :
+         {"publish ", "publish t --job-key ", "publish t --header a=", "publish t --to ", "ask ",
+          "subscribe ", "subscribe t --queue ", "set key ", "get ", "unset ",
+          "tags set site=", "queue create ", "setup --tag site=", "network create "}) {
+        const Outcome outcome = run(before + "K\xf6ln --socket /nonexistent");
+        INFO(before);
+        CHECK(outcome.exit_code == 2);
+        CHECK_THAT(outcome.err, Catch::Contains("K\\xf6ln\" is not UTF-8 text"));
+    }
+    // Payloads and the names of files are bytes, so the command goes on to look for the daemon.
+    for (const std::string before : {"publish t ", "ask t ", "run -- cat "})
+        CHECK(run("--socket /nonexistent/K\xf6ln " + before + "K\xf6ln").exit_code == 3);
     unsetenv("LC_ALL");
 }
 

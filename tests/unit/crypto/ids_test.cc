@@ -14,6 +14,14 @@ TEST_CASE("base32 writes the vectors of RFC 4648 in lower case without padding")
     CHECK(base32(bytes_of("foobar")) == "mzxw6ytboi");
 }
 
+TEST_CASE("base64 writes the vectors of RFC 4648") {
+    CHECK(base64(bytes_of("")) == "");
+    CHECK(base64(bytes_of("f")) == "Zg==");
+    CHECK(base64(bytes_of("fo")) == "Zm8=");
+    CHECK(base64(bytes_of("foobar")) == "Zm9vYmFy");
+    CHECK(base64(bytes_of("\xff\xfe")) == "//4=");
+}
+
 TEST_CASE("base32 reads back what it wrote, at every length") {
     HEARSAY_RANDOM(random);
     for (std::size_t size = 0; size < 100; ++size) {
