@@ -63,7 +63,9 @@ def main() -> None:
     from record_bundles import record_bundles
     from record_command import record_command
     from record_config import record_config
+    from record_cuts import record_cuts
     from record_export import record_export
+    from record_keyed import record_keyed
     from record_leases import record_leases
     from record_library import record_library
     from record_messaging import record_messaging
@@ -82,6 +84,8 @@ def main() -> None:
     record_messaging(build, folder / "messaging")
     record_queues(build, folder / "queues")
     record_leases(build, folder / "leases")
+    record_keyed(build, folder / "keyed")
+    record_cuts(build, folder / "cuts")
     record_export(build, folder / "export")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")

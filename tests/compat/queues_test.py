@@ -1,13 +1,16 @@
 """What a killed holder of each release has left (record_queues.py) opens whole, with no neighbour to fill a gap."""
 import json
+import signal
 import struct
 import time
 
 from golden import Promises, as_recorded
-from record_queues import contents_of, require_work_goes_on
+from record_queues import WAITING, contents_of, require_work_goes_on
 from release import run
 from support import machine
 from support.bad_days import set_clock
+from support.harness import alive
+from support.jobs import queue_on
 from support.waiting import eventually
 
 
@@ -30,6 +33,27 @@ class Queues(Promises):
         for daemon, _, holds in self.unpacked():
             self.assertEqual(as_recorded(contents_of(daemon.start()), holds), holds)
             require_work_goes_on(daemon)
+
+    def test_the_jobs_replicate_to_a_new_holder_and_run_there(self):
+        """The new holder verifies each job's signature, and then has the only copy."""
+        for daemon, folder, holds in self.unpacked():
+            heir = self.daemon(f"heir-{folder.parent.name}")
+            heir.environment = daemon.environment
+            token = daemon.start().call("network.token")["token"]
+            heir.start().call("network.join", token=token, seeds=[daemon.address()])
+            eventually(lambda: heir.name in alive(daemon) and queue_on(heir), "the new host to know the queue")
+            daemon.call("queue.create", queue="work", holders=[daemon.name, heir.name])
+            eventually(lambda: queue_on(heir)["copies"] == 2, "the new holder to be filled")
+            daemon.stop(signal.SIGKILL)
+            eventually(lambda: alive(heir) == {heir.name}, "the first holder to have failed")
+            jobs = as_recorded(contents_of(heir), holds)["jobs"]
+            for state, recorded in holds["jobs"].items():
+                self.assertCountEqual(jobs[state], recorded)
+            self.assertEqual(heir.call("queue.retry", queue="work")["count"], 1)
+            readable = {*WAITING, b"failed"} - {b"sealed"}  # that job is sealed for the first holder
+            with heir.api() as worker:
+                worker.call("subscribe", queue="work", limit=16)
+                self.assertEqual({worker.next_event("message")[1] for _ in readable}, readable)
 
     def test_the_record_of_delivered_requests_is_taken_over(self):
         for daemon, folder, _ in self.unpacked():

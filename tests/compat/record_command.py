@@ -41,7 +41,11 @@ OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["subscribe", "--queue", "work", "--grace", "1s", "--cut-off-wait", "forever", "--final-exit-code", "65",
                 "--exec", "true"],
                ["queue", "set", "work", "--max-bytes", "1GiB"], ["clients", "--to-file", "/dev/null", "--to", "web1"],
-               ["config", "check", "/nothing/hearsay.toml", "--as", "handlers"]]
+               ["config", "check", "/nothing/hearsay.toml", "--as", "handlers"],
+               *(["queue", verb, "work", "--max-rate", rate]
+                 for verb, rate in (("create", "10/s"), ("set", "100/15min"), ("set", "0"))),
+               *(["queue", verb, "work", "--job-id", "17", "--topic", "t"] for verb in ("show", "retry", "cancel")),
+               *(["queue", verb, "work", "--state", "running"] for verb in ("show", "purge"))]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]
 

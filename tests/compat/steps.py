@@ -354,6 +354,7 @@ LEASES_AND_SETTINGS = [
     ask("holder/mail", "release", message="$job", failed=True, final=True),
     ask("holder/mail", "unsubscribe"),
     ask("holder/backup", "backup.begin"),
+    ask("holder/backup", "backup.begin", copied=4096),
     ask("holder/backup", "backup.end"),
     ask("holder/backup", "import.begin"),
     ask("holder", "queue.delete", queue="mail", until={"ok": True}),
@@ -361,6 +362,30 @@ LEASES_AND_SETTINGS = [
     ask("holder/sync", "get", keys=["*"], watch=True, sync=True),
     ask("holder/short", "short"),
     ask("holder/short", "ask", "x", id=7, topic="nobody", one=True),
+]
+KEYS_AND_RECALLS = [
+    ask("holder", "queue.create", queue="bank", topics=["bank/*"], max_running=2, max_rate=62.5),
+    ask("holder", "publish", "x", topic="bank/a", job_key="ann"),
+    ask("holder", "queue.set", queue="bank", keyed=True, max_running=3, max_rate=100),
+    ask("holder/bank", "subscribe", queue="bank", limit=2, attempts=1, recall=True),
+    ask("holder", "publish", "x", topic="bank/a", job_key="ann", job_id="17", keep={"job": "message"}),
+    hear("holder/bank", "message"),
+    ask("holder", "publish", "x", times=2, count=2, topic="bank/a", job_key="ann"),
+    ask("holder", "publish", "x", times=2, count=2, topic="bank/a", job_key="ann", brief=True),
+    ask("holder", "queue.find", queue="bank", job_id="17", topic="bank/a"),
+    ask("holder", "queue.find", queue="bank", job_id="17"),
+    ask("holder", "queue.find", queue="bank", job_id="18", topic="bank/a"),
+    ask("holder", "queue.pause", queue="bank"),
+    hear("holder/bank", "job_recalled"),
+    ask("holder/bank", "release", message="$job", failed=True, error="no such account"),
+    ask("holder", "queue.resume", queue="bank"),
+    ask("holder", "queues", until={"queues.0.counts.blocked": "*"}),
+    run("holder", "queue", "show", "bank", "--json"),
+    run("holder", "queue", "show", "bank", "--job-id", "17", "--topic", "bank/a", "--json"),
+    run("holder", "wait", "--copies", "--timeout", "10s"),
+    ask("holder/bank", "unsubscribe"),
+    ask("holder", "queue.purge", queue="bank"),
+    ask("holder", "queue.delete", queue="bank", until={"ok": True}),
 ]
 ROUTES = [
     *(step for name in ("reader", "c", "d", "e") for step in (
@@ -381,4 +406,4 @@ PLANS = [
 ]
 STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
          + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + GROUPS_AND_HEADERS + CANCELLING_AND_CHANNELS + CHANGES
-         + PARTING + QUEUES + LEASES_AND_SETTINGS + ROUTES + PLANS)
+         + PARTING + QUEUES + LEASES_AND_SETTINGS + KEYS_AND_RECALLS + ROUTES + PLANS)

@@ -43,8 +43,8 @@ def main(path):
         refuse(client)
         happen(client, path)
         assert client.members()[0]["self"] and isinstance(client.links(), list)
-        assert client.status()["network"] and client.ask("network.show")["network"]["name"]
-        assert client.ask("publish", b"x", topic="t", size=1)["message"]
+        assert client.status()["network"] and client.call("network.show")["network"]["name"]
+        assert client.call("publish", b"x", topic="t", size=1)["message"]
     try:
         hearsay.Client("/nothing/here")
     except hearsay.NotRunning:
