@@ -5,6 +5,8 @@
 #include <charconv>
 #include <chrono>
 
+#include "base/utf8.h"
+
 namespace hearsay {
 namespace {
 
@@ -38,27 +40,6 @@ void append_escaped(std::string& out, unsigned char c) {
     out += kHexDigits[c & 15];
 }
 
-// The size of the well-formed character (Unicode 15, table 3-7) at the start; 0: there is none.
-std::size_t character_size(std::string_view text) {
-    const auto at = [&](std::size_t i) -> unsigned {
-        return i < text.size() ? static_cast<unsigned char>(text[i]) : 0;
-    };
-    const auto is_tail = [&](std::size_t i) { return (at(i) & 0xc0) == 0x80; };
-    const unsigned lead = at(0);
-    if (lead >= 0xc2 && lead <= 0xdf) return is_tail(1) ? 2 : 0;
-    if (lead >= 0xe0 && lead <= 0xef) {
-        if (lead == 0xe0 && at(1) < 0xa0) return 0;  // could be shorter
-        if (lead == 0xed && at(1) > 0x9f) return 0;  // a surrogate
-        return is_tail(1) && is_tail(2) ? 3 : 0;
-    }
-    if (lead >= 0xf0 && lead <= 0xf4) {
-        if (lead == 0xf0 && at(1) < 0x90) return 0;
-        if (lead == 0xf4 && at(1) > 0x8f) return 0;  // beyond U+10FFFF
-        return is_tail(1) && is_tail(2) && is_tail(3) ? 4 : 0;
-    }
-    return 0;
-}
-
 // Appends one character that is not plain; returns its size in bytes.
 std::size_t append_special(std::string& out, std::string_view rest) {
     const auto lead = static_cast<unsigned char>(rest[0]);
@@ -66,7 +47,7 @@ std::size_t append_special(std::string& out, std::string_view rest) {
         append_escaped(out, lead);
         return 1;
     }
-    const std::size_t size = character_size(rest);
+    const std::size_t size = utf8_size(rest);
     if (size == 2 && lead == 0xc2 && static_cast<unsigned char>(rest[1]) < 0xa0) {
         append_escaped(out, static_cast<unsigned char>(rest[1]));  // a C1 control
         return size;
