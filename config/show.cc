@@ -6,32 +6,13 @@
 
 namespace hearsay::config {
 
-namespace {
-
-bool is_new(const Key& key) {
-    const std::string path = key.path();
-    return key.section == "files" || path == "network.keeper" || path == "flood.rate" ||
-           path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag" ||
-           path == "api.runners" || path == "api.keepers" || path == "api.topic" ||
-           path == "api.account" || path == "flood.routed" || path == "api.memory" ||
-           path == "listen.offload" || path == "link.migration" ||
-           path == "flood.one_sequence";
-}
-
-// These two also change in files that have only the old keys flood.redundancy and flood.leaf.
-bool is_left_out(const Key& key, bool has_default) {
-    return key.path() == "flood.adaptive" || key.path() == "flood.auto_leaf" ||
-           (is_new(key) && has_default);
-}
-
-std::string show(const Config& config, bool is_for_any) {
+std::string show(const Config& config) {
     const Config defaults;
     std::string text;
     std::string_view section;
     for (const Key& key : keys()) {
         const std::string value = value_text(key, config);
         const std::string usual = value_text(key, defaults);
-        if (is_for_any && is_left_out(key, value == usual)) continue;
         if (key.section != section) {
             section = key.section;
             text += (text.empty() ? "[" : "\n[") + std::string(section) + "]\n";
@@ -47,10 +28,5 @@ std::string show(const Config& config, bool is_for_any) {
         text += "\n[[api.account]]\n" + account_table_text(account, "\n") + "\n";
     return text;
 }
-
-}  // namespace
-
-std::string show(const Config& config) { return show(config, false); }
-std::string show_to_any(const Config& config) { return show(config, true); }
 
 }  // namespace hearsay::config

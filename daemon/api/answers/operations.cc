@@ -80,7 +80,7 @@ void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.snapsh
 
 void answer_config(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
-        json.key("text").text(config::show_to_any(to.context.target.config()));
+        json.key("text").text(config::show(to.context.target.config()));
         json.key("adaptive").flag(to.context.target.config().flood.adaptive);
         json.key("auto_leaf").flag(to.context.target.config().flood.auto_leaf);
     });

@@ -22,17 +22,6 @@ TEST_CASE("the defaults are shown without a comment", "[config][show]") {
     CHECK(reloaded(Config{}) == Config{});
 }
 
-TEST_CASE("what the first release does not know is not shown to it while it says nothing",
-          "[config][show]") {
-    Config config;
-    CHECK(show_to_any(config).find("keeper") == std::string::npos);
-    CHECK(show_to_any(config).find("\nrate") == std::string::npos);
-    CHECK(show_to_any(config).find("[files]") == std::string::npos);
-    CHECK(show_to_any(config).find("file = ") != std::string::npos);
-    config.network.keeper = std::string(52, 'a');
-    CHECK(show_to_any(config).find("keeper = ") != std::string::npos);
-}
-
 TEST_CASE("a key of a later daemon changes nothing, wherever it stands", "[config][show]") {
     const Loaded known = load_text(
         "[files]\nfolder = '/srv'\n[[api.topic]]\nmatch = 'a'\nread = ['b']\n"
@@ -51,13 +40,10 @@ TEST_CASE("a key of a later daemon changes nothing, wherever it stands", "[confi
     CHECK_FALSE(load_from_daemon("[files]\nfolder = 1\n").is_good());
 }
 
-TEST_CASE("a redundancy that is set does not adapt, and released commands can read it",
-          "[config][show]") {
+TEST_CASE("a redundancy that is set does not adapt", "[config][show]") {
     const Config fixed = load_text("[flood]\nredundancy = 2\n", "file").config;
     CHECK_FALSE(fixed.flood.adaptive);
     CHECK(reloaded(fixed) == fixed);
-    CHECK(show_to_any(fixed).find("adaptive") == std::string::npos);
-    CHECK(show_to_any(Config{}).find("adaptive") == std::string::npos);
     const Config both = load_text("[flood]\nadaptive = true\nredundancy = 3\n", "file").config;
     CHECK(both.flood.adaptive);
     CHECK(reloaded(both) == both);
@@ -118,11 +104,6 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
 
     CHECK(changed_keys(config, Config{}).size() == keys().size());
     CHECK(reloaded(config) == config);
-}
-
-TEST_CASE("released commands are shown no later key that has its default", "[show]") {
-    // 9dfde4d has 39 keys and refuses any other. A new key belongs in is_new() of show.cc.
-    CHECK(std::ranges::count(show_to_any(Config{}), '=') == 39);
 }
 
 // A value of every key, random within its bound.

@@ -28,7 +28,7 @@ TEST_CASE("the topic tables of all files add up and are shown as tables", "[conf
         {"a/*", {"ann"}, {}}, {"b", {}, {"@ops", "bob"}}, {"a/*", {}, {"cy"}}};
     CHECK(loaded.config.api.topics == expected);
     CHECK(show(loaded.config).ends_with("\n[[api.topic]]\nmatch = \"a/*\"\nwrite = [\"cy\"]\n"));
-    CHECK(load_text(show_to_any(loaded.config), "shown").config.api == loaded.config.api);
+    CHECK(load_text(show(loaded.config), "shown").config.api == loaded.config.api);
 
     const std::string last =
         folder.write("conf.d/d.toml", "[[api.topic]]\nmatch = 'd'\nread = ['ann',\n 'a b']\n");
