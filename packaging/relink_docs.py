@@ -5,7 +5,6 @@ Usage: relink_docs.py DIRECTORY, which has a tree for each package, as debian/ d
 
 The packages have only a part of the source, and not all of it in its place. A link goes to the copy in its own package,
 or else to the one in the package hearsay. A link to what no package has becomes its path in the source.
-Earlier releases installed some pages at the top of docs/, so each of those paths gets a pointer to the page.
 """
 import os
 import pathlib
@@ -14,14 +13,6 @@ import sys
 
 DOCUMENTS = pathlib.Path("usr/share/doc")
 MAIN = "hearsay"
-# Released programs, units and alert rules name these pages without their folder.
-MOVED_PAGES = (
-    "internals/CODECS.md", "internals/PROTOCOL.md", "internals/RUN-PROTOCOL.md", "operate/ACCESS-CONTROL.md",
-    "operate/CONFIGURATION.md", "operate/MEMBERSHIP.md", "operate/MONITORING.md", "add-ons/REMOTE-EXECUTION.md",
-    "reference/API.md", "start/INSTALLATION.md", "use/CELERY.md", "use/LIBRARIES.md", "use/SOCKET-IO.md")
-SPLIT_PAGES = {
-    "OPERATIONS.md": "See [Installation](start/INSTALLATION.md), or [the pages for operators](README.md#operate).",
-}
 # Blocks and spans of code come first, so that what looks like a link in them is left alone.
 CODE_OR_LINK = re.compile(
     r"^```.*?^```|`[^`\n]*`|!?\[(?P<text>(?:`[^`\n]*`|[^][`])*)\]\((?!\w+:)(?P<path>[^)#\s]+)[^)]*\)", re.M | re.S)
@@ -50,12 +41,6 @@ def relinked(text: str, source: pathlib.Path, places: dict[pathlib.Path, pathlib
     return CODE_OR_LINK.sub(replace, text)
 
 
-def write_pointers(folder: pathlib.Path) -> None:
-    moved = {pathlib.Path(page).name: f"This page is at [{page}]({page})." for page in MOVED_PAGES}
-    for name, sentence in {**moved, **SPLIT_PAGES}.items():
-        (folder / name).write_text(f"{sentence}\n", encoding="utf-8")
-
-
 def main(trees: pathlib.Path) -> None:
     # dh_installchangelogs and dh_compress give the changelog this name later.
     shared = {**installed(trees, MAIN), pathlib.Path("CHANGELOG.md"): pathlib.Path(MAIN, "changelog.gz")}
@@ -65,7 +50,6 @@ def main(trees: pathlib.Path) -> None:
             if source.suffix == ".md":
                 text = relinked(source.read_text(encoding="utf-8"), source, {**shared, **own})
                 (trees / listing.stem / DOCUMENTS / place).write_text(text, encoding="utf-8")
-    write_pointers(trees / MAIN / DOCUMENTS / MAIN / "docs")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Lays out /usr/share/doc as the packages do, and follows every link and every path that a release has shipped."""
+"""Lays out /usr/share/doc as the packages do, and follows every link and every path that this tree ships."""
 import pathlib
 import re
 import shutil
@@ -10,7 +10,6 @@ import unittest
 from support.documents import ROOT
 from support.links import anchors, local_links
 
-RELEASES = sorted(path.name for path in (ROOT / "tests/compat/released").iterdir() if path.is_dir())
 # What reaches users as text: man pages, units, alert rules, recipes, the console, libraries, headers and schemas.
 SHIPPED = ["packaging", ":!packaging/debian/*.docs", "addons/web/page", "client/hearsay.h", "client/hearsay.hpp",
            "client/python", "client/go", "client/node", "wire"]
@@ -21,10 +20,10 @@ def git(*words):
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False)
 
 
-def paths_named_by(*commit):
+def shipped_paths():
     """In shipped files, and in the strings of all programs."""
-    shipped = git("grep", "-ohIE", PATH, *commit, "--", *SHIPPED).stdout
-    printed = git("grep", "-ohE", f'^[^/]*"[^"]*{PATH}', *commit, "--", "*.cc", ":!tests").stdout
+    shipped = git("grep", "-ohIE", PATH, "--", *SHIPPED).stdout
+    printed = git("grep", "-ohE", f'^[^/]*"[^"]*{PATH}', "--", "*.cc", ":!tests").stdout
     return {found[0].replace("\\", "") for found in re.finditer(PATH, shipped + printed)}
 
 
@@ -70,16 +69,9 @@ class InstalledDocs(unittest.TestCase):
     def test_what_this_tree_ships_names_pages_that_exist(self):
         if git("rev-parse", "HEAD").returncode:
             self.skipTest("this is no clone")
-        paths = paths_named_by()
+        paths = shipped_paths()
         self.assert_exist(paths)
         self.assertEqual([path for path in paths if path.startswith("docs/") and not (ROOT / path).is_file()], [])
-
-    def test_what_releases_have_shipped_still_leads_somewhere(self):
-        if any(git("cat-file", "-e", commit).returncode for commit in RELEASES):
-            self.skipTest("git does not have the releases")
-        paths = paths_named_by(*RELEASES)
-        self.assertIn("/usr/share/doc/hearsay/docs/OPERATIONS.md", paths)
-        self.assert_exist(paths)
 
 
 if __name__ == "__main__":
