@@ -179,7 +179,7 @@ groups:
           description: "hearsay queue show {{ $labels.queue }} names them"
 
       - alert: HearsayQueueProblem
-        expr: max by (code) (hearsay_findings{code=~"queue_disk|queue_retrying|queue_broken_worker|queue_old_hosts|queue_order"}) > 0
+        expr: max by (code) (hearsay_findings{code=~"queue_disk|queue_retrying|queue_broken_worker|queue_order"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
