@@ -13,11 +13,10 @@ namespace hearsay::config {
 // A queued run is answered under this prefix and its id: api::kReportPrefix.
 inline constexpr std::string_view kAclReportPrefix = "hearsay/ran/";
 // Followed by "ROLE/PATTERN". Such an ACL restricts a role to some topics, where any other
-// restricts topics to some roles. Releases up to 0.3.0 store and relay it as one that matches
-// nothing.
+// restricts topics to some roles.
 inline constexpr std::string_view kAclLimitPrefix = "hearsay/only/";
-// api::kRespondersKey, which a restricted role may always set: askers of 0.3.0 would take a host
-// without it for one that has no responder.
+// api::kRespondersKey, which a restricted role may always set, so that other hosts know which
+// requests a host answers.
 inline constexpr std::string_view kAclRespondersKey = "hearsay/answers";
 // What a host needs to receive a file, which is its reply to an offer that has passed the ACLs:
 // api::kFilesKey, which says only where it listens, and api::kWholeFileTopic, on which it tells its
