@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "config/assign.h"
-#include "config/text/encoding.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
 #include "config/toml_value.h"
@@ -122,7 +121,7 @@ std::string likely(const Key& key, std::string_view raw) {
 
 std::string line_hint(const Key& key, std::string_view raw) {
     if (raw.size() > kRawSizeMax) return {};
-    const std::string typed = without_marks(as_typed(raw));
+    const std::string typed = as_typed(raw);
     const std::string value = likely(key, typed);
     if (value.empty() || !is_good(key, value)) return {};
     return " (did you mean " + std::string(key.name) + " = " + value + "?)";

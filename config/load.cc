@@ -13,7 +13,6 @@
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
-#include "config/text/encoding.h"
 #include "config/text/endpoint.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
@@ -52,15 +51,6 @@ std::string unknown_key_text(std::string_view section, std::string_view name) {
     return elsewhere ? text + " (did you mean \"" + elsewhere->path() + "\"?)" : text;
 }
 
-// The first name or text in it with a letter that is not in UTF-8; empty: there is none.
-std::string foreign_in(const Value& value) {
-    for (const std::string& text : {value.name, value.text})
-        if (text.find(kForeign) != text.npos) return text;
-    for (const Value& item : value.items)
-        if (std::string text = foreign_in(item); !text.empty()) return text;
-    return {};
-}
-
 struct Place {
     std::size_t file = 0;  // index into Loaded::files
     unsigned line = 0;
@@ -93,8 +83,7 @@ public:
 
     void add(const std::string& file, std::string_view text) {
         loaded_.files.push_back(file);
-        for (const toml::table& part : parse(text_of_file(text), file, loaded_.problems))
-            read(part);
+        for (const toml::table& part : parse(text, file, loaded_.problems)) read(part);
     }
 
     void begin_with(const Config& base) { loaded_.config = base; }
@@ -156,12 +145,7 @@ private:
             }
             Value value = value_of(node);
             if (skips_unknown_ && key->kind == Kind::topics) drop_unknown_in_tables(*key, value);
-            if (const std::string text = foreign_in(value); !text.empty())
-                report(value.line, value.column, key->path(),
-                       in_quotes(without_marks(text)) +
-                           " has a character that is not UTF-8; save the file in UTF-8");
-            else
-                take(*key, key->section == "api" ? with_uids_as_text(value) : value);
+            take(*key, key->section == "api" ? with_uids_as_text(value) : value);
         }
     }
 

@@ -24,8 +24,8 @@ struct Loaded {
 
 // Reads `main_file`, then conf.d/*.toml beside it by name in byte order (hidden files are left
 // out). What comes later wins: tables are merged by key, [[api.topic]] tables add up, everything
-// else is replaced. Each file is at most 256 KiB, in UTF-8 or UTF-16. Never throws for what a file
-// holds. Folders and socket that no file names are those of the current installation.
+// else is replaced. Each file is at most 256 KiB, in UTF-8. Never throws for what a file holds.
+// Folders and socket that no file names are those of the current installation.
 Loaded load_files(const std::string& main_file, MainFile need = MainFile::required);
 
 // The main file of a file in a folder conf.d: hearsay.toml beside that folder. Of every other file,

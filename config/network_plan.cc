@@ -5,7 +5,6 @@
 
 #include "config/parse.h"
 #include "config/text/duration.h"
-#include "config/text/encoding.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
@@ -150,7 +149,7 @@ std::string list_line(const std::string& key, const std::vector<std::string>& te
 NetworkPlan read_network_plan(std::string_view text, const std::string& file,
                               std::vector<Problem>& problems) {
     PlanReading reading(file, problems);
-    for (const toml::table& part : parse(text_of_file(text), file, problems))
+    for (const toml::table& part : parse(text, file, problems))
         for (const auto& [key, node] : part) {
             Value tables = value_of(node);
             tables.name = key.str();

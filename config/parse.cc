@@ -93,7 +93,7 @@ std::string quotes_hint(std::string_view line, std::size_t column) {
         return std::ranges::count(text, '"') + std::ranges::count(text, '\'');
     };
     const std::string_view said = line.substr(0, line.find(" #"));
-    if (const std::string typed = as_typed(without_marks(said)); quotes_in(typed) > quotes_in(said))
+    if (const std::string typed = as_typed(said); quotes_in(typed) > quotes_in(said))
         return "; use straight quotes, not curly ones: " + plain(trimmed(typed));
     const std::size_t sign = line.substr(0, column).find_last_of("=[,");
     if (sign == line.npos) return {};
@@ -234,8 +234,13 @@ std::string shown(std::string_view key) {
     return is_plain ? std::string(key) : in_quotes(key);
 }
 
-std::vector<toml::table> parse(std::string text, const std::string& file,
+std::vector<toml::table> parse(std::string_view bytes, const std::string& file,
                                std::vector<Problem>& problems) {
+    std::string text = normalized_text(bytes);
+    if (const auto line = first_line_not_utf8(text)) {
+        problems.push_back({file, *line, 1, "", "this line is not UTF-8; save the file as UTF-8"});
+        return {};
+    }
     if (may_nest_too_deeply(text)) {
         problems.push_back({file, 0, 0, "", "has more than 4096 dots; that is nested too deeply"});
         return {};

@@ -9,8 +9,8 @@
 #include <cstring>
 
 #include "api/run.h"
-#include "cli/shared/lines.h"
 #include "cli/shared/visit.h"
+#include "config/text/encoding.h"
 #include "os/file_descriptor.h"
 
 namespace hearsay::client {
@@ -30,13 +30,6 @@ std::string read_for_run(int fd, const std::string& name) {
     throw Stop{kExitRefused, name + " is larger than 1 MiB; `hearsay share` sends large files"};
 }
 
-// The first line decides, so that a script with a binary payload behind it stays as it is.
-bool is_saved_by_windows(std::string_view script) {
-    return script.starts_with("\xef\xbb\xbf") || script.starts_with("\xff\xfe") ||
-           script.starts_with("\xfe\xff") ||
-           (!script.starts_with("\177ELF") && script.substr(0, script.find('\n')).ends_with('\r'));
-}
-
 }  // namespace
 
 std::string read_run_input() { return read_for_run(STDIN_FILENO, "standard input"); }
@@ -46,12 +39,9 @@ std::string read_run_script(const std::string& path) {
     if (fd < 0)
         throw Stop{kExitRefused, "cannot read " + printable(path) + ": " + std::strerror(errno)};
     const os::FileDescriptor file(fd);
-    std::string script = read_for_run(file.get(), printable(path));
-    if (is_saved_by_windows(script)) {
-        std::string saved = std::exchange(script, {});
-        for (const std::string& line : Lines(api::kRunQuestionMax).take(saved, true))
-            script.append(line).push_back('\n');
-    }
+    std::string script = config::normalized_text(read_for_run(file.get(), printable(path)));
+    if (config::begins_as_utf16(script))
+        throw Stop{kExitRefused, printable(path) + " is not UTF-8 but UTF-16; save it as UTF-8"};
     if (script.empty()) throw Stop{kExitRefused, printable(path) + " is empty"};
     return script;
 }

@@ -71,7 +71,6 @@ std::string as_host_word(std::string word) {
 std::string add_host_word(std::string_view typed, std::vector<std::string>& words) {
     if (typed.starts_with('&') || typed.starts_with('!'))
         return "has a word that begins with & or !; use --where or --except";
-    if (typed.find('\0') != typed.npos) return "is not text";
     if (typed.empty()) return "";
     const bool is_tag = typed.find('=') != typed.npos;
     const std::string word = is_tag ? std::string(typed) : as_host_word(std::string(typed));
@@ -305,8 +304,10 @@ std::vector<std::string> split_host_words(std::string_view text, std::string_vie
 }
 
 HostGroups parse_host_list(std::string_view bytes) {
-    return HostListReader().read(
-        config::without_marks(config::as_typed(config::text_of_file(bytes))));
+    const std::string text = config::normalized_text(bytes);
+    if (const auto line = config::first_line_not_utf8(text))
+        throw LineMistake{*line, "is not UTF-8; save the file as UTF-8"};
+    return HostListReader().read(config::as_typed(text));
 }
 
 VerifiedWords read_host_list(const Globals& globals, const std::string& source) {

@@ -15,8 +15,8 @@ namespace hearsay::client {
 std::vector<std::string> split_host_words(std::string_view text, std::string_view separators);
 
 // The words of --to in a file: one a line, or several names apart by spaces, commas or semicolons.
-// `#` begins a comment, except in NAME#KEY. Or an Ansible inventory, in INI or YAML. Any encoding
-// and line end of config::text_of_file(). Throws LineMistake.
+// `#` begins a comment, except in NAME#KEY. Or an Ansible inventory, in INI or YAML. The file is
+// UTF-8. Throws LineMistake.
 HostGroups parse_host_list(std::string_view bytes);
 // `source` is FILE or FILE:GROUP, with "-" for standard input. Throws Stop.
 VerifiedWords read_host_list(const Globals& globals, const std::string& source);

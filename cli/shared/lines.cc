@@ -2,21 +2,22 @@
 
 #include <utility>
 
+#include "cli/shared/visit.h"
+#include "config/text/encoding.h"
+
 namespace hearsay::client {
 
 std::vector<std::string> Lines::take(std::string& input, bool is_end) {
-    bytes_ += std::exchange(input, {});
-    decode(is_end);
-    if (line_end_ == 0) find_line_end(is_end);
-    if (line_end_ == 0) return {};
+    text_ += std::exchange(input, {});
+    has_begun_ = has_begun_ || begin(is_end);
+    if (!has_begun_) return {};
     std::vector<std::string> lines;
-    std::size_t begin = 0;
-    for (auto end = text_.find(line_end_); end != std::string::npos;
-         end = text_.find(line_end_, begin)) {
-        add(text_.substr(begin, end - begin), lines);
-        begin = end + 1;
+    std::size_t start = 0;
+    for (auto end = text_.find('\n'); end != text_.npos; end = text_.find('\n', start)) {
+        add(text_.substr(start, end - start), lines);
+        start = end + 1;
     }
-    text_.erase(0, begin);
+    text_.erase(0, start);
     if (is_end && (is_long_ || !text_.empty())) add(std::exchange(text_, {}), lines);
     if (text_.size() > size_max_ + 1) {  // a \r may belong to the line's end
         is_long_ = true;
@@ -25,25 +26,17 @@ std::vector<std::string> Lines::take(std::string& input, bool is_end) {
     return lines;
 }
 
-// What the text is saved in shows within its first four bytes, or its first line.
-void Lines::decode(bool is_end) {
-    if (!has_begun_) {
-        if (bytes_.size() < 4 && !is_end && !bytes_.ends_with('\n')) return;
-        has_begun_ = true;
-        utf16_ = config::utf16_of(bytes_);
-        if (bytes_.starts_with(config::kUtf8Mark)) bytes_.erase(0, config::kUtf8Mark.size());
-    }
-    text_ += utf16_ ? config::take_utf16(bytes_, *utf16_) : std::exchange(bytes_, {});
-}
-
-// A text of old Macs has \r alone. Programs also write it within a line, to write that anew: so it
-// ends lines only where no \n comes before the end, or before a line is too long.
-void Lines::find_line_end(bool is_end) {
-    const std::size_t first = text_.find('\r');
-    if (text_.find('\n') != std::string::npos)
-        line_end_ = '\n';
-    else if (is_end || text_.size() > size_max_ + 1)
-        line_end_ = first < text_.size() - 1 ? '\r' : '\n';
+// Checks the start of the stream. Returns false while its first line is still arriving.
+bool Lines::begin(bool is_end) {
+    const bool has_line = is_end || text_.find('\n') != text_.npos;
+    if (!has_line && text_.size() <= size_max_ + 4) return false;  // a byte order mark, and \r
+    // UTF-16 would be cut in the middle of characters.
+    if (config::begins_as_utf16(text_))
+        throw Stop{kExitRefused,
+                   "standard input is not UTF-8 but UTF-16, so nothing was published; pipe it "
+                   "through `iconv -f UTF-16 -t UTF-8`"};
+    if (has_line) text_ = config::normalized_text(text_);
+    return true;
 }
 
 void Lines::add(std::string line, std::vector<std::string>& lines) {

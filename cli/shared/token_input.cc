@@ -4,6 +4,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -86,8 +87,12 @@ std::string read_secret_line(const std::string& file, const char* what) {
         text = SecretInput().read_all();
         std::fputc('\n', stderr);
     }
-    std::string line = config::text_of_file(text);
+    std::string line = config::normalized_text(text);
     std::erase_if(line, [](char c) { return c == '\n' || c == '\r'; });
+    // Only the letters and digits of a secret count. Other bytes must not make the request invalid
+    // JSON, since that error would print the secret.
+    std::ranges::replace_if(
+        line, [](unsigned char c) { return c == 0 || c >= 0x80; }, '?');
     return line;
 }
 

@@ -10,7 +10,6 @@
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
-#include "config/text/encoding.h"
 #include "config/text/hint.h"
 #include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
@@ -55,7 +54,7 @@ bool is_group_name(std::string_view name) {
 
 // What to write for a word of `from` that is no name, key or role.
 std::string publisher_hint(const std::string& word) {
-    std::string plain(trimmed(as_typed(without_marks(word))));
+    std::string plain(trimmed(as_typed(word)));
     if (plain.starts_with('@')) plain = small_letters(plain);
     if (can_be_publisher(plain)) return "write " + toml_string(plain);
     if (const std::size_t sign = plain.find('='); sign != plain.npos)
@@ -90,8 +89,8 @@ class HandlerReading {
 public:
     explicit HandlerReading(const std::string& name) { result_.file = name; }
 
-    HandlerFile run(std::string text) {
-        for (const toml::table& part : parse(std::move(text), result_.file, result_.problems))
+    HandlerFile run(std::string_view text) {
+        for (const toml::table& part : parse(text, result_.file, result_.problems))
             for (const auto& [key, node] : part) read(key, node);
         for (Problem& problem : result_.problems)  // the parser knows sections alone
             for (const std::string table : {"on", "run"})
@@ -345,7 +344,7 @@ std::vector<Problem> HandlerFile::mistakes() const {
 }
 
 HandlerFile read_handlers(std::string_view text, const std::string& file) {
-    return HandlerReading(file).run(text_of_file(text));
+    return HandlerReading(file).run(text);
 }
 
 namespace {

@@ -10,7 +10,6 @@
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
-#include "config/text/encoding.h"
 #include "config/text/endpoint.h"
 #include "config/text/hint.h"
 #include "config/text/suggest.h"
@@ -28,7 +27,6 @@ constexpr std::array<std::string_view, 6> kSecretHeaderWords{"auth", "cookie", "
                                                              "pass", "secret", "token"};
 constexpr const char* kNameRule =
     "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
-constexpr const char* kNotUtf8 = "has characters that are not UTF-8; save the file as UTF-8";
 constexpr const char* kCheckForms =
     "expected \"http://localhost:8080/health\", \"tcp://localhost:5432\" or a command as a list, "
     "[\"/usr/bin/pg_isready\", \"-q\"]";
@@ -57,10 +55,6 @@ bool is_plain_text(const Value& value) {
 }
 
 std::string take_check(const Value& value, Service& service) {
-    const auto is_foreign = [](const Value& each) {
-        return each.text.find(kForeign) != std::string::npos;
-    };
-    if (is_foreign(value) || std::ranges::any_of(value.items, is_foreign)) return kNotUtf8;
     if (is_plain_text(value)) return take_url(trimmed(value.text), service);
     if (value.type != ValueType::list || value.items.empty() ||
         !std::ranges::all_of(value.items, is_plain_text))
@@ -85,7 +79,6 @@ std::string take_headers(const Value& value, Service& service) {
         if (!is_plain_text(item) || end == 0 || end == line.npos || line[end] != ':') return kForm;
         const std::string_view content = trimmed(std::string_view(line).substr(end + 1));
         if (content.empty() || has_control_byte(content)) return kForm;
-        if (content.find(kForeign) != content.npos) return kNotUtf8;
         service.headers.push_back(line.substr(0, end) + ": " + std::string(content));
     }
     return "";
@@ -96,7 +89,6 @@ std::string take_credentials(const Value& value, Service& service) {
         has_control_byte(value.text))
         return "expected \"user:password\"; for a token, headers = { Authorization = \"Bearer "
                "...\" }";
-    if (value.text.find(kForeign) != std::string::npos) return kNotUtf8;
     service.credentials = value.text;
     return "";
 }
@@ -214,7 +206,7 @@ ServiceFile read_service_text(const std::string& text, const std::string& file) 
         if (!what.empty())
             result.problems.push_back({file, at.line, at.column, std::move(key), what});
     };
-    for (const toml::table& part : parse(text_of_file(text), file, result.problems))
+    for (const toml::table& part : parse(text, file, result.problems))
         for (const auto& [key, node] : part) {
             const Value value = value_of(node);
             report(take_service_key(key.str(), value, result.service), key.source().begin,

@@ -4,29 +4,19 @@
 #include <string>
 #include <string_view>
 
-// What programs save text in: UTF-8 with or without a byte order mark, UTF-16 of either order (what
-// Windows calls Unicode), and one byte a character.
+// Text files are UTF-8. Other encodings are refused, and never converted.
 namespace hearsay::config {
 
-inline constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";  // the byte order mark in UTF-8
+// Returns the text without a byte order mark. Its lines end with \n or \r\n: in a text that has no
+// \n at all, each \r becomes one.
+std::string normalized_text(std::string_view text);
 
-enum class Utf16 { little, big };
+// Returns the number, from 1, of the first line that is not UTF-8. A zero byte counts as such,
+// because UTF-16 without a byte order mark would otherwise pass.
+std::optional<unsigned> first_line_not_utf8(std::string_view text);
 
-// Told by the byte order mark in front; by the zeros of the first letters, where there is none.
-std::optional<Utf16> utf16_of(std::string_view bytes);
-
-// Takes the whole characters off the front of `bytes` and gives them as UTF-8, without a byte order
-// mark. What is half there stays.
-std::string take_utf16(std::string& bytes, Utf16 order);
-
-// U+FDD0, which Unicode keeps free for uses like this one.
-inline constexpr std::string_view kForeign = "\xef\xb7\x90";
-
-// A file as UTF-8, lines ended by \n or \r\n, without byte order mark. A byte that is no UTF-8
-// becomes kForeign and what it is in Windows-1252. Of a letter only its author knows whether that
-// is true; quotation marks, dashes and spaces are the same in all one-byte encodings of Windows.
-std::string text_of_file(std::string_view bytes);
-// As if all of it had been in Windows-1252.
-std::string without_marks(std::string_view text);
+// For input that may hold any bytes: whether it begins as UTF-16 does, with a byte order mark or
+// with two letters that each have a zero byte.
+bool begins_as_utf16(std::string_view bytes);
 
 }  // namespace hearsay::config

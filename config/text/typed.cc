@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "config/text/encoding.h"
-
 namespace hearsay::config {
 namespace {
 
@@ -39,12 +37,10 @@ struct Found {
 };
 
 Found substitute_for(std::string_view text) {
-    const std::size_t mark = text.starts_with(kForeign) ? kForeign.size() : 0;
-    const auto found = std::ranges::find_if(kSubstitutes, [&](const Substitute& each) {
-        return text.substr(mark).starts_with(each.pasted);
-    });
+    const auto found = std::ranges::find_if(
+        kSubstitutes, [&](const Substitute& each) { return text.starts_with(each.pasted); });
     if (found == std::end(kSubstitutes)) return {nullptr, 1};
-    return {found, mark + found->pasted.size()};
+    return {found, found->pasted.size()};
 }
 
 // ASCII of the width of Chinese letters, U+FF01 to U+FF5E; 0: something else.

@@ -10,6 +10,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "config/text/encoding.h"
 #include "config/text/escape.h"
 
 namespace hearsay::os {
@@ -46,8 +47,7 @@ std::string flaw_of_script(const std::string& path) {
     std::string head(256, '\0');  // what the kernel reads: BINPRM_BUF_SIZE
     head.resize(static_cast<std::size_t>(file.read(head.data(), std::ssize(head)).gcount()));
     const std::string name = config::shell_word(path);
-    if (head.starts_with("\xff\xfe") || head.starts_with("\xfe\xff"))
-        return "it is saved as UTF-16; save it as UTF-8";
+    if (config::begins_as_utf16(head)) return "it is saved as UTF-16; save it as UTF-8";
     if (head.starts_with("\xef\xbb\xbf"))
         return R"(it begins with a byte order mark: sed -i '1s/^\xef\xbb\xbf//;s/\r$//' )" + name;
     if (head.find('\0') != std::string::npos) return {};  // no script

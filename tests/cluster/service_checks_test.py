@@ -85,8 +85,15 @@ class Checks(Served):
 
     def test_files_as_editors_save_them(self):
         text = '# für alle\r\nport = 80\r\ncheck = "HTTP://[::1]:80/?a=b"\r\ninterval = "1 min"'
-        code, said = self.check_files({name: text.encode(name) for name in ("UTF-8-sig", "utf-16", "cp1252")})
+        code, said = self.check_files({name: text.encode(name) for name in ("UTF-8-sig", "utf-8")})
         self.assertEqual(code, 0, said)
+
+    def test_files_in_another_encoding_are_refused(self):
+        names = ("utf-16", "utf-16-le", "cp1252")
+        code, said = self.check_files({name: "# für alle\nport = 80\n".encode(name) for name in names})
+        self.assertEqual(code, 1, said)
+        for name in names:
+            self.assertIn(f"{name}.toml:1:1: this line is not UTF-8", said)
 
     def test_mistakes_are_named(self):
         cases = {"a": ("", "port is missing"), "b": ('port = "80"', "without quotes"),

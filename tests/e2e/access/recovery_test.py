@@ -80,7 +80,7 @@ class Recovery(RunCase):
         a.call("network.role", member="beta", name="web")
         a.call("network.allow", topic='a "b" #*', roles=["web"])
         plan = a.command("network", "export").stdout
-        for saved in (plan.encode(), plan.replace("\n", "\r\n").encode("utf-8-sig"), plan.encode("utf-16")):
+        for saved in (plan.encode(), plan.replace("\n", "\r\n").encode("utf-8-sig")):
             keeper, _ = self.new_keeper(saved)
             again = tomllib.loads(keeper.command("network", "export").stdout)
             again["host"] = [host for host in again["host"] if host["key"] != key_of(keeper)]
@@ -91,6 +91,7 @@ class Recovery(RunCase):
         host = f'\n[[host]]\nkey = "{key}"\n'
         for plan, said in (("", "no [[host]]"),
                            (host + 'role = ["a"]', 'did you mean "roles"'),
+                           (host.encode("utf-16"), "plan.toml:1:1: this line is not UTF-8"),
                            (host * 2, "two tables"),
                            (host.replace(key, key[:16]), "plan.toml:2:"),
                            (host + 'roles = ["Bad Role"]', "plan.toml:2:"),

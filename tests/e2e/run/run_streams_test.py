@@ -44,11 +44,17 @@ class Streams(RunCase):
         text = '#!/bin/sh\necho "$1|$PWD|$A|$B"\ncat\n'
         windows = text.replace("\n", "\r\n")
         for saved, later in ((text.encode(), ["--later", "1h"]), (windows.encode("utf-8-sig"), []),
-                             (windows.encode("utf-16"), [])):
+                             (windows.encode(), []), (text.replace("\n", "\r").encode(), [])):
             script.write_bytes(saved)
             done = self.with_input(self.pipe_of(b"in\n"), *later, "--script", str(script), "--stdin", "--chdir", "/usr",
                                    "--env", "A=x=$y", "--env", "B=[a,b]", "--", "--to me")
             self.assertEqual(done.stdout, "beta: exit 0\n  --to me|/usr|x=$y|[a,b]\n  in\n")
+
+        for encoding in ("utf-16", "utf-16-le"):
+            script.write_bytes(windows.encode(encoding))
+            done = self.with_input(self.pipe_of(b""), "--script", str(script))
+            self.assertEqual((done.stdout, done.returncode), ("", 1))
+            self.assertIn("my script.sh is not UTF-8", done.stderr)
 
         script.write_bytes(bytes(70_000))
         with open("/dev/zero", "rb") as endless:

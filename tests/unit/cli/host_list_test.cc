@@ -26,17 +26,22 @@ std::size_t refused_line(const std::string& file) {
 TEST_CASE("a file of hosts is read however it was saved") {
     const std::vector<std::string> hosts{"web1", "db[1,3]", "twin#abcd"};
     const std::string plain = "web1\ndb[1,3]\ntwin#abcd";
-    std::string utf16 = "\xff\xfe";
-    for (const char letter : plain) utf16 += std::string{letter, '\0'};
     for (const std::string& file : std::vector<std::string>{
-             plain, utf16, "\xef\xbb\xbfweb1\r\n\r\ndb[1,3]\r\ntwin#abcd\r\n",
+             plain, "\xef\xbb\xbfweb1\r\n\r\ndb[1,3]\r\ntwin#abcd\r\n",
              "web1\rdb[1,3]\rtwin#abcd\r", "web1, db[1,3];\ttwin#abcd",
              "```text\n" + plain + "\n```\n", R"("web1","db[1,3]","twin#abcd")",
-             "# f\xfcr Bernd\n  web1 # role=web\n#web2\ndb[1,3]\xc2\xa0\ntwin#abcd\n",
+             "# f\u00fcr Bernd\n  web1 # role=web\n#web2\ndb[1,3]\xc2\xa0\ntwin#abcd\n",
              "\"web1\",\n\"db[1,3]\",\n,\n'twin#abcd'"})
         CHECK(words_in(file) == hosts);
     CHECK(words_in("place=Hall 2, left\n") == std::vector<std::string>{"place=Hall 2, left"});
     CHECK(words_in("\n# none\n").empty());
+}
+
+TEST_CASE("a file of hosts that is not UTF-8 is refused with its line") {
+    using namespace std::string_literals;
+    CHECK(refused_line("web1\n# f\xfcr alle\n") == 2);
+    CHECK(refused_line("\xff\xfe#\0\n\0"s) == 1);
+    CHECK(refused_line("#\0 \0w\0"s) == 1);
 }
 
 TEST_CASE("a list selects the hosts that it names, as people keep it") {

@@ -158,19 +158,33 @@ TEST_CASE("lines are read however they were saved, in whatever pieces they come"
     std::string dos;
     std::string mac = text;
     std::ranges::replace(mac, '\n', '\r');
-    std::string wide = "\xff\xfe";
-    for (const char c : text) {
-        dos += c == '\n' ? "\r\n" : std::string(1, c);
-        if (c == '\xc3') continue;
-        wide += {c == '\xb6' ? '\xf6' : c, '\0'};
-    }
+    for (const char c : text) dos += c == '\n' ? "\r\n" : std::string(1, c);
     for (const std::size_t piece : {1, 3, 1000})
         for (const std::string& form :
-             {text, text + "\n", dos, "\xef\xbb\xbf" + dos, wide, mac, mac + "\r"})
+             {text, text + "\n", dos, "\xef\xbb\xbf" + dos, mac, mac + "\r"})
             CHECK(lines_of(form, piece) == expected);
-    // A program that writes a line anew, and a text of old Macs with more than fits into one line.
+    // A program that writes a line anew, and bytes that are no text.
     CHECK(lines_of("10%\r20%\nend\r\n", 1) == std::vector<std::string>{"10%\r20%", "end"});
-    CHECK(lines_of("1234\r5678\r90ab\r", 1) == std::vector<std::string>{"1234", "5678", "90ab"});
+    CHECK(lines_of({"K\xf6\0\0\n", 5}, 1) == std::vector<std::string>{{"K\xf6\0\0", 4}});
+}
+
+TEST_CASE("lines in UTF-16 are refused, and none is published") {
+    for (const std::string bytes :
+         {R"(\377\376a\0\n\0)", R"(\376\377\0a\0\n)", R"(a\0b\0\n\0)", R"(\0a\0b\0\n)"}) {
+        std::string request = "unread";
+        FakeDaemon daemon([&](FakeConnection& connection) { request = connection.line(); });
+        const Outcome outcome =
+            run("publish t --lines --socket " + daemon.path(), "printf '" + bytes + "' |");
+        daemon.finish();
+        CHECK(outcome.exit_code == 1);
+        CHECK_THAT(outcome.err, Catch::Contains("standard input is not UTF-8"));
+        CHECK(request.empty());
+    }
+}
+
+TEST_CASE("a token arrives whatever bytes surround its letters") {
+    const Json request = asked("network join", kJoined, R"(printf '\377\376h\0e\0y\0\r\0\n\0' |)");
+    CHECK(request["token"] == "??h?e?y???");
 }
 
 TEST_CASE("a line over the limit costs none of the others") {

@@ -69,9 +69,9 @@ TEST_CASE("names are read in capitals, too, and with a dash", "[config][load]") 
                Catch::Contains("listen.port: given twice in this file"));
 }
 
-TEST_CASE("what is not UTF-8 is understood where it can only be one thing", "[config][load]") {
-    CHECK(config_of("[listen] # f\xfcr alle\rport\xa0= 7\r").listen.port == 7);
-    CHECK(problems_of("[node]\nname = \x93web-1\x94\n") ==
+TEST_CASE("what was pasted is understood where it can only be one thing", "[config][load]") {
+    CHECK(config_of("[listen]\nport\u00a0= 7\n").listen.port == 7);
+    CHECK(problems_of("[node]\nname = \u201cweb-1\u201d\n") ==
           "hearsay.toml:2:1: node.name: this line is not TOML (did you mean name = \"web-1\"?)\n");
     CHECK(config_of("```toml\n[listen]\nport = 7\n```\n").listen.port == 7);
     CHECK_THAT(
@@ -205,34 +205,32 @@ TEST_CASE("a section that stands twice is told with its first place", "[config][
           "hearsay.toml:5:8: listen.port: 70000 is out of range; 0 to 65535\n");
 }
 
-TEST_CASE("a file is read in whatever form editors save it", "[config][load]") {
+TEST_CASE("a byte order mark and the line ends of any system change nothing", "[config][load]") {
     const std::string text = "# K\xc3\xb6ln\n[node]\nname = \"a\"\ntags = { a = \"\xc3\xb6\" }\n";
     const Config expected = config_of(text);
-    std::string little = "\xff\xfe";
-    std::string big = "\xfe\xff";
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const bool is_umlaut = text[i] == '\xc3';  // U+00F6
-        const char c = is_umlaut ? '\xf6' : text[i];
-        little += {c, '\0'};
-        big += {'\0', c};
-        i += is_umlaut ? 1 : 0;
-    }
     std::string dos;
     std::string mac;
     for (const char c : text) {
         dos += c == '\n' ? "\r\n" : std::string(1, c);
         mac += c == '\n' ? '\r' : c;
     }
-    for (const std::string& form : {"\xef\xbb\xbf" + text, little, big, little.substr(2),
-                                    big.substr(2), dos, mac, "\xef\xbb\xbf" + dos})
+    for (const std::string& form : {"\xef\xbb\xbf" + text, dos, mac, "\xef\xbb\xbf" + dos})
         CHECK(config_of(form) == expected);
+    CHECK(problems_of("\xef\xbb\xbf[log]\r\n[log]\r\n") == problems_of("[log]\n[log]\n"));
 }
 
-TEST_CASE("letters of another encoding harm a value, not a comment", "[config][load]") {
-    CHECK(config_of("# K\xf6ln\n[node]\nname = \"a\"  # \xe4\n").node.name == "a");
-    CHECK(problems_of("[node]\ntags = { town = \"K\xf6ln\" }\n") ==
-          "hearsay.toml:2:8: node.tags: \"K\xc3\xb6ln\" has a character that is not UTF-8; save "
-          "the file in UTF-8\n");
+TEST_CASE("a file that is not UTF-8 is refused with its line", "[config][load]") {
+    const std::string cause = ":1: this line is not UTF-8; save the file as UTF-8\n";
+    CHECK(problems_of("[node]\ntags = { town = \"K\xf6ln\" }\n") == "hearsay.toml:2" + cause);
+    CHECK(problems_of("[node]\r\n\r\n# K\xf6ln") == "hearsay.toml:3" + cause);
+    std::string little;
+    std::string big;
+    for (const char c : std::string("[node]\nname = 'a'\n")) {
+        little += {c, '\0'};
+        big += {'\0', c};
+    }
+    for (const std::string& form : {"\xff\xfe" + little, "\xfe\xff" + big, little, big})
+        CHECK(problems_of(form) == "hearsay.toml:1" + cause);
 }
 
 TEST_CASE("a level is read in letters of either case", "[config][load]") {
