@@ -155,9 +155,10 @@ check_repo() {
 
 check_upgrades() {
     local released old
-    for released in tests/compat/released/*; do
-        heading "two hosts upgrade from ${released##*/}"
-        old=$("$here/released.sh" "${released##*/}")
+    local refused=3c220cf1  # 0.5.0, the last release that may not be upgraded while other hosts run
+    for released in newest "$refused"; do
+        heading "two hosts upgrade from the release $released"
+        old=$("$here/released.sh" "$released")
         check_repo "$1" "$old"
     done
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Two clean hosts install hearsay from a repository, with the lines that docs/start/INSTALLATION.md prints, and talk.
 # Given a released package, they have that one first, with a network and a changed configuration, and
-# upgrade. Runs inside world.sh.
+# upgrade: one after the other from 0.6.0 or later, and with both daemons stopped from an earlier release.
+# Runs inside world.sh.
 # Usage: repo.sh plain|booted FOLDER CLEAN_ROOT DEB [RELEASED_DEB]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -67,6 +68,14 @@ installs_released() {
 is_called_alpha() { on b 'sudo hearsay members' | grep -w alpha | grep -w alive; }
 kept() { on_root a "sha256sum $configuration /var/lib/hearsay/identity /var/lib/hearsay/network"; }
 
+# Debian asks what shall become of the changed configuration; Enter keeps it.
+apt_upgrades() { on "$1" "${lines%$'\n'*}"$'\n''sudo apt upgrade -y' <<<''; }
+
+is_upgraded() {
+    expect "$1: apt upgrade" apt_upgrades "$1" && expect "$1: has $newest" has_newest "$1" &&
+        expect "$1: the service runs" service_starts "$1"
+}
+
 upgrades() {
     local name key before
     for name in a b; do installs_released "$name" || return 1; done
@@ -75,13 +84,15 @@ upgrades() {
     expect "a: its configuration gives it a name" wait_for 20 is_called_alpha || return 1
     key=$(key_of a)
     before=$(kept)
-    for name in a b; do
-        # Debian asks what shall become of the changed configuration; Enter keeps it.
-        expect "$name: apt upgrade" on "$name" "${lines%$'\n'*}"$'\n''sudo apt upgrade -y' <<<'' || return 1
-        expect "$name: has $newest" has_newest "$name" || return 1
-        expect "$name: the service runs" service_starts "$name" || return 1
+    if dpkg --compare-versions "$(dpkg-deb --field "$released" Version)" lt '0.6.0~'; then
+        expect "a: is not upgraded while b runs" ends_with 100 'Upgrade all hosts to 0.6.0 first' apt_upgrades a ||
+            return 1
         talk || return 1
-    done
+        for name in a b; do on_root "$name" 'systemctl stop hearsay'; done
+        is_upgraded a && is_upgraded b && talk || return 1
+    else
+        is_upgraded a && talk && is_upgraded b && talk || return 1
+    fi
     expect "a: is the same host" is_same_host a "$key" || true
     expect "a: identity, network and configuration are as they were" test "$before" = "$(kept)" || true
     expect "a: has the name of its configuration" is_called_alpha || true
