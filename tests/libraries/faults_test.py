@@ -82,9 +82,9 @@ class Proxy(socketserver.ThreadingUnixStreamServer):
                         daemon.sendall(data)
                         continue
                     reply = {"id": line["id"]} if "id" in line and code != "too_many_clients" else {}
+                    reply.update(ok=False, error={"code": code, "message": "no", "retryable": True})
                     with writing:
-                        program.sendall(json.dumps({**reply, "ok": False, "error": {"code": code, "message": "no"}})
-                                        .encode() + b"\n")
+                        program.sendall(json.dumps(reply).encode() + b"\n")
                     if code == "too_many_clients" or line["op"] == "confirm":  # a daemon says so only as it closes
                         break
             finally:

@@ -1,13 +1,9 @@
 """A program's name in each library: on all its connections, after a restart, and with a daemon that knows none."""
-import contextlib
 import os
 import pathlib
-import socket
-import socketserver
 import subprocess
 import sys
 import tempfile
-import threading
 import types
 
 from support import machine
@@ -89,29 +85,6 @@ int main(int count, char** words) try {
 NAME = 'caf\u00e9 "\\" <b>'.ljust(63, "x")  # 64 bytes
 
 
-class OldDaemon(socketserver.ThreadingUnixStreamServer):
-    """Stands before a daemon, and changes `client.name` into an operation that it does not know."""
-    daemon_threads = True
-    namings = 0
-
-    def __init__(self, daemon):
-        self.target, self.path = str(daemon.socket), f"{daemon.socket}.old"
-        super().__init__(self.path, None)
-        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
-
-    def finish_request(self, request, _):
-        with socket.socket(socket.AF_UNIX) as behind:
-            behind.connect(self.target)
-            threading.Thread(target=self.copy, args=(behind, request), daemon=True).start()
-            self.copy(request, behind)
-
-    def copy(self, source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                self.namings += data.count(b'"op":"client.name"')
-                sink.sendall(data.replace(b'"op":"client.name"', b'"op":"client.none"'))
-
-
 class Names(Case):
     @classmethod
     def setUpClass(cls):
@@ -153,16 +126,10 @@ class Names(Case):
             a.stop()
             a.start()
 
-    def test_an_old_daemon_does_no_harm_and_no_name_sends_nothing(self):
+    def test_a_program_need_not_have_a_name(self):
         a, = self.network_of("alpha")
-        old = self.enterContext(OldDaemon(a))
-        self.addCleanup(old.shutdown)
-        self.assert_served(a, self.start_all(old.path))
-        self.assertEqual(old.namings, 0)
-        programs = self.start_all(old.path, NAME)
-        self.assert_served(a, programs)
-        self.assertGreaterEqual(old.namings, len(programs))
-        self.assertEqual([program.log for program in programs], [""] * len(programs))
+        self.assert_served(a, self.start_all(a.socket))
+        self.assertEqual({one.get("name") for one in a.call("clients", local=True)["hosts"][0]["clients"]}, {None})
 
     def test_a_bad_name_is_an_error_at_once(self):
         for language, command in self.commands.items():

@@ -1,13 +1,11 @@
-"""What scenarios_test.py does not cover of requests in Python: threads, signals, forks and older daemons."""
+"""What scenarios_test.py does not cover of requests in Python: threads, signals and forks."""
 import asyncio
 import concurrent.futures
 import dataclasses
-import json
 import os
 import pickle
 import select
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -265,48 +263,6 @@ class Requests(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(SystemExit):
             questions.run(sys.exit)
         self.assertIsInstance(call.exception(), hearsay.Unanswered)
-
-
-class OlderDaemon(unittest.IsolatedAsyncioTestCase):
-    """Stand-ins that say what the releases say."""
-
-    async def serve(self, talk):
-        async def accept(reader, writer):
-            state = {}
-            async for line in reader:
-                request = json.loads(line)
-                unknown = {"id": request.get("id"), "ok": False, "error": {"code": "unknown_op", "message": ""}}
-                for said in [unknown] if request["op"] in ("short", "cancel") else talk(request, state):
-                    writer.write(json.dumps(said).encode() + b"\n")
-            writer.close()
-
-        listener = socket.socket(socket.AF_UNIX)
-        listener.bind("")
-        await self.enterAsyncContext(await asyncio.start_unix_server(accept, sock=listener))
-        return listener.getsockname().decode()
-
-    async def test_each_request_has_a_connection_of_its_own(self):
-        def talk(request, state):
-            state[question := str(request["id"])] = None
-            yield {"event": "answer", "question": question, "status": "ok", "host": "", "name": "", "label": "",
-                   "took": len(state)}
-            yield {"event": "asked", "question": question, "missing": []}
-            yield {"id": request["id"], "ok": True, "question": question}
-
-        path = await self.serve(talk)
-        answers = await asyncio.gather(*(hearsay.ask_one_async("work", path=path) for _ in range(70)))
-        self.assertEqual({answer.took for answer in answers}, {1})
-
-    async def test_a_limit_that_is_refused_is_left_out(self):
-        def talk(request, _):
-            requests.append(request)
-            refusal = {"code": "bad_request", "message": '"limit" is not a key of a request'}
-            yield {"ok": False, "error": refusal} if "limit" in request else {"ok": True}
-
-        requests = []
-        path = await self.serve(talk)
-        (await asyncio.to_thread(hearsay.questions, "work", path=path, limit=4)).close()
-        self.assertEqual([request.get("limit") for request in requests], [4, None])
 
 
 if __name__ == "__main__":

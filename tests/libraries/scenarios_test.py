@@ -113,19 +113,17 @@ class Peer(Api):
             self.send(text.encode(), op="reply", question=question["question"])
 
 
-class OldDaemon(socketserver.ThreadingUnixStreamServer):
-    """Stands before a host's daemon, and makes it refuse `cancel`, `limit`, channels and queues as 0.2.0 does."""
+class Proxy(socketserver.ThreadingUnixStreamServer):
+    """Stands before a host's daemon. A subclass can change what passes."""
     daemon_threads = True
     request_queue_size = 128
-    unknown = rb"short|cancel|limit|channel(?:.open)?|queues?|copies|began"
 
     def __init__(self, host):
-        self.target, self.path, self.connections = host.path, host.path + ".old", set()
+        self.target, self.path = host.path, host.path + ".proxy"
         super().__init__(self.path, None)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, program, _):
-        self.connections.add(program)
         with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
             daemon.connect(self.target)
             while ready := select.select([program, daemon], [], [])[0]:
@@ -133,21 +131,15 @@ class OldDaemon(socketserver.ThreadingUnixStreamServer):
                     break
                 data = self.request(data) if ready[0] is program else self.reply(data)
                 (daemon if ready[0] is program else program).sendall(data)
-        self.connections.remove(program)
 
     def request(self, data):
-        return re.sub(rb'(?<!"id":)"(%b)"' % self.unknown, rb'"\1_"', data)
+        return data
 
     def reply(self, data):
-        return re.sub(rb'_(\\" is not)', rb"\1", re.sub(rb',"retryable":\w+(?=}})', b"", data))
+        return data
 
 
-class DaemonWithoutLeases(OldDaemon):
-    """As 0.4.0."""
-    unknown = rb"short|resume|grace|cut_off_wait|final|to_queue|now|stop|began"
-
-
-class LaterDaemon(OldDaemon):
+class LaterDaemon(Proxy):
     """It has a retryable error that no library knows, and records the requests."""
     requests = b""
 
@@ -159,7 +151,7 @@ class LaterDaemon(OldDaemon):
         return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
 
 
-class CountingDaemon(OldDaemon):
+class CountingDaemon(Proxy):
     """It changes nothing, and keeps what passes."""
     requests = replies = b""
     accepted = 0
@@ -186,7 +178,7 @@ class BootingDaemon(LaterDaemon):
         return super().reply(data).replace(b"no_such_queue", b"busy")
 
 
-class StoppingDaemon(OldDaemon):
+class StoppingDaemon(Proxy):
     """It stops in place of reading the next request of the operation `fatal`."""
     fatal = None
 
@@ -202,7 +194,7 @@ class StoppingDaemon(OldDaemon):
         return data
 
 
-class ClosingDaemon(OldDaemon):
+class ClosingDaemon(Proxy):
     """Like a daemon that stops: after the first request with the topic t/last, that connection takes no more bytes.
     It gets its reply when `may_reply` is set, and is closed a moment later."""
 
@@ -224,30 +216,19 @@ class ClosingDaemon(OldDaemon):
                     return
 
 
-class CuttingDaemon(OldDaemon):
+class CuttingDaemon(Proxy):
     """Like a daemon that stops under load: after 2 MB it lets the socket fill up, and takes no more than that holds."""
     bytes_left = 2_000_000
-
-    def __init__(self, host):
-        self.requests = [bytearray(), bytearray()]  # to this daemon, and to the next
-        super().__init__(host)
-
-    def reply_of_next(self, data, _):
-        return data
 
     def finish_request(self, program, _):
         with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
             daemon.connect(self.target)
-            sources, is_next = [program, daemon], self.bytes_left <= 0
+            sources = [program, daemon]
             while True:
                 source = select.select(sources, [], [])[0][0]
                 data = source.recv(1 << 16)
                 if source is daemon and not data:
                     return
-                if source is daemon and is_next:
-                    data = self.reply_of_next(data, daemon)
-                elif source is program:
-                    self.requests[is_next] += data
                 (daemon if source is program else program).sendall(data)
                 if not data:
                     sources.remove(program)
@@ -258,16 +239,6 @@ class CuttingDaemon(OldDaemon):
                     if self.bytes_left <= 0:
                         time.sleep(0.3 * SLACK)
                         program.shutdown(socket.SHUT_RD)
-
-
-class DowngradedDaemon(CuttingDaemon):
-    """The next daemon does not offer brief replies, as 0.5.0."""
-    bytes_left = 500_000
-
-    def reply_of_next(self, data, daemon):
-        while not data.endswith(b"\n") and (more := daemon.recv(1 << 16)):
-            data += more
-        return data.replace(b'"takes_brief":true,', b"")
 
 
 def setUpModule():
@@ -293,10 +264,10 @@ class Hosts(unittest.TestCase):
         self.assertEqual([program(line) for line in lines], ["ok"] * len(lines))
         return program
 
-    def old_daemon(self, kind=OldDaemon):
-        old = self.enterContext(kind(self.host))
-        self.addCleanup(old.shutdown)
-        return old
+    def proxy(self, kind):
+        proxy = self.enterContext(kind(self.host))
+        self.addCleanup(proxy.shutdown)
+        return proxy
 
     def start_hosts(self, hosts, config="", idle=IDLE_HOSTS):
         """Programs run on `self.host`. Messages are published on `self.last`."""
@@ -364,7 +335,7 @@ class Scenarios(Hosts):
     @unittest.skipIf(LANGUAGE == "c", "its driver follows under a name, so the unit tests have this")
     def test_reader_that_resumes_says_when_it_began(self):
         self.start_hosts(2)
-        daemon, before = self.old_daemon(CountingDaemon), time.clock_gettime(time.CLOCK_BOOTTIME)
+        daemon, before = self.proxy(CountingDaemon), time.clock_gettime(time.CLOCK_BOOTTIME)
         program, after = self.obeying(daemon, "subscribe t/*"), time.clock_gettime(time.CLOCK_BOOTTIME)
         self.assertEqual(self.publish("t/before"), program.topics(1))
         self.restart_unnoticed(program, self.host.stop, "t/during")
@@ -372,15 +343,6 @@ class Scenarios(Hosts):
         began = float(re.findall(rb'"began": ?([\d.]+)', daemon.requests)[-1])
         self.assertTrue(before - 0.01 <= began <= after, (before, began, after))  # /proc/uptime has two decimals
         self.assertEqual(self.publish("t/after"), program.topics(1))
-
-    def test_reader_resumes_on_a_daemon_that_refuses_its_beginning(self):
-        self.start_hosts(2)
-        program = self.obeying(self.old_daemon(DaemonWithoutLeases), "subscribe t/*")
-        self.assertEqual(self.publish("t/before"), program.topics(1))
-        for topic in "t/during", "t/again":
-            self.restart_unnoticed(program, self.host.stop, topic)
-            self.assertEqual(program.topics(1), [topic])
-        self.assertFalse(program.has_reported_loss(), program.log)
 
     def test_crash_of_the_daemon_loses_nothing(self):
         for subscription in ("t/*", "t/* durable"):
@@ -555,11 +517,6 @@ class Crowds(Hosts):
                 self.assertEqual(topic, "t/1")
                 program.kill()
 
-    def test_old_daemon_gets_a_connection_for_each(self):
-        self.start_hosts(1)
-        program = self.obeying(self.old_daemon(), "crowd 50")
-        self.assertEqual(self.publish("u/49"), [program("hear 49")])
-
 
 class Faults(Hosts):
     """Situations that client libraries are known to get wrong."""
@@ -581,7 +538,7 @@ class Faults(Hosts):
     def test_publish_that_a_stopping_daemon_does_not_take_goes_to_the_next(self):
         self.start_hosts(1)
         reader = self.subscribed("t/*")
-        closing = self.old_daemon(ClosingDaemon)
+        closing = self.proxy(ClosingDaemon)
         closing.may_reply.set()
         self.obeying(closing, "publish t/last 1", "publish t/a 1", "publish t/b 1")
         self.assertEqual(reader.topics(3), ["t/last", "t/a", "t/b"])
@@ -590,13 +547,13 @@ class Faults(Hosts):
         self.start_hosts(1)
         reader = self.subscribed("t/*")
         topics = [f"t/{number}" for number in range(4)]
-        self.obeying(self.old_daemon(CuttingDaemon), *(f"publish {topic} 950000" for topic in topics))
+        self.obeying(self.proxy(CuttingDaemon), *(f"publish {topic} 950000" for topic in topics))
         self.assertEqual(reader.topics(4), topics)
 
     def test_requests_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
         self.start_hosts(1)
         self.obeying(self.host, "answer t/* 8")
-        closing = self.old_daemon(ClosingDaemon)
+        closing = self.proxy(ClosingDaemon)
         program = self.obeying(closing, "send t/a 2 30000")
         self.assertEqual(program("collect t/a"), "2 0 0")
         program.tell("send t/last 1 30000")
@@ -777,7 +734,7 @@ class Posts(Hosts):
         self.assertEqual(self.published(3000), [("t/a", number) for number in range(3000)])
 
     def test_messages_that_a_stopping_daemon_does_not_take_go_to_the_next(self):
-        closing = self.old_daemon(ClosingDaemon)
+        closing = self.proxy(ClosingDaemon)
         program = self.obeying(closing, "pour t/last 1 8")
         self.assertTrue(closing.is_closing.wait(PATIENCE))
         program.tell("pour t/# 30 8")
@@ -787,19 +744,11 @@ class Posts(Hosts):
         self.assertEqual(self.published(31), [("t/last", 0), *((f"t/{number % 3}", number) for number in range(30))])
 
     def test_stop_that_finds_the_socket_full_cuts_no_message_off(self):
-        cutting = self.old_daemon(CuttingDaemon)
+        cutting = self.proxy(CuttingDaemon)
         program = self.obeying(cutting, "pour t/a 6000 1000", "flush")
         self.assertLessEqual(cutting.bytes_left, 0)
         self.assertEqual(self.published(6000), [("t/a", number) for number in range(6000)])
         self.assertNotIn("may not have been published", program.log)
-
-    @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
-    def test_only_a_daemon_that_offers_it_is_asked_for_brief_replies(self):
-        downgraded = self.old_daemon(DowngradedDaemon)
-        self.obeying(downgraded, "pour t/a 90000 8", "flush")
-        self.assertEqual([(b'"sizes"' in requests, b'"brief"' in requests) for requests in downgraded.requests],
-                         [(True, True), (True, False)])
-        self.assertTrue(self.published(90_000) == [("t/a", number) for number in range(90_000)])
 
     def test_restart_in_the_middle_of_a_loop_loses_and_repeats_nothing(self):
         for topic, count, size in ("t/a", 40_000, 8), ("t/#", 20_000, 8), ("t/a", 10_000, 1000), ("t/a", 60, 300_000):
@@ -821,7 +770,7 @@ class Posts(Hosts):
 
     @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
     def test_messages_share_requests(self):
-        counting = self.old_daemon(CountingDaemon)
+        counting = self.proxy(CountingDaemon)
         program = self.obeying(counting, "publish u 0")
         with self.frozen_daemon():
             self.assertEqual(program("pour t/a 8000 8"), "ok")
@@ -883,12 +832,6 @@ class Queues(Hosts):
         self.assertEqual(program("enqueue t/2 0 - 2"), "refused too_few_copies")
         for options in ("1000 - 0", "0 id 0", "0 - 1"):
             self.assertEqual(program(f"enqueue other {options}"), "refused no_queue")
-
-    def test_old_daemon_refuses_what_it_would_ignore(self):
-        self.start_hosts(1)
-        program = Program(self, self.old_daemon())
-        for line in ("enqueue t/1 1000 - 0", "enqueue t/1 0 id 0", "queue t/* q"):
-            self.assertRegex(program(line), "^refused ")
 
     def test_operations(self):
         self.start_hosts(1)
@@ -975,7 +918,7 @@ class Leases(WithQueue):
 
     def test_request_that_a_stop_cuts_off_is_sent_again(self):
         self.create_queue()
-        daemon = self.old_daemon(StoppingDaemon)
+        daemon = self.proxy(StoppingDaemon)
         worker = self.obeying(daemon, "join q", "publish t/1 1")
         self.assertEqual(worker("job"), "t/1 1 0 -")
         by_hand = [("extend", "state", "running")] if LANGUAGE == "c" else []
@@ -1044,7 +987,7 @@ class Leases(WithQueue):
 
     def test_name_alone_waits_until_the_host_has_caught_up(self):
         self.create_queue()
-        daemon = self.old_daemon(BootingDaemon)
+        daemon = self.proxy(BootingDaemon)
         worker = Program(self, daemon)
         worker.tell("join later")
         if LANGUAGE == "c":  # it waits in the next call, as a program may have an event loop
@@ -1059,7 +1002,7 @@ class Leases(WithQueue):
 
     def test_grace_and_cut_off_wait_are_sent(self):
         self.create_queue()
-        daemon = self.old_daemon(LaterDaemon)
+        daemon = self.proxy(LaterDaemon)
         self.obeying(daemon, "join q 1500")
         (request,) = (json.loads(line) for line in daemon.requests.splitlines() if b'"subscribe"' in line)
         self.assertEqual((request["grace"], request["cut_off_wait"]), (1.5, "forever"))
@@ -1070,7 +1013,6 @@ class Leases(WithQueue):
         program = Program(self, self.host)
         self.assertEqual([program(f"put {words}") for words in ("q t/1", "q t/1", "qq t/2", "q other")],
                          ["ok", "duplicate", "refused no_such_queue", "refused no_queue"])
-        self.assertEqual(Program(self, self.old_daemon(DaemonWithoutLeases))("put q t/3"), "refused bad_request")
         self.assertEqual([job["topic"] for job in self.stored()], ["t/1"])
 
     @unittest.skipIf(LANGUAGE == "c", "it manages queues with hearsay_request()")
@@ -1086,20 +1028,9 @@ class Leases(WithQueue):
         eventually(lambda: self.stored()[0]["state"] == "delayed", "the pause")
         self.assertEqual([program("retry q"), program("now q")], ["0", "1"])
 
-    def test_daemon_without_leases_repeats_what_it_cannot_keep_or_fail_for_good(self):
-        self.create_queue()
-        worker = self.obeying(self.old_daemon(DaemonWithoutLeases), "queue t/* q", "publish t/1 1")
-        self.assertEqual([worker("job"), worker("doom")], ["t/1 1 0 -", "ok"])
-        self.assertRegex(worker("job"), "^t/1 2 ")
-        self.assertEqual(worker("limit 2"), "ok")
-        self.restart()
-        self.assertRegex(worker("job"), "^t/1 . 1 ")
-        self.assertEqual(worker("done"), "ok")
-        self.assert_done_once(worker)
-
     def test_daemon_says_what_is_retryable(self):
         self.start_hosts(1)
-        daemons = (self.host, self.old_daemon(LaterDaemon))
+        daemons = (self.host, self.proxy(LaterDaemon))
         self.assertEqual([Program(self, daemon)("retryable \x01") for daemon in daemons], ["0", "1"])
 
 
@@ -1234,35 +1165,6 @@ class Requests(unittest.TestCase):
         self.program.process.kill()
         outcomes += [asker.outcome()[:2] for _ in range(23)]
         self.assertEqual((outcomes, self.program.log), ([("ok", "done")] * 24, ""))
-
-    @unittest.skipUnless(LANGUAGE in ("go", "node"), "only these open a connection for each request")
-    def test_old_daemon_gets_32_connections_that_close_with_their_requests(self):
-        old = self.enterContext(OldDaemon(self.here))
-        self.addCleanup(old.shutdown)
-        self.program, responder = Program(self, old), self.responder("service")
-        self.assertEqual(self.program(f"send service 100 {HOUR_MS}"), "ok")
-        responder.questions(32)
-        self.assertTrue(responder.is_silent(0.2))
-        self.assertEqual(self.program("abandon service"), "ok")
-        eventually(lambda: len(old.connections) == 2, "only the idle connections to be left")
-        responder = self.responder("other")
-        self.assertEqual(self.program(f"send other 100 {HOUR_MS}"), "ok")
-        for _ in range(100):
-            responder.reply(responder.questions(1))
-        self.assertEqual(self.program("collect other"), "100 0 0")
-
-    @unittest.skipUnless(LANGUAGE in ("go", "node"), "only these have a limit of their own to fall back on")
-    def test_old_daemon_leaves_the_limit_to_the_library(self):
-        old = self.enterContext(OldDaemon(self.here))
-        self.addCleanup(old.shutdown)
-        self.program = Program(self, old)
-        asker = self.asker(limit=1)
-        began = time.monotonic()
-        for _ in range(5):
-            asker.request("service", "sleep 100")
-        self.assertEqual([asker.outcome()[:2] for _ in range(5)], [("ok", "done")] * 5)
-        self.assertGreater(time.monotonic() - began, 0.49)
-        self.assertEqual(self.program("leave"), "ok")
 
     def test_overloaded_responder_works_at_its_capacity(self):
         """It can do 20 requests a second, and gets 30. After two seconds a plain queue would be too long for all.

@@ -9,7 +9,7 @@ from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.installed import SOCKET_IO, npm_modules
 
-FIRST_RELEASE = "fdbe7d64"  # of the adapter: 0.4.0
+LAST_RELEASE = "f330f228"  # 0.6.0
 
 
 class SocketIo(unittest.TestCase):
@@ -29,10 +29,10 @@ class SocketIo(unittest.TestCase):
     def test_rights(self):
         self.check("rights_test.js", 7)
 
-    @machine.needs(machine.Need("the git history", ("git", "-C", str(ROOT), "cat-file", "-e", FIRST_RELEASE)))
-    def test_beside_the_first_release(self):
+    @machine.needs(machine.Need("the git history", ("git", "-C", str(ROOT), "cat-file", "-e", LAST_RELEASE)))
+    def test_beside_the_last_release(self):
         with tempfile.TemporaryDirectory() as folder:
-            archive = subprocess.check_output(["git", "-C", ROOT, "archive", FIRST_RELEASE, "client/node"])
+            archive = subprocess.check_output(["git", "-C", ROOT, "archive", LAST_RELEASE, "client/node"])
             subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
             self.check("released_test.js", 1, RELEASED_LIBRARY=f"{folder}/client/node")
 
