@@ -55,7 +55,7 @@ def main(stack: contextlib.ExitStack, seconds: float) -> None:
         ready = show()
     url = ready.split()[-1]
     with hearsay.Client(hosts[1].path) as client:  # only so that both get some of these few orders
-        while [queue["workers"] for queue in client.ask("queues")["queues"]] != [2]:
+        while [queue["workers"] for queue in client.queues()] != [2]:
             time.sleep(0.05)
     for item in ITEMS:
         place(url, item)

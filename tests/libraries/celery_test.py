@@ -278,7 +278,7 @@ class Kombu(Case):
         for options, expected in (({}, [None, 300, 3600]), (given, [20, "forever", 90])):
             queue = self.connect(**options).SimpleQueue("q")
             queue.consumer.consume()
-            request = queue.channel._shares[0].worker._subscription()
+            request = queue.channel._shares[0].worker._request_now()
             self.assertEqual([request.get(key) for key in ("grace", "cut_off_wait", "timeout")], expected)
 
     def test_a_queue_expires_once_it_is_empty_and_unused(self):
@@ -357,7 +357,7 @@ class Kombu(Case):
         queue.declare()
         for code, step in itertools.product(("leaving", "no_network", "too_many_clients"),
                                             (queue.queue_declare, queue.queue_bind, queue.consume)):
-            with unittest.mock.patch.object(hearsay.Client, "ask", side_effect=hearsay.Refused(code, "")):
+            with unittest.mock.patch.object(hearsay.Client, "call", side_effect=hearsay.Refused(code, "")):
                 self.assertRaises(connection.connection_errors, step)
 
 

@@ -70,13 +70,16 @@ class Blocking(Case):
         responder.drain()
         self.assertRaisesRegex(hearsay.Refused, "no program answers|no respon", self.client.ask_one, "double")
 
-    def test_a_topic_given_to_ask_names_the_right_methods(self):
-        for keys in ({}, {"payload": "now"}, {"to": ["web1"], "timeout": 5}):
-            with self.assertRaisesRegex(hearsay.Refused, r"ask_all\('load'\) or ask_one") as caught:
-                self.client.ask("load", **keys)
-            self.assertEqual(caught.exception.code, "unknown_op")
-            self.assertNotIn("reload", str(caught.exception))
-        self.assertEqual(self.client.ask("version")["api"], self.client.call("version")["api"])
+    def test_it_has_no_method_ask_that_could_take_an_operation_for_a_topic(self):
+        with self.assertRaises(AttributeError):
+            self.client.ask("status")
+
+    def test_an_unknown_operation_comes_with_the_advice_to_upgrade(self):
+        with self.assertRaises(hearsay.Refused) as caught:
+            self.client.call("teleport")
+        self.assertEqual((caught.exception.code, str(caught.exception)), (
+            "unknown_op", '"teleport" is not an operation; '
+            "the local hearsayd is older than this program, so upgrade and restart it"))
 
     def test_a_worker_does_as_many_jobs_at_once_as_its_limit_and_finishes_them_when_it_drains(self):
         together, may_end = threading.Barrier(4, timeout=WAIT), threading.Event()

@@ -157,7 +157,7 @@ class Leases(unittest.IsolatedAsyncioTestCase):
         for code, call in (("no_queue", lambda: self.client.publish_many("t", [""], queue="q")),
                            ("no_such_queue", lambda: self.client.publish("u", "", queue="other")),
                            ("no_such_queue", lambda: hearsay.jobs(queue="other", path=self.host.path))):
-            eventually(lambda: self.client.ask("queues")["complete"], "the host to know all queues")
+            eventually(lambda: self.client.call("queues")["complete"], "the host to know all queues")
             with self.assertRaises(hearsay.Refused) as refused:
                 call()
             self.assertEqual((refused.exception.code, refused.exception.retryable), (code, False))

@@ -50,7 +50,7 @@ class Posts(unittest.TestCase):
     def test_addressed_and_sealed_messages_stay_so(self):
         messages = self.enterContext(hearsay.subscribe("t", path=self.host.path))
         kinds = [False] * 50 + [True] * 50
-        key = self.client.ask("key")["node"]
+        key = self.client.call("key")["node"]
         for sealed in kinds:
             self.client.post("t", "", to=key, sealed=sealed)
         self.client.flush()

@@ -1,5 +1,7 @@
 """Publish and subscribe through the hearsay daemon of this host; the standard library only.
 
+It needs hearsayd 0.6.0 or later.
+
     import hearsay
 
     with hearsay.Client() as client:

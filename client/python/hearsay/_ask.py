@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ._feed import _Listener
-from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _tell_too_old
+from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of
 from ._records import Answer, _answer_of
 from ._times import Duration
 
@@ -15,14 +15,11 @@ class _Tally:
 
     def _note_start(self, reply: dict[str, Any]) -> None:
         self.hosts: int = reply["hosts"]
-        self.too_old: list[str] = reply["too_old"]
-        _tell_too_old(reply)
+        self.too_old: list[str] = []
 
-    def _note_end(self, request: dict[str, Any], line: dict[str, Any]) -> None:
+    def _note_end(self, line: dict[str, Any]) -> None:
         self.missing: list[str] = line["missing"]
-        if request["op"] == "ask.sealed":
-            self.missing += [label for label in self.too_old if label not in self.missing]
-        self.left: list[str] = line.get("left", [])
+        self.left: list[str] = line["left"]
 
 
 class AnswerList(_Tally, list[Answer]):
@@ -32,9 +29,9 @@ class AnswerList(_Tally, list[Answer]):
 class Answers(_Tally, _Listener[Answer]):
     """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
 
-    `hosts` is how many living hosts were asked, `too_old` names those whose daemon cannot be asked, and
-    `missing`, at the end, those that were silent, have failed, left while they were asked, or answered with an
-    error. `left`, at the end, names those that had left before: they give no Answer and are not missing.
+    `hosts` is how many living hosts were asked. `missing`, at the end, names those that were silent, have failed, left
+    while they were asked, or answered with an error. `left`, at the end, names those that had left before: they give no
+    Answer and are not missing. `too_old` is always empty.
     """
 
     def __init__(self, request: dict[str, Any], payload: bytes, path: str | None) -> None:
@@ -44,7 +41,7 @@ class Answers(_Tally, _Listener[Answer]):
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
         if reply.get("event") == "asked":
-            self._note_end(self._request, reply)
+            self._note_end(reply)
             self.close()
             return
         super()._note_reply(reply)
@@ -57,8 +54,7 @@ def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | Non
     """Puts a question to all hosts, or to those that `to` names as for Client.publish().
 
     Gives each host's Answer as it comes, and ends when all have answered, failed or were silent for
-    `timeout` seconds (10). With `sealed`, as for Client.publish(), the answers are sealed too, and
-    recipients that are too old count as `missing`.
+    `timeout` seconds (10). With `sealed`, as for Client.publish(), the answers are sealed too.
     """
     data = _bytes_of(payload)
     return Answers(_ask_request(topic, data, to, timeout, sealed, headers), data, path)

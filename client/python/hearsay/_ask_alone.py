@@ -9,8 +9,8 @@ import time
 from typing import Any
 
 from ._connection import _LINGER, _READABLE, _SHORT, _Connection, _ShortLines
-from ._errors import NoAnswer, NotRunning, Refused
-from ._protocol import ANSWER_TIMEOUT, _checked, _explained, _line_of, _tell_too_old, _tell_warnings
+from ._errors import NoAnswer, NotRunning
+from ._protocol import ANSWER_TIMEOUT, _checked, _line_of, _tell_warnings
 from ._records import Answer, _answer_of
 
 
@@ -18,7 +18,7 @@ class _AskingConnection(_Connection):
     def __init__(self, path: str) -> None:
         self.key = path, os.geteuid()
         self.idle_since = 0.0
-        self.lines = _ShortLines(lambda line, payloads: [(line, payloads)])
+        self.lines = _ShortLines(lambda line, payloads: [(line, payloads)] if "ok" in line else [])
         super().__init__(path, self.lines)
 
 
@@ -80,7 +80,7 @@ class _Kept:
 _kept = _Kept()
 
 
-def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer | None:
+def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer:
     began, data = time.monotonic(), _line_of(request, payload) + payload
     if (connection := _kept.take(path)) is None:
         connection, data = _AskingConnection(path), _SHORT + data
@@ -89,33 +89,20 @@ def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer | N
         connection.send(data, ANSWER_TIMEOUT)
         if connection.written == before and connection.lines.is_agreed:
             raise NotRunning(f"the daemon at {path} is stopping")
-        line, payloads = _last_line(connection, request)
+        line, payloads = _reply_to(connection, request)
     except BaseException:
         connection.end()  # which cancels the request
         raise
     _kept.put(connection, began)
-    _note_reply(line, request)
-    return _answer_of(line, payloads) if "status" in line else None
+    _tell_warnings(_checked(line))
+    return _answer_of(line, payloads)
 
 
-def _last_line(connection: _AskingConnection, request: dict[str, Any]) -> tuple[dict[str, Any], list[bytes]]:
-    """The answer or the refusal. A daemon before 0.5.0 first says that it has asked."""
-    while True:
-        item = connection.receive(ANSWER_TIMEOUT)
-        if item is None and connection.lines.is_agreed is not None:  # it lives, and keeps the deadline
-            item = connection.receive(request.get("timeout", 0))
-        if item is None:
-            raise NoAnswer(f"the daemon has not answered `{request['op']}` in {ANSWER_TIMEOUT:g} s")
-        line, payloads = item
-        if "status" in line or "error" in line or line.get("event") == "asked":
-            return line, payloads
-        _note_reply(line, request)
-
-
-def _note_reply(line: dict[str, Any], request: dict[str, Any]) -> None:
-    if "ok" in line and "event" not in line:
-        try:
-            _tell_warnings(_checked(line))
-        except Refused as error:
-            raise _explained(error, request["op"]) from None
-        _tell_too_old(line)
+def _reply_to(connection: _AskingConnection, request: dict[str, Any]) -> tuple[dict[str, Any], list[bytes]]:
+    """Returns the answer or the refusal, with its payloads."""
+    reply: tuple[dict[str, Any], list[bytes]] | None = connection.receive(ANSWER_TIMEOUT)
+    if reply is None and connection.lines.is_agreed:  # the daemon lives, and keeps the deadline
+        reply = connection.receive(request.get("timeout", 0))
+    if reply is None:
+        raise NoAnswer(f"the daemon has not answered `{request['op']}` in {ANSWER_TIMEOUT:g} s")
+    return reply

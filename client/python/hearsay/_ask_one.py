@@ -1,15 +1,13 @@
 """Requests to one responder of many, and the connection that many open requests share."""
 from __future__ import annotations
 
-import collections
 import copy
 import dataclasses
 import functools
-import math
 import os
 import time
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from ._ask import AnswerList
 from ._ask_alone import _ask_alone
@@ -17,21 +15,19 @@ from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._background import _background_loop
 from ._connection import _LINGER, _reached, _socket_path
 from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
-from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained, _tell_warnings
+from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _tell_warnings
 from ._records import Answer, _answer_of
 from ._times import Duration, _seconds
 
 if TYPE_CHECKING:
     import asyncio
     _Key = tuple[asyncio.AbstractEventLoop, str, int]
-    _Outcome = asyncio.Future[AnswerList | Exception | None]  # None: not sent, as the connection cannot be shared
+    _Outcome = asyncio.Future[AnswerList | Exception]
 
 _OPEN_MAX = 16384   # requests on one connection
 _TIMEOUT_MIN = 0.1  # seconds; the daemon refuses less
 _TIMEOUT_DEFAULT = 10.0  # the daemon's
 _WATCH_PAUSE = 1.0  # seconds between two looks for requests that a daemon which hangs has not answered
-# Only a daemon that knows this operation has room for many requests, and their answers, on one connection.
-_PROBE = {"op": "cancel", "question": "0" * 32 + "/0"}
 
 # So many blocking calls at a time have a connection of their own, which is quicker than a hand-over to a thread.
 # Each takes an entry from here. Unlike a semaphore, that is safe in a signal handler and over a fork.
@@ -59,7 +55,7 @@ def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] |
         pass
     else:
         try:
-            return _only_answer(filter(None, [_ask_alone(request, data, _socket_path(path))]), topic)
+            return _only_answer([_ask_alone(request, data, _socket_path(path))], topic)
         except NotRunning:
             if _socket_path(path) not in _reached:
                 raise
@@ -87,9 +83,9 @@ def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, ti
             **({} if retry is False else {"retry": retry})}
 
 
-def _only_answer(answers: Iterable[Answer], topic: str) -> Answer:
-    one = next(iter(answers), None)
-    if one is None or one.status == "nobody":
+def _only_answer(answers: list[Answer], topic: str) -> Answer:
+    one, = answers
+    if one.status == "nobody":
         raise Refused("no_responders", f"no program answers {topic}")
     if one.status != "ok":
         raise Unanswered(one)
@@ -124,21 +120,18 @@ async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,
         asker = await _when_running(lambda: _Asker.shared(key), min(patience, timeout - (time.monotonic() - began)))
         request = {**request, "timeout": max(_TIMEOUT_MIN, timeout - (time.monotonic() - began))}
         outcome = await asker.ask(request, payload)
-    if outcome is None:
-        outcome = await _Asker(key).ask(request, payload)
     if isinstance(outcome, Exception):
         raise outcome
-    return cast(AnswerList, outcome)
+    return outcome
 
 
 @dataclasses.dataclass
 class _Call:
     request: dict[str, Any]
-    payload: bytes
     began: float
-    number: int = 0           # its id, once it has been sent
-    offset: float = math.inf  # likewise, where it begins in the connection
-    has_reply: bool = False   # from then on the daemon keeps the deadline
+    offset: float            # where it begins in the connection
+    number: int = 0          # its id, once it has been sent
+    has_reply: bool = False  # from then on the daemon keeps the deadline
 
 
 class _Asker:
@@ -163,39 +156,25 @@ class _Asker:
     def __init__(self, key: _Key) -> None:
         self._key, self._loop = key, key[0]
         self._calls: dict[_Outcome, _Call] = {}
-        self._can_share = False
-        self._deferred: list[_Outcome] = []  # until the probe is answered
-        self._by_question: dict[str, tuple[_Outcome, dict[str, Any], dict[str, Any]]] = {}  # with request and reply
-        # Answers, and their end, may overtake the reply that names their question.
-        self._answers: dict[str, AnswerList] = collections.defaultdict(AnswerList)
-        self._ends: dict[str, dict[str, Any]] = {}
+        self._by_question: dict[str, tuple[_Outcome, AnswerList]] = {}  # the open requests to all hosts
         self._connection = _AsyncConnection(self._loop, key[1], self._note_event, self._fail_all, True)
         self._is_lingering, self._idle_since = False, 0.0
         self._watchdog = self._loop.call_later(_WATCH_PAUSE, self._give_up_overdue)
 
-    async def ask(self, request: dict[str, Any], payload: bytes) -> AnswerList | Exception | None:
+    async def ask(self, request: dict[str, Any], payload: bytes) -> AnswerList | Exception:
         outcome: _Outcome = self._loop.create_future()
-        call = self._calls[outcome] = _Call(request, payload, time.monotonic())
+        call = self._calls[outcome] = _Call(request, time.monotonic(), self._connection.offset)
         try:
-            if self._can_share or len(self._calls) == 1:
-                self._send(outcome, call)
-            else:
-                if not self._deferred:
-                    self._connection.send(_PROBE, b"", self._note_probe)
-                self._deferred.append(outcome)
+            call.number = self._connection.send(request, payload, functools.partial(self._note_reply, outcome, call),
+                                                len(self._calls) > 1)
             return await outcome
         finally:
             outcome.cancel()  # if it has not been awaited
             del self._calls[outcome]
             if not self._calls:
                 self._note_idle()
-            if call.number and not call.has_reply and "one" in request:  # a daemon before 0.5.0 refuses this
+            if call.number and not call.has_reply and "one" in request:
                 self._connection.send({"op": "cancel", "ask": call.number}, b"", lambda _: None)
-
-    def _send(self, outcome: _Outcome, call: _Call) -> None:
-        call.offset = self._connection.offset
-        call.number = self._connection.send(call.request, call.payload,
-                                            functools.partial(self._note_reply, outcome, call), len(self._calls) > 1)
 
     def _note_idle(self) -> None:
         self._idle_since = time.monotonic()
@@ -221,60 +200,35 @@ class _Asker:
         self._watchdog.cancel()
         self._connection.close()
 
-    def _note_probe(self, reply: dict[str, Any]) -> None:
-        self._can_share = reply["ok"] or reply["error"]["code"] != "unknown_op"
-        for outcome in self._deferred:
-            try:
-                if not self._can_share:
-                    _settle(outcome, None)
-                elif not outcome.done():
-                    self._send(outcome, self._calls[outcome])
-            except Exception as error:  # its request cannot be written as JSON
-                _settle(outcome, error)
-        self._deferred.clear()
-
     def _note_reply(self, outcome: _Outcome, call: _Call, reply: dict[str, Any]) -> None:
         call.has_reply = True
         try:
             _tell_warnings(_checked(reply))
         except Refused as error:
-            _settle(outcome, _explained(error, call.request["op"]))
+            _settle(outcome, error)
             return
         if "status" in reply:  # the short form
             _settle(outcome, AnswerList([_answer_of(reply, reply.get("payloads", []))]))
             return
-        question = reply["question"]
-        self._by_question[question] = outcome, call.request, reply
-        outcome.add_done_callback(functools.partial(self._cancel_if_open, question))
-        self._settle_if_ended(question)
+        answers = AnswerList()
+        answers._note_start(reply)
+        self._by_question[reply["question"]] = outcome, answers
+        outcome.add_done_callback(functools.partial(self._cancel_if_open, reply["question"]))
 
     def _note_event(self, line: dict[str, Any], payloads: list[bytes]) -> None:
-        if line["event"] == "answer":
-            self._answers[line["question"]].append(_answer_of(line, payloads))
-        elif line["event"] == "asked":
-            self._ends[line["question"]] = line
-            self._settle_if_ended(line["question"])
-
-    def _settle_if_ended(self, question: str) -> None:
-        if question not in self._ends or question not in self._by_question:
+        if line.get("question") not in self._by_question:  # it has been cancelled
             return
-        outcome, request, reply = self._by_question.pop(question)
-        answers, end = self._answers.pop(question, AnswerList()), self._ends.pop(question)
-        if "one" not in request:
-            answers._note_start(reply)
-            answers._note_end(request, end)
-        elif not answers:
-            _settle(outcome, NoAnswer("the answer was dropped: this program reads too slowly"))
-        _settle(outcome, answers)
+        outcome, answers = self._by_question[line["question"]]
+        if line["event"] == "answer":
+            answers.append(_answer_of(line, payloads))
+        elif line["event"] == "asked":
+            del self._by_question[line["question"]]
+            answers._note_end(line)
+            _settle(outcome, answers)
 
     def _cancel_if_open(self, question: str, _: _Outcome) -> None:
-        def forget(reply: dict[str, Any]) -> None:
-            if reply["ok"]:  # else the answer still comes
-                self._by_question.pop(question, None)
-                self._answers.pop(question, None)
-
-        if question in self._by_question:
-            self._connection.send({"op": "cancel", "question": question}, b"", forget)
+        if self._by_question.pop(question, None):
+            self._connection.send({"op": "cancel", "question": question}, b"", lambda _: None)
 
     def _give_up_overdue(self) -> None:
         self._watchdog = self._loop.call_later(_WATCH_PAUSE, self._give_up_overdue)

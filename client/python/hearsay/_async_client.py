@@ -16,13 +16,13 @@ from ._ask import AnswerList
 from ._ask_one import _ask_shared, _only_answer, _request_for_one
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._connection import _socket_path
-from ._errors import Closed, Error, PostFailed, Refused, _log
+from ._errors import Closed, Error, PostFailed, _log
 from ._feed import _AsyncListener
 from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _checked_retry_delay, _topics_and_handler, jobs_async
 from ._operations import _Operations
 from ._outbox import _ANSWERED, _Outbox
-from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _explained,
-                        _has_cut_off, _request_of, _tell_warnings)
+from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _has_cut_off,
+                        _request_of, _tell_warnings)
 from ._records import Answer
 from ._responder import Question, _AsyncQuestions
 from ._subscriptions import AsyncEvents, AsyncSubscription
@@ -93,10 +93,7 @@ class AsyncClient(_Operations):
             _check_size(data)
         lane = self._publishing if op in _PUBLISH_OPS else self._control
         reply = await lane.call(_request_of(op, data, keys), data, self._restart_wait)
-        try:
-            _tell_warnings(_checked(reply))
-        except Refused as error:
-            raise _explained(error, op) from None
+        _tell_warnings(_checked(reply))
         return reply
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
@@ -122,7 +119,7 @@ class AsyncClient(_Operations):
         return await self._ask({**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True},
                                data)
 
-    ask_all = ask  # its name in Client, whose ask() is call()
+    ask_all = ask  # its name in Client
 
     async def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
                       timeout: Duration | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,

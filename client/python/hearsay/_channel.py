@@ -17,7 +17,7 @@ from ._async_connection import _AsyncConnection, _Line
 from ._background import _background_loop
 from ._connection import _Connection, _Items, _this_process
 from ._errors import Closed, Error, NotRunning, Refused
-from ._protocol import _LINE_MAX, _line_of
+from ._protocol import _LINE_MAX, _line_of, _refusal_in
 
 if TYPE_CHECKING:
     import asyncio
@@ -25,10 +25,6 @@ if TYPE_CHECKING:
 
 _WINDOW = 256 << 10  # bytes that wait here for a slow reader; the daemon's store has the rest
 _numbers = itertools.count(1)
-
-
-class _NoChannels(Closed):
-    """The daemon is older than 0.4.0."""
 
 
 class _Channel(_Connection):
@@ -111,7 +107,7 @@ class _Channel(_Connection):
 
     def _lose(self, error: Error) -> None:
         if isinstance(error, Refused):  # as the daemon refuses a connection
-            self._deliver(_line_of({"ok": False, "error": {"code": error.code, "message": str(error)}}))
+            self._deliver(_line_of({"ok": False, "error": error._reply["error"]}))
             error = Closed(str(error))
         self._error = self._error or error
         self._wake()
@@ -172,10 +168,8 @@ class _Carrier:
             self._lose_all(Closed())
 
     def _note_opened(self, number: int, reply: _Line) -> None:
-        if not reply["ok"] and reply["error"]["code"] == "unknown_op":
-            self._lose_all(_NoChannels())
-        elif not reply["ok"]:
-            self._lose(number, Refused(reply["error"]["code"], reply["error"]["message"]))
+        if not reply["ok"]:
+            self._lose(number, _refusal_in(reply))
 
     def _note_event(self, line: _Line, payloads: list[bytes]) -> None:
         if line["event"] == "closed":

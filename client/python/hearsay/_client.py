@@ -11,13 +11,13 @@ from typing import Any, TypeVar
 from ._ask import AnswerList
 from ._ask_one import _ask_in_background, ask_one
 from ._connection import _connect_within, _Connection, _holds_back, _socket_path
-from ._errors import Closed, NoAnswer, NotRunning, PostFailed, Refused
+from ._errors import Closed, NoAnswer, NotRunning, PostFailed
 from ._feed import _Listener
 from ._jobs import _RETRY_DELAY, Job, _checked_retry_delay, _topics_and_handler, jobs
 from ._operations import _blocking, _Operations
 from ._outbox import _ANSWERED, _Outbox
-from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _checked, _explained, _has_cut_off,
-                        _line_of, _request_of, _tell_warnings)
+from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _checked, _has_cut_off, _line_of,
+                        _request_of, _tell_warnings)
 from ._records import Answer
 from ._responder import Question, Questions
 from ._subscriptions import Events, Subscription
@@ -78,23 +78,13 @@ class Client:
         """Any operation of docs/reference/API.md, with its keys; returns the reply.
 
         Keys that are None are left out. The `size` of a payload is added; several in one have
-        `sizes`.
+        `sizes`. To put a question to hosts, use ask_all() or ask_one().
         """
         data = _bytes_of(payload)
         request = _request_of(op, data, keys)
         reply = _checked(self._ask(request, data))
         _tell_warnings(reply)
         return reply
-
-    def ask(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
-        """The same as call(). To put a question to other hosts, use ask_all() or ask_one()."""
-        try:
-            return Client.call(self, op, payload, **keys)
-        except Refused as error:
-            if error.code == "unknown_op":
-                error.args = (f'"{op}" is not an operation of the local API; to put a question to hosts, '
-                              f"use ask_all({op!r}) or ask_one({op!r})",)
-            raise
 
     def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
                   ordered: bool = False) -> Subscription:
@@ -195,17 +185,10 @@ class Client:
     purge_queue = _blocking(_Operations.purge_queue)
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
-        return self._ask_newer(op, payload, **keys)
+        return self.call(op, payload, **keys)
 
     async def _await_outbox(self, until: bytes) -> None:
         self._outbox.wait(until)
-
-    def _ask_newer(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
-        """For what a daemon before 0.2.0 may not know."""
-        try:
-            return self.ask(op, payload, **keys)
-        except Refused as error:
-            raise _explained(error, op) from None
 
     def _ask(self, request: dict[str, Any], payload: bytes) -> dict[str, Any]:
         """Sends a request and returns its reply, whether ok or not."""

@@ -45,8 +45,7 @@ _naming = b""  # that request; empty: this program has no name
 def set_program_name(name: str | None) -> None:
     """Names this program in `hearsay clients` and the web console: 1 to 64 bytes without control characters.
 
-    It applies to all connections that this process opens from now on, so call it first. A daemon before 0.5.0
-    ignores it.
+    It applies to all connections that this process opens from now on, so call it first.
     """
     global _naming
     if name is not None and not isinstance(name, str):
@@ -86,7 +85,7 @@ class _ShortLines:
     """The `items` of a connection that begins with _SHORT. It puts the host of each line back in."""
 
     def __init__(self, items: _Items) -> None:
-        self.is_agreed: bool | None = None  # None: the daemon has not said yet
+        self.is_agreed = False  # until the daemon has answered _SHORT
         self._items = items
         self._peers: dict[int, dict[str, str]] = {}
 
@@ -95,7 +94,8 @@ class _ShortLines:
             self._peers[line["peer"]] = {"host": line["host"], "publisher": line["host"], "name": line["name"],
                                          "label": line["label"]}
         elif line.get("id") == "short":
-            self.is_agreed = line["ok"]
+            _checked(line)
+            self.is_agreed = True
         else:
             if "peer" in line:
                 line.update(self._peers[line["peer"]])
@@ -132,7 +132,7 @@ class _Connection:
                              "`hearsay status` says more") from None
         fcntl.fcntl(self._socket, fcntl.F_SETOWN, self._process)
         _reached.add(path)
-        if naming := _naming:  # nobody waits for its reply, which is `unknown_op` from an old daemon
+        if naming := _naming:  # nobody waits for its reply
             self.send_some(memoryview(naming))
 
     def __del__(self) -> None:

@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from ._records import Answer
 
 _DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
-# A daemon before 0.5.0 does not say which errors are `retryable`.
+# The codes that are `retryable` in a Refused that is made here. A reply says that itself.
 _TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders")
 
 _log = logging.getLogger("hearsay")
@@ -37,7 +37,7 @@ class Refused(Error):
 
 
 class TooOld(Error):
-    """The sealed message with the id `message` was sent, but the `hosts` (labels) cannot open it."""
+    """Never raised, since every host can open a sealed message. A program may still name it in an `except`."""
 
     def __init__(self, message: str, hosts: list[str]) -> None:
         super().__init__(message, hosts)

@@ -12,11 +12,11 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from types import MethodType, TracebackType
 from typing import Any, Generic, TypeVar, cast
 
-from ._channel import _Channel, _NoChannels
+from ._channel import _Channel
 from ._connection import _READABLE, _RETRY_PAUSE, _WRITABLE, _ask_all, _Connection, _Items, _socket_path, _this_process
-from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
+from ._errors import Closed, Error, NoAnswer, NotRunning, _log
 from ._followed import _FINISHED_AT_ONCE, _LIFETIME_MAX, _Followed, _who
-from ._protocol import _checked, _explained, _is_transient, _line_of, _tell_warnings
+from ._protocol import _checked, _is_transient, _line_of, _refusal_in, _tell_warnings
 from ._records import Message
 from ._times import Duration, _deadline, _has_passed, _patience, _seconds
 
@@ -79,7 +79,6 @@ class _Feed(Generic[_Item]):
         self._began: float | None = None  # when the daemon first said yes
         # Of the host, before the first request. Only Linux has that clock.
         self._uptime = time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else -math.inf
-        self._omits_began = False  # for the next request, as the daemon has refused that key
         self._last_id: str | None = None
         self._has_overflowed = False  # then it reads from the daemon's store
         self._followed = _Followed(request["name"]) if "name" in request else None
@@ -187,7 +186,7 @@ class _Feed(Generic[_Item]):
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
-        if self._is_put_off(item) or self._lacks_began(item):
+        if self._is_put_off(item):
             return False
         self._note_reply(item)
         return True
@@ -196,16 +195,8 @@ class _Feed(Generic[_Item]):
         """What the daemon has accepted once is asked again after a refusal that will pass."""
         if "id" in reply or self._began is None or self._reconnect is False or not _is_transient(reply):
             return False
-        self._lose(Refused(reply["error"]["code"], reply["error"]["message"]), self._loop_patience())
+        self._lose(_refusal_in(reply), self._loop_patience())
         return True
-
-    def _lacks_began(self, reply: dict[str, Any]) -> bool:
-        """Whether an older daemon has refused to resume with that key. It is then asked without."""
-        is_refused = reply.get("error", {}).get("code") == "bad_request" and "began" in self._request_now()
-        self._omits_began = is_refused
-        if is_refused:
-            self._disconnect()
-        return is_refused
 
     def _loop_patience(self) -> float:
         """For how many seconds a loop waits for the daemon."""
@@ -241,10 +232,7 @@ class _Feed(Generic[_Item]):
         if not reply["ok"]:
             self._lost = "the daemon has refused to go on"
             self.close()
-            try:
-                _checked(reply)
-            except Refused as error:
-                raise _explained(error, self._request["op"]) from None
+            raise _refusal_in(reply)
         _tell_warnings(reply)
         known, self.uncovered = self.uncovered, reply.get("uncovered", [])
         if self.uncovered and self.uncovered != known:
@@ -266,10 +254,6 @@ class _Feed(Generic[_Item]):
                     connection.fill()
                 elif time.monotonic() >= self._retry_at:
                     self._connect()
-            except _NoChannels:
-                _sharing.discard(self)
-                self._peers = weakref.WeakSet()
-                self._disconnect()
             except (Closed, NoAnswer, NotRunning) as error:
                 self._lose(error, patience)
 
@@ -336,7 +320,7 @@ class _Feed(Generic[_Item]):
             return {**self._request, "since": self._last_id or since}
         if self._last_id is None:
             return {**self._request, "since": min(since + time.monotonic() - self._began, _LIFETIME_MAX)}
-        if self._omits_began or since > self._uptime:
+        if since > self._uptime:
             return {**self._request, "since": self._last_id}
         return {**self._request, "since": self._last_id, "began": self._uptime - since}
 

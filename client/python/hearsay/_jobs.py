@@ -59,7 +59,7 @@ class Job(Message):
         delay = _seconds(delay)
         request = {"op": "release", "message": self.id, "failed": failed or final,
                    "delay": delay if self.queue else delay or None}
-        if self.queue and error:  # older daemons, which have only groups, refuse the key
+        if error:
             request["error"] = error.encode(errors="replace")[:200].decode(errors="ignore")
         if final:
             request["final"] = True

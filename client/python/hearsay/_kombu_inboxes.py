@@ -83,7 +83,7 @@ class _Share(_Inbox):
         worker = self.worker
         try:
             while True:
-                job = worker._receive(None, worker._parking_time() if worker._can_resume else 0.0)
+                job = worker._receive(None, worker._parking_time())
                 job._claim.postpone()
                 self.add(job)
         except Error as error:

@@ -6,10 +6,9 @@ import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._errors import Refused, TooOld
+from ._errors import Refused
 from ._outbox import _ANSWERED, _TAKEN, _head_of, _Outbox, _plain_head_of
-from ._protocol import (_bytes_of, _check_size, _headers, _parts_of, _request_of, _selection, _tell_too_old, _topic,
-                        _words)
+from ._protocol import _bytes_of, _check_size, _headers, _parts_of, _request_of, _selection, _topic, _words
 from ._records import Enqueued, Kept, Value, _kept_of, _value_of
 from ._times import Duration
 
@@ -58,11 +57,10 @@ class _Operations:
 
         `to` sends it to some hosts only: tags ("app=web"), names, patterns ("web*", "web[01-20]"), keys or
         roles that the keeper gave. Of those, "&env=test" keeps only the hosts that match it too, and "!web3"
-        leaves hosts out. The log names those whose daemon is too old for that.
+        leaves hosts out.
 
         With `sealed` only the hosts of `to` can read it: up to 700 keys, roles ("@db") and names that
-        the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
-        too old to open it, the others get it, and TooOld is raised.
+        the keeper has signed, no tags. Nothing is ever sent in plain text instead.
 
         `headers`, such as "traceparent", travel with the payload: up to 16, of 2,048 bytes together, or
         12,288 with "baggage" and "tracestate". Their names arrive in lower case.
@@ -322,12 +320,8 @@ class _Operations:
 async def _publish(client: _Operations, topic: str, payload: bytes | str, to: str | Iterable[str] | None, sealed: bool,
                    wait: bool, **keys: Any) -> dict[str, Any]:
     data = _bytes_of(payload)
-    reply = await client._call("publish.sealed" if sealed else "publish", data, topic=_topic(topic), size=len(data),
-                               wait=None if wait else False, **_selection(to, sealed), **keys)
-    if sealed and reply["too_old"]:
-        raise TooOld(reply["message"], reply["too_old"])
-    _tell_too_old(reply)
-    return reply
+    return await client._call("publish.sealed" if sealed else "publish", data, topic=_topic(topic), size=len(data),
+                              wait=None if wait else False, **_selection(to, sealed), **keys)
 
 
 async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | Iterable[str], **keys: Any) -> int:
@@ -340,7 +334,7 @@ async def _count_in_parts(client: _Operations, op: str, queue: str, jobs: str | 
 
 def _job_keys(delay: Duration | None, job_id: str | None, copies: int | None, queue: str | None,
               job_key: str | None) -> dict[str, Any]:
-    """Without `copies`, an older daemon, or one whose queues lack the topic, would deliver at once."""
+    """Without `copies`, a daemon whose queues lack the topic would deliver at once."""
     if copies is None and (delay or job_id is not None or job_key is not None):
         copies = 1
     return {"delay": delay or None, "job_id": job_id, "copies": copies, "to_queue": queue, "job_key": job_key}

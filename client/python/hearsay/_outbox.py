@@ -16,7 +16,7 @@ from typing import Any
 from ._async_connection import _settle
 from ._connection import _LINGER, _RETRY_PAUSE, _connect_within, _Connection, _holds_back
 from ._errors import Closed, NoAnswer, PostFailed, Refused, _log
-from ._protocol import (_LINE_MAX, _checked, _explained, _line_of, _parts_of, _tell_too_old, _tell_warnings, _topic)
+from ._protocol import _LINE_MAX, _checked, _line_of, _parts_of, _tell_warnings, _topic
 
 # post() waits while so many messages or bytes are waiting. As many again can be under way.
 _WAITING_MAX = 8192
@@ -26,7 +26,6 @@ _KEYS_OF_ONE = len(b'{"id":1,"size":1048576,')
 # such a request.
 _WHOLE_WRITE_MAX = 32 << 10
 _SIZES_MAX = 6 << 10  # of that, for the id and the list of sizes
-_BRIEF = b'{"brief":true,'  # begins a request whose reply need not list the ids of its messages
 
 # In the place of a message's head, these wake a caller: when all before them have been taken, or answered.
 _TAKEN, _ANSWERED = b"taken", b"answered"
@@ -78,7 +77,6 @@ class _Outbox:
         self._running = threading.Lock()  # held by the thread
         self._alarm = threading.Lock()    # is released to wake it
         self._connection: _Connection | None = None
-        self._takes_brief = False  # the daemon of the last connection has said so
         self._failures: list[PostFailed] = []  # at most one
         self._failures_lock = threading.RLock()
 
@@ -165,7 +163,7 @@ class _Outbox:
             if head in wakers:
                 wakers[head] += entries
             else:
-                requests += _requests_of(head, entries, self._takes_brief)
+                requests += _requests_of(head, entries)
         redial_until = time.monotonic() + self._restart_wait
         try:
             while requests:
@@ -182,9 +180,7 @@ class _Outbox:
         try:
             if self._connection is None or self._connection.has_ended():
                 self._connection = _connect_within(self._path, self._restart_wait)
-                is_new, self._takes_brief = True, False  # this daemon may be an older one
-                requests = [(count, b"{" + data[len(_BRIEF):] if data.startswith(_BRIEF) else data)
-                            for count, data in requests]
+                is_new = True
             connection = self._connection
             begin = connection.written
             end = begin + sum(len(data) for _, data in requests)
@@ -221,14 +217,13 @@ class _Outbox:
         return reply
 
     def _note_reply(self, reply: Any) -> None:
-        self._takes_brief |= "takes_brief" in reply
         try:
-            if _checked(reply).get("warnings") or reply.get("too_old"):
-                self._remarks += functools.partial(_tell_warnings, reply), functools.partial(_tell_too_old, reply)
+            if _checked(reply).get("warnings"):
+                self._remarks.append(functools.partial(_tell_warnings, reply))
         except Refused as error:
             if "id" not in reply:  # the connection itself is refused
                 raise
-            self._note_failure(reply.get("refused") or reply["id"], _explained(error, "publish.sealed"))
+            self._note_failure(reply.get("refused") or reply["id"], error)
 
     def _is_held(self) -> bool:
         return self._waits_while_held and _holds_back(self._path)
@@ -268,13 +263,13 @@ def _start_thread(target: Callable[[], None]) -> bool:
     return True
 
 
-def _requests_of(head: bytes, payloads: list[bytes], is_brief: bool) -> Iterator[_Request]:
+def _requests_of(head: bytes, payloads: list[bytes]) -> Iterator[_Request]:
     """A job id is for one message. A request with several fits into a whole write."""
     room = _WHOLE_WRITE_MAX - _SIZES_MAX - len(head)
     for part in ([payload] for payload in payloads) if b'"job_id":' in head else _parts_of(payloads, room):
-        sizes = f'"sizes":{list(map(len, part))}' if len(part) > 1 else f'"size":{len(part[0])}'
-        opening = _BRIEF if is_brief and len(part) > 1 else b"{"
-        yield len(part), b"".join([opening, f'"id":{len(part)},{sizes},'.encode(), head, *part])
+        # With `brief` the reply does not list the ids of the messages.
+        sizes = f'"brief":true,"sizes":{list(map(len, part))}' if len(part) > 1 else f'"size":{len(part[0])}'
+        yield len(part), b"".join([f'{{"id":{len(part)},{sizes},'.encode(), head, *part])
 
 
 def _writes_of(requests: list[_Request]) -> Iterator[bytes]:

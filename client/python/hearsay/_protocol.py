@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ._errors import _TRANSIENT, Closed, Refused, _log
+from ._errors import Closed, Refused, _log
 from ._times import Duration, _seconds
 
 ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
@@ -18,9 +18,6 @@ _ANSWER_MAX = 1 << 20     # bytes
 _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
 
 _PUBLISH_OPS = ("publish", "publish.sealed")
-_SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
-_NEWER_QUEUE_OPS = ("queue.set", "queue.pause", "queue.resume", "queue.find")  # since 0.5.0 or 0.6.0
-_NEWER_QUEUE_KEYS = ("to_queue", "stop", "now", "expires", "job_key", "keyed", "max_running", "max_rate")
 
 # json.dumps() and json.loads() would make these anew, or look for the encoding, for each line.
 _encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode
@@ -77,7 +74,7 @@ def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
 
 
 def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str, Any]:
-    """The keys of a request. A daemon that knows no `where` or `except` refuses them, and never selects more."""
+    """Returns the keys `to`, `where` and `except` of a request."""
     if to is None and not sealed:
         return {}
     words = _to_words(to, sealed)
@@ -89,36 +86,13 @@ def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str
 
 
 def _headers(headers: Mapping[str, str] | None) -> dict[str, Any]:
-    """The key of a request. It is left out if there are none, since an older daemon refuses it."""
+    """The key of a request. It is left out if there are none."""
     return {"headers": dict(headers)} if headers else {}
 
 
 def _tell_warnings(reply: dict[str, Any]) -> None:
     for warning in reply.get("warnings", ()):
         _log.warning("%s", warning)
-
-
-def _tell_too_old(reply: dict[str, Any]) -> None:
-    if reply.get("too_old"):
-        _log.warning("too old for this, and left out: %s", ", ".join(reply["too_old"]))
-
-
-def _explained(error: Refused, op: str) -> Refused:
-    """For people, what a daemon says that does not know an operation or a key yet."""
-    if error.code == "unknown_op" and op in _SEALING_OPS:
-        return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
-                                   "upgrade and restart it")
-    if error.code == "unknown_op" and op in _NEWER_QUEUE_OPS or _refuses_key(error._reply, *_NEWER_QUEUE_KEYS):
-        return Refused(error.code, "hearsayd of this host is too old for this, and has done nothing: "
-                                   "upgrade and restart it")
-    if (error.code == "unknown_op" and op.startswith("queue")
-            or any(f'"{key}" is not a key' in str(error) for key in ("queue", "copies", "job_id"))):
-        return Refused(error.code, "hearsayd of this host is too old for durable queues: upgrade and restart it")
-    if error.code == "unknown_op" or any(
-            f'"{key}" is not a key' in str(error)
-            for key in ("keep", "to", "where", "except", "persist", "group", "limit", "one", "retry", "headers")):
-        return Refused(error.code, "hearsayd is older than this program: restart it")
-    return error
 
 
 def _object_in(line: bytes) -> dict[str, Any]:
@@ -137,21 +111,22 @@ def _has_cut_off(reply: Mapping[str, Any], request: Mapping[str, Any], payload: 
 
 
 def _is_transient(reply: dict[str, Any]) -> bool:
+    return bool(reply.get("error", {}).get("retryable"))
+
+
+def _refusal_in(reply: dict[str, Any]) -> Refused:
     error = reply.get("error", {})
-    return bool(error.get("retryable", error.get("code") in _TRANSIENT))
-
-
-def _refuses_key(reply: dict[str, Any], *keys: str) -> bool:
-    """Whether the daemon is too old for one of them."""
-    return any(f'"{key}" is not a key' in reply.get("error", {}).get("message", "") for key in keys)
+    code, message = error.get("code", ""), error.get("message", "the daemon refused")
+    if code == "unknown_op" or "is not a key of a request" in message:
+        message += "; the local hearsayd is older than this program, so upgrade and restart it"
+    refusal = Refused(code, message)
+    refusal._reply, refusal.retryable = reply, _is_transient(reply)
+    return refusal
 
 
 def _checked(reply: dict[str, Any]) -> dict[str, Any]:
     if not reply.get("ok"):
-        error = reply.get("error", {})
-        refused = Refused(error.get("code", ""), error.get("message", "the daemon refused"))
-        refused._reply, refused.retryable = reply, _is_transient(reply)
-        raise refused
+        raise _refusal_in(reply)
     return reply
 
 

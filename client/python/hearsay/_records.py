@@ -111,7 +111,7 @@ class Enqueued:
 
 def _answer_of(line: dict[str, Any], payloads: list[bytes]) -> Answer:
     return Answer(line["status"], b"".join(payloads), line["host"], line["name"], line["label"], line.get("took"),
-                  line.get("headers", {}), line.get("retryable", line["status"] == "nobody"))
+                  line.get("headers", {}), line.get("retryable", False))
 
 
 def _kept_of(line: dict[str, Any]) -> Kept:

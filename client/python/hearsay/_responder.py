@@ -211,11 +211,6 @@ class _Responder(_Feed[Question]):
         if "id" in item:
             self._note_answer(item)
             return False
-        connection = self._connection
-        if '"limit" is not a key' in item.get("error", {}).get("message", "") and connection is not None:
-            del self._request["limit"]  # a daemon before 0.3.0
-            connection.send(_line_of(self._request), self._timeout)
-            return False
         return super()._has_noted(item)
 
     def _note_answer(self, reply: dict[str, Any]) -> None:
@@ -274,7 +269,7 @@ class Questions(_Responder, _Listener[Question]):
         What it raises is an answer too, one that says what went wrong, and goes to the log.
         """
         def respond_if_wanted(question: Question) -> None:
-            if not self._skips(question):  # an older daemon sends more than the limit
+            if not self._skips(question):  # it may have waited behind those of an earlier connection
                 self._respond(function, question)
 
         if (limit := self._limit or 1) > 1:
@@ -304,7 +299,7 @@ class _AsyncQuestions(_Responder, _AsyncListener[Question]):
     async def run(self, function: Callable[[Question], Awaitable[bytes | str]]) -> None:
         import asyncio
         loop = asyncio.get_running_loop()
-        # Tasks wait for a turn only with an older daemon, or behind those of an earlier connection.
+        # Tasks wait for a turn only behind those of an earlier connection.
         turns = asyncio.Semaphore(self._limit or 1)
         running: set[asyncio.Task[None]] = set()
 

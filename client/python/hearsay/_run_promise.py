@@ -71,7 +71,7 @@ class _Promise:
     def call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         with Client(self._path, reconnect=self._had_daemon) as client:
             self._had_daemon = True
-            return client._ask_newer(op, payload, **keys)
+            return client.call(op, payload, **keys)
 
     def call_if_known(self, op: str, **keys: Any) -> dict[str, Any] | None:
         try:
@@ -295,7 +295,7 @@ class _RunLine:
     def _call(self, op: str, **keys: Any) -> dict[str, Any]:
         try:
             self._client = self._client or Client(self._path, reconnect=False)
-            return self._client.ask(op, **keys)
+            return self._client.call(op, **keys)
         except (Closed, NoAnswer, NotRunning):
             self._missed_at = time.monotonic()
             self.close()

@@ -168,7 +168,6 @@ def _subscribe_request(topics: Iterable[str], since: str | Duration | None,
         request["ordered"] = True
     if name is not None:
         request["name"] = name or f"follow-{os.getpid()}-{os.urandom(6).hex()}"
-        # Always there: a daemon that knows no readers with names refuses this key, and not the name.
         request["keep"] = _KEEP_NAMED if name else _KEEP_OWN
     return request
 
@@ -182,7 +181,7 @@ def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":
-        return [_Missing(gaps=1, reason=line.get("reason", ""), messages=line.get("messages", 0))]
+        return [_Missing(gaps=1, reason=line["reason"], messages=line["messages"])]
     return [line] if "ok" in line else []
 
 

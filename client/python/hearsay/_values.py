@@ -8,15 +8,12 @@ import threading
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ._connection import _Connection, _this_process
+from ._connection import _this_process
 from ._errors import Error, _log
 from ._feed import _AsyncListener, _Feed, _Listener, _Missing
-from ._protocol import ANSWER_TIMEOUT, _line_of, _words
+from ._protocol import ANSWER_TIMEOUT, _words
 from ._records import Value, _time_of, _value_of
 from ._times import Duration
-
-# Seconds that a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
-_ASSUMED_SYNC_TIME = 6.0
 
 
 class _Watch(_Feed[Value]):
@@ -27,15 +24,10 @@ class _Watch(_Feed[Value]):
                  timeout: Duration = ANSWER_TIMEOUT) -> None:
         self._known: dict[tuple[str, str], Value] = {}
         self._unconfirmed: set[tuple[str, str]] = set()  # of those, by the present connection
-        self._asks_for_sync = True
-        request: dict[str, Any] = {"op": "get", "watch": True}
+        request: dict[str, Any] = {"op": "get", "watch": True, "sync": True}
         if wanted := _words(keys):
             request["keys"] = wanted
         super().__init__(request, _values_in, path, timeout, True)
-
-    def _request_now(self) -> dict[str, Any]:
-        self._asks_for_sync = True
-        return {**self._request, "sync": True}
 
     def _take(self, taken: list[Any], wants_reply: bool) -> bool:
         with self._lock if self._process == _this_process() else self._new_lock():
@@ -57,22 +49,16 @@ class _Watch(_Feed[Value]):
         return is_news
 
     def _has_noted(self, item: _Missing | dict[str, Any]) -> bool:
-        if isinstance(item, dict):
-            if item.get("event") == "isolated":
-                now = _time_of(item["at"])
-                missing = (self._known[place] for place in self._unconfirmed)
-                self._give(self._deletions((old.key, old.host) for old in missing
-                                           if old._is_held or old.until and old.until <= now))
-                return False
-            if "event" in item or item.get("id") == "synced":
-                if item.get("complete", True):
-                    self._give(self._deletions(self._unconfirmed))
-                return False
-            if self._asks_for_sync and item.get("error", {}).get("code") == "bad_request":  # an older daemon
-                self._asks_for_sync = False
-                _send_if_open(self._connection, self._request)
-                return False
-        return super()._has_noted(item)
+        if not isinstance(item, dict) or "event" not in item:
+            return super()._has_noted(item)
+        if item["event"] == "isolated":
+            now = _time_of(item["at"])
+            missing = (self._known[place] for place in self._unconfirmed)
+            self._give(self._deletions((old.key, old.host) for old in missing
+                                       if old._is_held or old.until and old.until <= now))
+        elif item["complete"]:
+            self._give(self._deletions(self._unconfirmed))
+        return False
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
         super()._note_reply(reply)
@@ -80,14 +66,8 @@ class _Watch(_Feed[Value]):
         listed = sorted(map(_watched_value_of, reversed(reply["values"])), key=lambda value: value.key)
         self._unconfirmed = set(self._known)
         missing = self._unconfirmed - {(value.key, value.host) for value in listed}
-        gone = [(key, host) for key, host in missing if reply.get("complete") or host == reply.get("self")]
+        gone = [(key, host) for key, host in missing if reply["complete"] or host == reply["self"]]
         self._give(self._deletions(gone) + listed)
-        if missing and "complete" not in reply:
-            # Its reply stands behind all values that have come by then, however slowly the program reads.
-            ping = {"op": "ping", "id": "synced"}
-            timer = threading.Timer(_ASSUMED_SYNC_TIME, _send_if_open, (self._connection, ping))
-            timer.daemon = True
-            timer.start()
 
     def _deletions(self, places: Iterable[tuple[str, str]]) -> list[Value]:
         return [dataclasses.replace(self._known[place], value=None) for place in sorted(places)]
@@ -96,12 +76,6 @@ class _Watch(_Feed[Value]):
         if (connection := self._connection) is not None:
             for value in reversed(values):
                 connection.put_back(value)
-
-
-def _send_if_open(connection: _Connection | None, request: dict[str, Any]) -> None:
-    if connection is not None:
-        with contextlib.suppress(Error):  # its reader finds that it has ended
-            connection.send(_line_of(request), 0)
 
 
 class Values(_Watch, _Listener[Value]):

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ._connection import _READABLE, _RETRY_PAUSE, _this_process
 from ._errors import Closed, Error, Refused, _log
 from ._feed import _Feed
-from ._protocol import ANSWER_TIMEOUT, PUBLISH_MAX, _line_of, _refuses_key
+from ._protocol import ANSWER_TIMEOUT, PUBLISH_MAX, _line_of, _refusal_in
 from ._subscriptions import _messages_in
-from ._times import Duration, _deadline, _Default, _has_passed, _seconds
+from ._times import Duration, _deadline, _has_passed, _seconds
 
 if TYPE_CHECKING:
     from ._jobs import Job
@@ -30,7 +30,6 @@ _LIMIT_MAX = 8192
 _TIMEOUT_DEFAULT = 30.0  # the daemon's
 _PARKING_MAX = 60.0      # seconds for which a daemon that stops has a job kept for its worker
 _RUN_MAX_OF_QUEUE = 3600.0  # as in the other libraries
-_LEASE_OPTIONS = ("grace", "cut_off_wait")  # a daemon before 0.5.0 refuses these, and `resume`
 
 
 @dataclasses.dataclass
@@ -88,16 +87,16 @@ class _Order(NamedTuple):
 
 
 class _Worker(_Feed["Job"]):
-    """The jobs of a queue outlive a connection if the daemon can resume them. The worker then names them when it joins
-    again, and repeats the requests that got no reply. While the program is busy, a thread reads and connects for it."""
+    """The jobs of a queue outlive a connection. The worker names them when it joins again, and repeats the requests
+    that got no reply. While the program is busy, a thread reads and connects for it."""
 
     def __init__(self, request: dict[str, Any], path: str | None, run_max: Duration | None = None) -> None:
         run_max = _seconds(run_max)
         if run_max is not None and not run_max >= 0:
             raise ValueError(f"`run_max` is 0 or more seconds, not {run_max}")
-        self._kind = "queue" if "queue" in request else "group"
-        self._title = f"the {self._kind} {request[self._kind]}"
-        self._run_max = run_max if run_max is not None else _RUN_MAX_OF_QUEUE if self._kind == "queue" else 0.0
+        self._is_queue = "queue" in request
+        self._title = f"the queue {request['queue']}" if self._is_queue else f"the group {request['group']}"
+        self._run_max = run_max if run_max is not None else _RUN_MAX_OF_QUEUE if self._is_queue else 0.0
         # The unsettled ones. A job that the program has dropped is neither extended nor resumed.
         self._claims: weakref.WeakValueDictionary[str, _Claim] = weakref.WeakValueDictionary()
         self._unsettled: set[str] = set()  # their ids, with the dropped ones
@@ -110,8 +109,7 @@ class _Worker(_Feed["Job"]):
         self._keeper: threading.Thread | None = None
         self._failure: Error | None = None  # what has ended it while the program was not reading
         self._on_change: Callable[[], None] = lambda: None  # it has lost the daemon, or has joined
-        self._is_joined = self._is_leaving = self._can_resume = self._is_daemon_older = False
-        self._lacks_recalls = False  # the daemon is older than 0.6.0
+        self._is_joined = self._is_leaving = False
         self._looked_at = -math.inf  # for recalls
         self._may_repeat = False  # it has lost jobs while it was leaving
         super().__init__(request, self._jobs_in, path, ANSWER_TIMEOUT, True)
@@ -141,7 +139,7 @@ class _Worker(_Feed["Job"]):
         job = request["message"]
         with self._lock:
             # A success counts even if the job has gone to another worker.
-            is_in_time = not claim.is_lost or request["op"] == "confirm" and self._can_resume and self._is_open
+            is_in_time = not claim.is_lost or request["op"] == "confirm" and self._is_queue and self._is_open
             if is_in_time:
                 self._send(request)
             if request["op"] != "extend":
@@ -161,7 +159,7 @@ class _Worker(_Feed["Job"]):
                     self._write(line)
 
     def _line_for(self, number: int, request: dict[str, Any]) -> bytes:
-        return _line_of({**(self._subscription() if request["op"] == "subscribe" else request), "id": number})
+        return _line_of({**(self._request if request["op"] == "subscribe" else request), "id": number})
 
     def _write(self, line: bytes) -> None:
         if (connection := self._connection) is not None:
@@ -175,17 +173,12 @@ class _Worker(_Feed["Job"]):
         if "id" not in reply:
             self._note_join_reply(reply)
             return
-        if self._can_resume and reply.get("error", {}).get("code") == "leaving":
+        if self._is_queue and reply.get("error", {}).get("code") == "leaving":
             return  # the next daemon gets it
         request = self._unanswered.pop(reply["id"], None)
         if request is None or reply["ok"] or request.get("message") in self._stopped:
             return
-        if _refuses_key(reply, "final"):
-            _log.warning("hearsayd of this host is too old to fail a job for good, so it is tried again")
-            del request["final"]
-            self._send(request)
-        else:
-            _log.warning("a job of %s may be repeated: %s", self._title, reply["error"]["message"])
+        _log.warning("a job of %s may be repeated: %s", self._title, _refusal_in(reply))
 
     def _await_replies(self, timeout: float) -> None:
         deadline = _deadline(timeout)
@@ -208,11 +201,10 @@ class _Worker(_Feed["Job"]):
 
     def _connect(self) -> None:
         if not self._is_ours():
-            self._owner, self._is_joined, self._can_resume = _this_process(), False, False
+            self._owner, self._is_joined = _this_process(), False
             for claim in list(self._claims.values()):
                 claim.worker = None
             self._lose_all()
-        self._is_daemon_older = self._lacks_recalls = False
         self._unanswered = self._unanswered_results()
         self._to_resume = list(dict.fromkeys([*(each["message"] for each in self._unanswered.values()), *self._claims]))
         self._unsettled = set(self._claims)
@@ -223,23 +215,17 @@ class _Worker(_Feed["Job"]):
     def _unanswered_results(self) -> dict[int, dict[str, Any]]:
         return {number: each for number, each in list(self._unanswered.items()) if each["op"] in ("confirm", "release")}
 
-    def _subscription(self) -> dict[str, Any]:
-        return {key: value for key, value in self._request.items()
-                if not (self._is_daemon_older and key in _LEASE_OPTIONS)}
-
     def _request_now(self) -> dict[str, Any]:
-        request = self._subscription()
-        if self._kind == "queue" and not self._is_daemon_older:
+        request: dict[str, Any] = {**self._request, "recall": True}
+        if self._is_queue:
             request["resume"] = self._to_resume[:PUBLISH_MAX]  # more may not fit into a line
-        if not (self._lacks_recalls or self._is_daemon_older):
-            request["recall"] = True
         return request
 
     def _is_put_off(self, reply: dict[str, Any]) -> bool:
         """Also at first, while the host cannot tell yet whether the queue exists."""
         if "id" in reply or reply.get("error", {}).get("code") != "busy":
             return super()._is_put_off(reply)
-        self._lose(Refused("busy", reply["error"]["message"]), math.inf)
+        self._lose(_refusal_in(reply), math.inf)
         return True
 
     def _give_up_opening(self) -> None:
@@ -247,18 +233,7 @@ class _Worker(_Feed["Job"]):
             super()._give_up_opening()
 
     def _note_join_reply(self, reply: dict[str, Any]) -> None:
-        if _refuses_key(reply, "recall"):
-            self._lacks_recalls = True
-            self._write(_line_of(self._request_now()))
-            return
-        if _refuses_key(reply, "resume", *_LEASE_OPTIONS):
-            if not self._request.get("topics"):
-                reply["error"]["message"] = "hearsayd of this host is too old for a worker that gives no topics"
-            else:
-                self._join_older_daemon()
-                return
         super()._note_reply(reply)
-        self._can_resume = "resumed" in reply
         self._lose_jobs(set(self._to_resume[:PUBLISH_MAX]).difference(reply.get("resumed", ())))
         del self._to_resume[:PUBLISH_MAX]
         if self._to_resume:
@@ -270,17 +245,10 @@ class _Worker(_Feed["Job"]):
             self._write(self._line_for(number, request))
         self._on_change()
 
-    def _join_older_daemon(self) -> None:
-        for key in _LEASE_OPTIONS:
-            if self._request.get(key) and not isinstance(self._request[key], _Default):
-                _log.warning("hearsayd of this host is too old for `%s`, so %s is served without it", key, self._title)
-        self._is_daemon_older = True
-        self._write(_line_of(self._request_now()))
-
     def _disconnect(self) -> None:
         self._is_joined = False
         super()._disconnect()
-        if not (self._can_resume and self._is_open):
+        if not (self._is_queue and self._is_open):
             self._lose_all()
         self._on_change()
 
@@ -437,7 +405,7 @@ class _Worker(_Feed["Job"]):
     # ---- while jobs run
 
     def _hand(self, item: Any, who: Any) -> Any:
-        if item is not True and (self._run_max or self._can_resume):
+        if item is not True and (self._run_max or self._is_queue):
             item._claim.deadline = _deadline(self._run_max or None)
             if self._keeper is None or not self._keeper.is_alive():  # as after a fork
                 self._keeper = threading.Thread(target=self._keep_until_closed, name="hearsay.worker", daemon=True)

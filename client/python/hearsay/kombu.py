@@ -42,7 +42,7 @@ from ._kombu_daemon import _Daemon, _Result
 from ._kombu_inboxes import _Inbox, _Polled, _Share, _Transient
 from ._operations import _JOBS_MAX
 from ._protocol import ANSWER_TIMEOUT
-from ._times import Duration, _deadline, _Default, _seconds
+from ._times import Duration, _deadline, _seconds
 from ._worker import _LIMIT_MAX, _TIMEOUT_DEFAULT
 
 __all__ = ["Channel", "Transport"]
@@ -59,8 +59,8 @@ _SOCKET_IO_QUEUE = re.compile(r"(python|flask)-socketio\.[0-9a-f-]{36}")
 
 # Celery declares a queue on one connection and reads it on another, so these are the process's. By socket and prefix.
 _transient: dict[tuple[str, str], dict[str, _Transient]] = collections.defaultdict(dict)
-# Patterns with their durable queues, and whether the daemon can publish into a named one.
-_bindings: dict[tuple[str, str], dict[tuple[str, str], bool]] = collections.defaultdict(dict)
+# Patterns with their durable queues, in the order of their binding.
+_bindings: dict[tuple[str, str], dict[tuple[str, str], None]] = collections.defaultdict(dict)
 _expiring: dict[tuple[str, str], dict[str, int]] = collections.defaultdict(dict)  # durable queues, with their seconds
 
 
@@ -99,7 +99,7 @@ class Channel(virtual.Channel):
     prefix = _PREFIX
     copies = 1
     grace: float | None = None
-    cut_off_wait: float | None = _Default(300.0)
+    cut_off_wait: float | None = 300.0
     visibility_timeout = 3600.0  # as on Redis
     from_transport_options = (*virtual.Channel.from_transport_options, "prefix", "copies", "grace", "cut_off_wait",
                               "visibility_timeout")
@@ -154,7 +154,7 @@ class Channel(virtual.Channel):
         if self._described(queue).get("expires") != seconds:
             try:
                 self._call(lambda client: client.create_queue(self._name(queue), expires=seconds))
-            except Refused as error:  # the queue works, also with an older daemon or without the right to change it
+            except Refused as error:  # the queue works, also without the right to change it
                 if error.retryable:
                     raise
                 _warn_once(f"a queue with x-expires will not expire: {error}")
@@ -186,10 +186,9 @@ class Channel(virtual.Channel):
         if inbox := self._transient.get(queue):
             inbox.bind(pattern, self._path)
             return
-        described = self._described(queue)
-        if pattern not in described.get("topics", ()):  # only a change needs the right `manage`
+        if pattern not in self._described(queue).get("topics", ()):  # only a change needs the right `manage`
             self._call(lambda client: client.create_queue(self._name(queue), pattern))
-        self._bindings[pattern, queue] = _knows_names(described or self._described(queue))
+        self._bindings[pattern, queue] = None
 
     def queue_unbind(self, queue: str, *_: Any, **__: Any) -> None:
         raise NotImplementedError("hearsay cannot remove a binding; delete the queue")
@@ -267,7 +266,7 @@ class Channel(virtual.Channel):
         """With them a task is refused, and not lost, if its queue has been deleted. It is published again after an
         error that may have left it stored, and then with the same properties."""
         pattern, queue = bindings[0]
-        is_for_one = len(bindings) == 1 and pattern == topic and self._bindings.get(bindings[0])
+        is_for_one = len(bindings) == 1 and pattern == topic
         return {"copies": self.copies, "queue": self._name(queue) if is_for_one else None,
                 "delay": _delay_of(message["headers"].get("eta")),
                 "job_id": message["properties"].setdefault(_JOB_ID, message["properties"]["delivery_tag"])}
@@ -296,8 +295,7 @@ class Channel(virtual.Channel):
         """A job is extended for as long as its process runs, since Celery has time limits of its own. The timeout has
         to outlast a task that holds the GIL."""
         self._renew(queue)
-        described = self._described(queue)
-        patterns = [] if _knows_names(described) else described.get("topics") or [self._topic("", queue)]
+        patterns = [] if self._described(queue) else [self._topic("", queue)]
         timeout = min(max(float(_seconds(self.visibility_timeout) or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
         return jobs(*patterns, queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
                     grace=_duration(self.grace), cut_off_wait=_duration(self.cut_off_wait), path=self._path)
@@ -491,11 +489,6 @@ def _quoted(name: str | None) -> str:
 
 def _is_redelivered(message: Message) -> bool:
     return message.repeat or isinstance(message, Job) and message.attempt > 1
-
-
-def _knows_names(described: dict[str, Any]) -> bool:
-    """Whether the daemon that has described this queue lets workers and publishers name it, as from 0.5.0 on."""
-    return "running" in described
 
 
 def _duration(option: Duration | str | None) -> Duration | None:
