@@ -16,13 +16,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import cast
 
 from ._ask import Answers, ask
-from ._errors import _DENIALS, Closed, Error, NotRunning, Refused, _log
+from ._errors import _DENIALS, Error, Refused, _log
 from ._protocol import _bytes_of, _to_words
 from ._records import Answer
 from ._run_host import _Recovery, _Rollout, _RunHost
-from ._run_plan import (_KEPT_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_LOOK_STANDS, _RUN_LOST, _RUN_RETRY,
-                        _RUN_SERVICE_BACK, _RUN_SILENT, _RUN_TOPIC, _RUN_WAIT_TIMEOUT, Result, _check_plan, _has_ended,
-                        _is_recovering, _order_of, _Plan, _result_in)
+from ._run_plan import (_KEPT_MAX, _RAN_TOPIC, _RUN_LOOK_STANDS, _RUN_LOST, _RUN_RETRY, _RUN_SERVICE_BACK, _RUN_SILENT,
+                        _RUN_TOPIC, _RUN_WAIT_TIMEOUT, Result, _check_plan, _has_ended, _is_recovering, _order_of,
+                        _Plan, _result_in)
 from ._run_promise import _Promise, _QueuedOrder, _RunLine
 from ._times import Duration, _has_passed, _seconds
 
@@ -62,7 +62,7 @@ class Run(Iterator[Result]):
                     raise
                 self._promise.disk_error = error
                 for host in self._hosts.values():
-                    host.obeys_cancel &= error.code == "not_saved"
+                    host.misses_cancel |= error.code == "cannot_write_state"
         elif not self._is_stopped and self._hosts:
             self._promise.await_withdrawal()
         self._is_stopped = True
@@ -81,8 +81,6 @@ class Run(Iterator[Result]):
             promise.known = {key: _RunHost(key, label) for key, label in order.waiting.items()}
             for host in self._hosts.values():
                 host.is_queued, host.lacks_order = not host.is_secondhand or order.is_open(), host.key in order.waiting
-                if host.label in order.too_old:
-                    self._set(host, "done", host.result("too_old"))
         elif plan.later:
             self._queue_for_offline_hosts()
         self.id = promise.id
@@ -92,37 +90,29 @@ class Run(Iterator[Result]):
     def _adopt(self) -> None:
         for host in self._hosts.values():
             host.refuse_at = time.monotonic() + _RUN_SERVICE_BACK
-            if host.key in self._promise.too_old:
-                self._give_up(host, "too_old")
 
     def _queue_for_offline_hosts(self) -> None:
         """The order is addressed to no online host, because that would start at once, out of turn."""
-        self._discover()
         self._line.has_id = False  # the order, if there is one, gives the run its id
         while self._with("look"):
             collections.deque(self._round(), 0)
         offline = [host for host in self._hosts.values()
                    if host.state.status in ("off", "silent") and not host.is_secondhand]
-        too_old = self._promise.queue([host.word or host.key for host in offline]).too_old if offline else []
+        if offline:
+            self._promise.queue([host.word or host.key for host in offline])
         self._line.has_id = True
         for host in offline:
-            host.is_queued = host.label not in too_old
-            self._set(host, *(("park", host.result("later")) if host.is_queued else ("done", host.result("too_old"))))
+            host.is_queued = True
+            self._set(host, "park", host.result("later"))
 
     def _cancel_order(self, order: _QueuedOrder) -> None:
         promise = self._promise
-        if promise.is_narrowed:
-            self._discover()
         promise.refresh()
         if not promise.is_narrowed or order.is_only_for(self._hosts):
             promise.call("withdraw", message=order.id)
             return
         if not order.is_own:
             raise Refused("not_yours", "only the host that queued a run can cancel it for some of its hosts")
-        selected = (promise.call_if_known("select") or {}).get("hosts", ())
-        obeying = {one["id"] for one in selected if one["takes_lists"]}  # both came with the same release
-        for key, host in self._hosts.items():
-            host.obeys_cancel = key in obeying
         if self._hosts:
             promise.call("publish", _order_of("stop", order.id), topic=f"{_RAN_TOPIC}{order.id}/stop",
                          to=list(self._hosts), lifetime=_KEPT_MAX)
@@ -148,7 +138,8 @@ class Run(Iterator[Result]):
         try:
             if not self._has_begun:
                 self._begin()
-            self._discover()
+            for key, host in () if self._promise.is_narrowed else self._promise.known.items():
+                self._promise.add(key, host.label)
             while self._ended or any(host.step != "done" for host in self._hosts.values()):
                 self._let_start()
                 for _ in self._round():
@@ -175,12 +166,10 @@ class Run(Iterator[Result]):
         self._has_moved = False
         due = {host.key: (host, host.step) for host in self._hosts.values()
                if host.step not in ("wait", "park", "done")}
-        too_old: list[str] = []
         try:
             with contextlib.ExitStack() as stack:
                 asked = [stack.enter_context(each) for each in self._questions([host for host, _ in due.values()])]
                 self._has_asked |= bool(asked)
-                too_old = [label for answers in asked for label in answers.too_old]
                 for one in itertools.chain(*asked):
                     host, step = due.pop(one.host, (None, None))
                     if host is not None and host.step == step:  # else it was stopped meanwhile
@@ -193,9 +182,7 @@ class Run(Iterator[Result]):
             if isinstance(error, Refused) and error.code == "no_network" and self._has_begun and not self._has_asked:
                 raise
         for host, step in due.values():
-            if host.step == step == "look" and host.label in too_old:
-                self._give_up(host, "too_old")
-            elif host.step == step:
+            if host.step == step:
                 self._miss(host, "gone")
         yield from self._note_progress()
         if not self._has_moved and any(host.step != "done" for host in self._hosts.values()):
@@ -268,32 +255,6 @@ class Run(Iterator[Result]):
 
     # ---- asking
 
-    def _discover(self) -> None:
-        """With a daemon that cannot select: who answers a question to the words is meant."""
-        promise = self._promise
-        while promise.to_discover:
-            try:
-                with ask(_RUN_TOPIC, _order_of("look", self.id), to=promise.to_discover[-1] or None,
-                         timeout=_RUN_SILENT, path=self._path) as asked:
-                    for one in asked:
-                        if one.host not in self._hosts:
-                            promise.add(one.host, one.label).refuse_at = time.monotonic() + _RUN_SERVICE_BACK
-                            if one.status == "silent":
-                                self._give_up(self._hosts[one.host], "silent")
-                for member in promise.call("members")["members"]:
-                    if member["label"] in asked.too_old and member["id"] not in self._hosts:
-                        self._give_up(promise.add(member["id"], member["label"]), "too_old")
-            except (Closed, NotRunning, Refused) as error:
-                if not isinstance(error, Refused) or error.code == "leaving":
-                    promise.call("ping")  # raises NotRunning if the daemon stays away
-                    time.sleep(_RUN_DAEMON_BACK)  # it has to meet the other hosts first
-                    continue
-                if promise.order is None or error.code != "no_such_member":
-                    raise
-            promise.to_discover.pop()
-        for key, host in () if promise.is_narrowed else promise.known.items():
-            promise.add(key, host.label)
-
     def _questions(self, hosts: list[_RunHost]) -> Iterator[Answers]:
         due: dict[tuple[str, bool], list[str]] = {}
         for host in hosts:
@@ -327,21 +288,19 @@ class Run(Iterator[Result]):
             self._miss(host, one.status, one.text() if one.status in ("error", "nobody") else "")
             return
         host.heard_at = time.monotonic()
-        member = self._line.members.get(host.key, {})
         if host.step == "probe":
             self._recover(host, said)
-        elif said.status == "refused" and not self._plan.words and not host.sealed and member.get("opens_sealed"):
+        elif said.status == "refused" and not self._plan.words and not host.sealed:
             host.sealed = self._has_moved = True  # it tells of a sealed run only when it is asked sealed
         else:
             if host.step in ("look", "recheck"):
-                host.boot, host.epoch = str(said.fields.get("boot", "")), member.get("epoch", 0)
+                host.boot = str(said.fields.get("boot", ""))
+                host.epoch = self._line.members.get(host.key, {}).get("epoch", 0)
             (self._hear_new if said.status == "new" else self._hear_of_command)(host, said)
 
     def _hear_new(self, host: _RunHost, said: Result) -> None:
         host.said_new = True
         is_looked_at, is_shutting_down = host.step in ("look", "recheck"), said.cause == "shutting_down"
-        features = said.fields.get("features")
-        features = features if isinstance(features, list) else []
         if host.is_cancelled and host.step != "stop":
             self._set(host, "stop", host.state)
         elif host.is_cancelled or not self._plan.words:
@@ -350,15 +309,6 @@ class Run(Iterator[Result]):
             if state.status == "later" and said.cause == "files" and not host.is_cancelled:
                 state = host.result("later", said.cause, said.why)
             self._set(host, "done", state)
-        elif self._plan.needs and "needs" not in features:
-            self._set(host, "done", host.result(
-                "too_old", "", "its hearsay-handlers cannot check the files that a command needs"))
-        elif self._plan.step() == "exec" and "exec" not in features:
-            self._set(host, "done", host.result(
-                "too_old", "", "its hearsay-handlers takes no input, script, directory or variables"))
-        elif self._plan.wait_reboot and "reboot" not in features:
-            self._set(host, "done", host.result(
-                "too_old", "", "its hearsay-handlers cannot tell whether it has rebooted"))
         elif is_shutting_down and (is_looked_at or host.is_queued):
             self._give_up(host, "off", said.cause, "is shutting down")
         elif host.is_queued:  # the order is on its way there
@@ -383,9 +333,7 @@ class Run(Iterator[Result]):
             self._set(host, "done", host.state_unheard(said) if only_looks else said)
         elif said.status == "running":
             host.may_have_started = said.cause != "queued"
-            repeats_start = host.step == "start" == self._plan.step()  # older handlers know no more
-            self._set(host, "stop" if host.is_cancelled else "done" if only_looks else
-                      "start" if repeats_start else "follow", said)
+            self._set(host, "stop" if host.is_cancelled else "done" if only_looks else "follow", said)
         elif only_looks:
             self._judge_earlier(host, said)
         elif host.is_cancelled or not _Recovery.is_needed(self._plan, said, bool(self._with("wait"))):
@@ -406,7 +354,6 @@ class Run(Iterator[Result]):
     def _miss(self, host: _RunHost, how: str, text: str = "") -> None:
         """It has said nothing of the run. `how` is the status of an Answer."""
         plan = self._plan
-        is_old = self._line.members.get(host.key, {}).get("keeps_messages") is False
         if host.step == "probe":
             self._recover(host, None)
         elif host.step not in ("look", "recheck"):
@@ -421,9 +368,7 @@ class Run(Iterator[Result]):
         elif how == "gone":
             host.refuse_at = time.monotonic() + _RUN_RETRY + _RUN_SERVICE_BACK
             if not self._line.may_be_restarting(host.key) or host.is_missing_for(_RUN_LOST):
-                self._give_up(host, "too_old" if is_old and host.is_queued else "off")
-        elif is_old:
-            self._give_up(host, "too_old")
+                self._give_up(host, "off")
         elif _has_passed(host.refuse_at):
             causes = {"stopped": ("not_running", "hearsay-handlers is not running"),
                       "no_run_table": ("no_run_table", "no file in handlers.d has a valid [[run]] table")}

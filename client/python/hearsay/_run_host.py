@@ -9,8 +9,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._records import _time_of
-from ._run_plan import (_KEPT_MAX, _RUN_SETTLE_AFTER_MENTION, _RUN_SETTLE_OF_OLDER, _RUN_WAIT_TIMEOUT, Result,
-                        _has_ended, _is_recovering, _Plan, _quota_of, _result_in)
+from ._run_plan import (_KEPT_MAX, _RUN_SETTLE_AFTER_MENTION, _RUN_WAIT_TIMEOUT, Result, _has_ended, _is_recovering,
+                        _Plan, _quota_of, _result_in)
 from ._times import _has_passed
 
 
@@ -33,7 +33,7 @@ class _RunHost:
     conditions: dict[str, Any] = dataclasses.field(default_factory=dict)  # of the run
     recorded_at: float = 0.0
     is_cancelled: bool = False
-    obeys_cancel: bool = True
+    misses_cancel: bool = False  # the daemon could not store the cancellation of the queued order
     # What it has said.
     said_new: bool = False
     may_have_started: bool = False  # then a refusal only hides how it went
@@ -93,7 +93,7 @@ class _RunHost:
             return known if known and known.status == "refused" and not self.is_queued else seen
         if is_away and known and known.status in ("skipped", "refused"):
             return known
-        if self.is_queued and (is_away or self.is_cancelled and not self.obeys_cancel):
+        if self.is_queued and (is_away or self.is_cancelled and self.misses_cancel):
             return self._state_queued()
         if self.is_cancelled and known and known.status in ("asked", "waiting"):
             return self.result("silent", "", "could not be told to stop, and the run's client may still start it")
@@ -104,9 +104,9 @@ class _RunHost:
     def _state_queued(self) -> Result:
         if not self.is_cancelled:
             return self.result("later")
-        if not self.obeys_cancel:
-            return self.result("later", "not_cancelled", "may be too old to skip an order that stands for other "
-                                                         "hosts; stop the run without `to`")
+        if self.misses_cancel:
+            return self.result("later", "not_cancelled", "may still get the order, since its cancellation could not be "
+                                                         "stored; stop the run again")
         if self.lacks_order:
             return self.result("skipped", "cancelled")
         return self.result("lost", "cancelled", "had the order when it went offline, and may have started it by then")
@@ -125,16 +125,13 @@ class _Recovery:
         # A shutdown often kills the command that has asked for it. Any other may have been half done.
         if result.fields.get("own_shutdown"):
             return plan.must_reboot() or plan.powers_off()
-        is_cut_off = (result.cause in ("shutdown", "interrupted")
-                      or not result.cause and result.why.startswith("was cut off"))
-        return is_cut_off and plan.is_power_command()
+        return result.cause in ("shutdown", "interrupted") and plan.is_power_command()
 
     def __init__(self, plan: _Plan, result: Result, boot: str, epoch: int, ended_at: float) -> None:
         self.service = plan.service
         self._plan, self._result, self._epoch = plan, result, epoch
         self._boot = result.fields.get("began_boot") or boot
-        settle = _RUN_SETTLE_AFTER_MENTION if plan.mentions_reboot() else 0 if boot else _RUN_SETTLE_OF_OLDER
-        self._settle = min(settle, plan.wait_timeout / 2)
+        self._settle = min(_RUN_SETTLE_AFTER_MENTION, plan.wait_timeout / 2) if plan.mentions_reboot() else 0
         self._ended_at = ended_at
         self._stays_off = plan.powers_off()  # then it is done once it goes down
         self._went_down = self._stays_off and result.status != "ok"

@@ -16,9 +16,13 @@ from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
 from ._protocol import _selection
 from ._records import _time_of
 from ._run_host import _recorded_host, _RunHost
-from ._run_plan import (_KEPT_MIN, _KEPT_SIZE_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_NOTICE_OF_OLDER, _RUN_TOPIC,
-                        _has_ended, _head_of, _Plan, _result_in)
+from ._run_plan import (_KEPT_MIN, _KEPT_SIZE_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_TOPIC, _has_ended, _head_of,
+                        _Plan, _result_in)
 from ._times import _has_passed
+
+# Seconds that a failure takes to show if a program offers its service without `notice`. That is the default interval
+# and timeout of a check.
+_NOTICE_DEFAULT = 8
 
 
 @dataclasses.dataclass
@@ -31,7 +35,6 @@ class _QueuedOrder:
     is_own: bool
     promised: dict[str, str]  # labels by key, as the next
     waiting: dict[str, str]   # these have not acknowledged it
-    too_old: list[str]        # labels
 
     def open_words(self) -> list[str]:
         """Those that are no keys. The recipients of a sealed one are listed by the beginning of theirs."""
@@ -58,8 +61,6 @@ class _Promise:
         self.known: dict[str, _RunHost] = {}  # all that the record and kept messages name
         self.order: _QueuedOrder | None = None
         self.disk_error: Refused | None = None  # is raised when the run is over
-        self.to_discover: list[list[str]] = []  # by questions, as the daemon is too old to select
-        self.too_old: set[str] = set()
         self.is_narrowed = False  # to other hosts than the run's own
         self.is_recorded = self.is_active = False
         self.sealed = plan.sealed
@@ -73,23 +74,15 @@ class _Promise:
             self._had_daemon = True
             return client.call(op, payload, **keys)
 
-    def call_if_known(self, op: str, **keys: Any) -> dict[str, Any] | None:
-        try:
-            return self.call(op, **keys)
-        except Refused as error:
-            if error.code not in ("unknown_op", "no_such_run"):
-                raise
-        return None
-
     def make(self) -> None:
         """For a new run. It selects once, so that who gets a tag or a role meanwhile is sent nothing."""
-        self.is_recorded = self.call_if_known("runs", brief=True) is not None
+        self.is_recorded = True
         self.conditions = self._plan.conditions()
         self._add_selected(self._plan.to)
 
     def find(self, run_id: str) -> None:
         to = self._plan.to
-        record = (self.call_if_known("runs", run=run_id, payloads=True) or {"runs": [None]})["runs"][0]
+        record = self._record_of(run_id)
         self.id = record["id"] if record else run_id
         if record:
             self.is_recorded, self.is_active = True, record["active"]
@@ -117,14 +110,14 @@ class _Promise:
         """The words for the order: it has to reach every promised host, whatever becomes of its tags, and those
         that match later."""
         to = self._plan.to
-        if self.to_discover or not to:
+        if not to:
             return to
         words = [] if self.sealed or any(word.startswith(("&", "!")) for word in to) else to
         return words + [host.word or key for key, host in self.hosts.items() if not host.is_secondhand] or to
 
     def queue(self, to: list[str]) -> _QueuedOrder:
         promised = {key: host.label for key, host in self.hosts.items()}
-        more: dict[str, Any] = {"recorded": self.is_recorded}
+        more: dict[str, Any] = {"recorded": True}
         if self._plan.needs is None:
             files = more["files"] = [file for file, _ in self._standing_offers()]
             offered = len(files)
@@ -144,8 +137,7 @@ class _Promise:
                 raise
             reply, self.disk_error = error._reply, error  # the order has been sent all the same
         self.id = reply["message"]
-        self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])),
-                                  reply["too_old"])
+        self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])))
         return self.order
 
     def state_needs(self, names: list[str]) -> None:
@@ -200,26 +192,31 @@ class _Promise:
             self._inform(host)
         return self.order is not before
 
+    def _record_of(self, run_id: str) -> Any:
+        """Returns None if this host has no record of the run, as when another host has started it."""
+        try:
+            return self.call("runs", run=run_id, payloads=True)["runs"][0]
+        except Refused as error:
+            if error.code != "no_such_run":
+                raise
+        return None
+
     def _add_selected(self, words: list[str], may_be_gone: bool = False) -> None:
         try:
             if self._plan.sealed and words is self._plan.to:
                 reply = self.call("recipients", **_selection(words, sealed=True))
             else:
-                reply = self.call_if_known("select", **_selection(words or None),
-                                           lifetime=_KEPT_MIN if self._plan.later else None) or {}
+                reply = self.call("select", **_selection(words or None),
+                                  lifetime=_KEPT_MIN if self._plan.later else None)
         except Refused as error:  # a host that was forgotten long ago must not hide the others
             if not may_be_gone or error.code != "no_such_member":
                 raise
             return
-        if not reply:
-            self.to_discover.append(words)
         if reply.get("mistake") and self._plan.words:
             raise Refused("no_such_member", reply["mistake"])
         for one in reply.get("recipients", reply.get("hosts", ())):
             host = self.add(one["id"], one["label"])
             host.word, host.is_secondhand = "" if self.sealed else one.get("word", ""), one.get("secondhand", False)
-            if self._plan.sealed and one["too_old"]:
-                self.too_old.add(one["id"])
 
     def _add_audience(self) -> None:
         if self.order is None:
@@ -238,8 +235,7 @@ class _Promise:
                 self.id = kept["id"]
                 self.order = _QueuedOrder(
                     self.id, kept["to"], kept.get("sealed", False), kept["publisher"] == self.call("key")["node"],
-                    promised if isinstance(promised, dict) else {}, dict(zip(kept["waiting_ids"], kept["waiting"])),
-                    kept["too_old"])
+                    promised if isinstance(promised, dict) else {}, dict(zip(kept["waiting_ids"], kept["waiting"])))
                 for key, label in {**self.order.waiting, **self.order.promised}.items():
                     self.known.setdefault(key, _RunHost(key, str(label)))
         for kept in self.call("kept", topics=[_RAN_TOPIC + self.id], payloads=True)["kept"]:
@@ -254,9 +250,11 @@ class _Promise:
         """A host that was reinstalled before it ran a queued order answers for it under its new key."""
         owing = {key for key, host in self.known.items()
                  if not host.reported and not (host.recorded and _has_ended(host.recorded))}
-        everybody = owing and self.call_if_known("select") or {}
-        labels = {one["id"]: one["label"] for one in everybody.get("hosts", ())}
-        for one in everybody.get("replaced", ()):
+        if not owing:
+            return
+        everybody = self.call("select")
+        labels = {one["id"]: one["label"] for one in everybody["hosts"]}
+        for one in everybody["replaced"]:
             if one["id"] in owing and one["by"] and (self.order or one["by"] in self.known):
                 old = self.known.pop(one["id"])
                 heir = self.known.setdefault(one["by"], _RunHost(one["by"], labels.get(one["by"], old.label)))
@@ -333,16 +331,7 @@ class _RunLine:
                 or checker.get("epoch", 0) not in (0, self.members.get(key, {}).get("epoch"))):
             problem = "hearsay-services does not run there"
         return (problem, f"{offer.get('run')} {offer.get('since')}",
-                notice / 1000 if isinstance(notice, int) and notice > 0 else _RUN_NOTICE_OF_OLDER)
-
-    def _write_conditions(self) -> None:
-        try:
-            if conditions := self._plan.conditions():
-                self._call("run.record", run=self._promise.id, wait=False,
-                           **{"wait_" + key: value for key, value in conditions.items()})
-        except Refused as error:
-            if error.code != "bad_request":  # an older daemon does not know these keys
-                raise
+                notice / 1000 if isinstance(notice, int) and notice > 0 else _NOTICE_DEFAULT)
 
     def write_record(self, waits_for_disk: bool) -> None:
         plan, promise = self._plan, self._promise
@@ -351,8 +340,8 @@ class _RunLine:
         if plan.words and not self._is_driving:
             command = [word.decode("utf-8", "replace") for word in plan.words[:1 if plan.sealed else None]]
             self._call("run.record", run=promise.id, command=_storable(command), to=_storable(plan.to),
-                       sealed=plan.sealed, wait=False)
-            self._write_conditions()
+                       sealed=plan.sealed, wait=False,
+                       **{"wait_" + key: value for key, value in plan.conditions().items()})
             self._is_driving = True
             self.unwritten |= promise.hosts.keys()  # it may have crashed before writing
         by_state: dict[tuple[str, int | None, str, str], list[_RunHost]] = {}
