@@ -87,7 +87,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler,
 		r.running = make(chan struct{}, limit)
 	}
 	topics = append([]string{}, topics...)
-	r.stream = stream{client: c, handle: r.handle, optional: [][]string{{"limit"}}, request: func() request {
+	r.stream = stream{client: c, handle: r.handle, request: func() request {
 		return request{"op": "answer", "topics": topics, "limit": limit}
 	}, onLoss: func() { r.open.stopWatching() }, takesShortLines: true}
 	if err := r.stream.start(ctx); err != nil {
@@ -284,8 +284,7 @@ func (r *Responder) respond(open *openQuestions, q *openQuestion) {
 	open.remove(id)
 }
 
-// run has to wait only if the daemon is older than 0.4.0, which ignores the limit, or if handlers
-// of an earlier connection still run.
+// run has to wait only if handlers of an earlier connection still run.
 func (r *Responder) run(ctx context.Context, question *Question) ([]byte, error) {
 	if r.running != nil {
 		if err := acquire(ctx, r.running); err != nil {

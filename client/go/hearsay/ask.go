@@ -57,7 +57,7 @@ func (e *AnswerError) Error() string {
 type Answers struct {
 	Answers []Answer `json:"-"` // in the order of their arrival
 	Missing []string // labels of hosts that were silent, gone or had an error
-	TooOld  []string `json:"too_old"` // labels of hosts whose daemon cannot be asked
+	TooOld  []string `json:"too_old"` // always empty
 }
 
 // Ask puts a question to all hosts, or the selected ones, and returns when each has answered or
@@ -184,16 +184,14 @@ func collect(ctx context.Context, m *mux, d *draft, q *inquiry, release func()) 
 	if q.isForOne {
 		d.add("one", true)
 	}
-	if m.canCancel {
-		d.add("while_connected", true)
-	}
-	x, err := m.begin(ctx, d, q.payload, !m.isShort || !q.isForOne)
+	d.add("while_connected", true)
+	x, err := m.begin(ctx, d, q.payload, !q.isForOne)
 	if err != nil {
 		release()
 		return nil, err
 	}
 	frames, err := m.wait(ctx, x)
-	if err != nil && m.canCancel {
+	if err != nil {
 		go func() {
 			defer release()
 			m.cancel(x)
@@ -208,34 +206,21 @@ func collect(ctx context.Context, m *mux, d *draft, q *inquiry, release func()) 
 }
 
 // placeFor waits for a question's turn, and returns its connection and a function that ends the
-// turn. A daemon before 0.4.0 cancels a question only when its connection closes, so there each
-// has its own. They count as the largest, 32 at a time, since all programs share 256 connections.
+// turn.
 func (c *Client) placeFor(ctx context.Context, size int) (*mux, func(), error) {
 	for {
 		m, err := c.muxOf(ctx, c.asking)
 		if err != nil {
 			return nil, nil, err
 		}
-		if !m.canCancel {
-			size = payloadMax
-		}
 		release, err := c.turns.take(ctx, size)
 		if err != nil {
 			return nil, nil, err
 		}
-		if m.ctx.Err() != nil { // the daemon has gone meanwhile
-			release()
-			continue
-		}
-		if m.canCancel {
+		if m.ctx.Err() == nil {
 			return m, release, nil
 		}
-		own, err := c.dial(ctx, c.ctx, c.options.RestartWait)
-		if err != nil {
-			release()
-			return nil, nil, err
-		}
-		return newMux(own), func() { own.close(); release() }, nil
+		release() // the daemon has gone meanwhile
 	}
 }
 

@@ -32,11 +32,7 @@ func (c *Client) connectStream(ctx context.Context) (*conn, error) {
 		return own, err
 	default:
 	}
-	shared, err := c.openChannel(ctx)
-	if codeOf(err) == "unknown_op" { // a daemon before 0.4.0
-		return c.dial(ctx, ctx, c.options.RestartWait)
-	}
-	return shared, err
+	return c.openChannel(ctx)
 }
 
 func (c *Client) openChannel(ctx context.Context) (*conn, error) {

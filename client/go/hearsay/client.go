@@ -3,6 +3,7 @@
 // Everything is safe for concurrent use, and reconnects after a restart of the daemon. A context
 // bounds the call that it is given to, and not what that call returns. Options may be nil; set
 // them by field name, since later releases add fields. docs/reference/API.md describes the operations.
+// The daemon must be of release 0.6.0 or later.
 package hearsay
 
 import (
@@ -29,7 +30,7 @@ type Options struct {
 	// Logger gets warnings, reconnections and unhandled gaps. The default is log.Default().
 	Logger *log.Logger
 	// Name identifies the program in `hearsay clients` and the web console. It is optional, and has
-	// at most 64 bytes without control characters. A daemon before 0.5.0 ignores it.
+	// at most 64 bytes without control characters.
 	Name string
 }
 
@@ -126,7 +127,7 @@ type PublishOptions struct {
 	// selection and "!WORD" leaves hosts out. Nil means all hosts, and an empty list is refused.
 	To []string
 	// Sealed lets only the hosts of To read it: keys, roles and names that the keeper has signed,
-	// but no tags. A host that is too old to open it is left out, and logged.
+	// but no tags.
 	Sealed bool
 	// Lifetime defaults to the daemon's, a minute. Over an hour, hosts store the message on disk.
 	Lifetime time.Duration
@@ -161,13 +162,9 @@ func (c *Client) publish(ctx context.Context, r request, payload []byte, o Publi
 	if err := c.outbox.awaitPosted(ctx); err != nil {
 		return Enqueued{}, err
 	}
-	var reply struct {
-		Enqueued
-		TooOld []string `json:"too_old"`
-	}
+	var reply Enqueued
 	err := c.call(ctx, c.publishing, r, payload, &reply)
-	c.logTooOld(reply.TooOld)
-	return reply.Enqueued, err
+	return reply, err
 }
 
 func (r request) setPublishing(o PublishOptions) error {
@@ -178,16 +175,10 @@ func (r request) setPublishing(o PublishOptions) error {
 	setNonZero(r, "job_id", o.JobID)
 	setNonZero(r, "job_key", o.JobKey)
 	if o.Copies == 0 && (o.Delay != 0 || o.JobID != "" || o.JobKey != "") {
-		o.Copies = 1 // a daemon without queues refuses this key, but would ignore a delay
+		o.Copies = 1 // without it, the daemon ignores these if no queue has the topic
 	}
 	setNonZero(r, "copies", o.Copies)
 	return r.setRecipients(o.To, o.Sealed)
-}
-
-func (c *Client) logTooOld(hosts []string) {
-	if len(hosts) > 0 {
-		c.logf("too old for this message, and left out: %s", strings.Join(hosts, ", "))
-	}
 }
 
 // Host identifies a member of the network.
@@ -288,7 +279,11 @@ func (c *Client) muxOf(ctx context.Context, l *lane) (*mux, error) {
 	}
 	m := newMux(fresh)
 	if l == c.asking {
-		if err := m.probe(ctx); err != nil {
+		reply, err := m.call(ctx, request{"op": "short"}, nil)
+		if err == nil {
+			err = c.check(reply)
+		}
+		if err != nil {
 			m.close()
 			return nil, err
 		}
@@ -361,8 +356,8 @@ func (r request) setHeaders(headers Headers) {
 	}
 }
 
-// setRecipients uses separate keys, which an older daemon refuses instead of selecting more hosts.
-// For the same reason a sealed request is another operation.
+// setRecipients also makes a sealed request an operation of its own, which no daemon can take for a
+// plain one.
 func (r request) setRecipients(words []string, sealed bool) error {
 	if sealed && len(words) == 0 {
 		return &Error{"bad_request", "Sealed needs its recipients in To"}

@@ -16,9 +16,8 @@ import (
 const (
 	// Senders wait while so many bytes are waiting to be written. The daemon reads as many at a time.
 	unsentMax = 64 << 10
-	// The ids of requests whose replies nobody waits for. An old daemon answers them with "unknown_op".
+	// The id of the request that names a connection. Nobody waits for its reply.
 	namingID = `"client.name"`
-	shortID  = `"short"`
 )
 
 // namingRequest returns nil for no name.
@@ -97,7 +96,7 @@ type conn struct {
 	close   context.CancelFunc
 
 	reader *bufio.Reader
-	peers  map[string]peer // nil unless the daemon has agreed to short lines
+	peers  map[string]peer // by their numbers in short lines
 
 	mutex             sync.Mutex
 	unsent            []byte
@@ -123,7 +122,7 @@ func (s signal) raise() {
 
 // newConn takes over the socket, and closes it when ctx ends.
 func newConn(ctx context.Context, socket io.ReadWriteCloser, bufferSize int) *conn {
-	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize),
+	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, bufferSize), peers: map[string]peer{},
 		hasUnsent: make(signal, 1), isRoom: make(signal, 1), first: make(chan struct{}, 1),
 		writerDone: make(chan struct{})}
 	c.ctx, c.close = context.WithCancel(ctx)
@@ -244,11 +243,6 @@ func (c *conn) add(line, payload []byte, isAlone bool) bool {
 	return true
 }
 
-// askForShortLines waits for no reply: read understands both forms.
-func (c *conn) askForShortLines() {
-	_ = c.send(c.ctx, request{"op": "short", "id": json.RawMessage(shortID)}, nil) // the reader meets the same failure
-}
-
 func (c *conn) read() (*frame, error) {
 	for {
 		f, err := c.readFrame()
@@ -256,11 +250,7 @@ func (c *conn) read() (*frame, error) {
 		case err != nil:
 			return nil, err
 		case string(f.ID) == namingID:
-		case string(f.ID) == shortID:
-			if f.Error == nil {
-				c.peers = map[string]peer{}
-			}
-		case f.Event == "peer" && c.peers != nil:
+		case f.Event == "peer":
 			if err := f.decode(&f.peer); err != nil {
 				return nil, err
 			}

@@ -2,7 +2,7 @@ package hearsay
 
 import (
 	"errors"
-	"regexp"
+	"strings"
 )
 
 var (
@@ -30,15 +30,22 @@ func (e *Error) Error() string { return "hearsay: " + e.Message + " (" + e.Code 
 // the literals of programs.
 type errorReply struct {
 	Code, Message string
-	Retryable     *bool // nil from a daemon before 0.5.0
+	Retryable     bool
 }
 
 func (r *errorReply) Error() string { return r.Unwrap().Error() }
-func (r *errorReply) Unwrap() error { return adviseUpgrade(&Error{r.Code, r.Message}) }
+
+func (r *errorReply) Unwrap() error {
+	message := r.Message
+	if r.Code == "unknown_op" || strings.Contains(message, "is not a key of a request") {
+		message += "; the local hearsayd is older than this program, so upgrade and restart it"
+	}
+	return &Error{r.Code, message}
+}
 
 // err is a bare *Error wherever that says the same, as programs may assert that type.
 func (r *errorReply) err() error {
-	if bare := r.Unwrap(); r.Retryable == nil || *r.Retryable == Retryable(bare) {
+	if bare := r.Unwrap(); r.Retryable == Retryable(bare) {
 		return bare
 	}
 	return r
@@ -53,7 +60,7 @@ func Retryable(err error) bool {
 	}
 	var sent *errorReply
 	if errors.As(err, &sent) {
-		return *sent.Retryable
+		return sent.Retryable
 	}
 	switch codeOf(err) {
 	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders":
@@ -61,30 +68,6 @@ func Retryable(err error) bool {
 	}
 	var answer *AnswerError
 	return errors.Is(err, ErrUnavailable) || errors.As(err, &answer) && answer.Retryable
-}
-
-// lacksQueues matches how a daemon before 0.4.0 refuses the keys and operations of durable queues.
-var lacksQueues = regexp.MustCompile(
-	`^"(queue|copies|job_id)" is not a key|^"queue(s|\.(create|delete|jobs|retry|cancel|purge))" is not an op`)
-
-// lacksLeases is the same for what 0.5.0 has added to them.
-var lacksLeases = regexp.MustCompile(
-	`^"(to_queue|now|stop|expires)" is not a key|^"queue\.(set|pause|resume)" is not an op|^subscribe needs "topics"`)
-
-// lacksKeys is the same for what 0.6.0 has added.
-var lacksKeys = regexp.MustCompile(`^"(job_key|keyed|max_running|max_rate)" is not a key|^"queue\.find" is not an op`)
-
-func adviseUpgrade(refusal *Error) *Error {
-	if lacksQueues.MatchString(refusal.Message) {
-		return &Error{refusal.Code, "this hearsayd has no durable queues: upgrade it to 0.4.0 or later"}
-	}
-	if lacksLeases.MatchString(refusal.Message) {
-		return &Error{refusal.Code, refusal.Message + ": for that, a queue needs hearsayd 0.5.0 or later"}
-	}
-	if lacksKeys.MatchString(refusal.Message) {
-		return &Error{refusal.Code, refusal.Message + ": for that, a queue needs hearsayd 0.6.0 or later"}
-	}
-	return refusal
 }
 
 func codeOf(err error) string {

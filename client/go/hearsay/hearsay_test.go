@@ -482,6 +482,13 @@ func TestBadInputSendsNothing(t *testing.T) {
 	equal(t, must(client.Members(ctx))[0].Name, "host1")
 }
 
+func TestAnUnknownOperationComesWithTheAdviceToUpgrade(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	err := hosts[0].Client().Call(ctx, "teleport", nil, nil)
+	equal(t, err, &hearsay.Error{Code: "unknown_op", Message: `"teleport" is not an operation; ` +
+		"the local hearsayd is older than this program, so upgrade and restart it"})
+}
+
 func TestWithoutADaemon(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client := hosts[0].Client()

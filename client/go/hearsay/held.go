@@ -102,12 +102,7 @@ func (h *heldJobs) sendOutcome(job *Job) {
 
 // noteAnswer reports whether the outcome is sent again, so that a refusal is not the last word.
 func (h *heldJobs) noteAnswer(job *Job, refusal *errorReply) bool {
-	if refusal != nil && refusal.Code == "bad_request" && job.outcome["final"] != nil { // before 0.5.0
-		delete(job.outcome, "final")
-		h.sendOutcome(job)
-		return true
-	}
-	if refusal != nil && Retryable(refusal.err()) { // the daemon is about to close the connection
+	if refusal != nil && refusal.Retryable { // the daemon is about to close the connection
 		return true
 	}
 	delete(h.jobs, job.key)

@@ -46,7 +46,7 @@ func (j *Job) Release(delay time.Duration) {
 // Confirm marks the job as done before its handler returns, whose result then no longer counts.
 func (j *Job) Confirm() { <-j.held.settle(j, request{"op": "confirm"}) }
 
-// fail ends a failed attempt. A queue keeps 200 bytes of the cause; a group takes none.
+// fail ends a failed attempt. The daemon keeps 200 bytes of the cause.
 func (j *Job) fail(delay time.Duration, cause string, isFinal bool) {
 	r := request{"op": "release", "failed": true}
 	setNonZero(r, "final", isFinal)

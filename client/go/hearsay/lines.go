@@ -40,8 +40,8 @@ func (d *draft) free() {
 	spareDrafts.Put(d)
 }
 
-// draft puts "op" first. A daemon reports the first thing that it does not know, and an older one
-// has to say "unknown_op" of a new operation, not "bad_request" of one of its keys.
+// draft puts "op" first. A daemon reports the first thing that it does not know, and it has to
+// say "unknown_op" of an unknown operation, not "bad_request" of one of its keys.
 func (r request) draft() *draft {
 	d := newDraft()
 	if d.add("op", r["op"]); len(r) == 1 {

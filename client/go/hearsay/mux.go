@@ -7,23 +7,16 @@ import (
 	"sync"
 )
 
-// noQuestion is a well-formed id that no question has.
-const noQuestion = "00000000000000000000000000000000/0"
-
 // mux matches the replies and answers of one connection, which come in any order, to concurrent
 // requests. Its reader never waits for a caller, so a slow one holds up no other.
 type mux struct {
 	*conn
-	canCancel bool // set by probe
-	isShort   bool // likewise
-	// The daemon can leave the ids out of a reply. This belongs to the sender of posted messages.
-	takesBrief bool
-	mutex      sync.Mutex
-	lastID     int
-	open       map[string]*exchange
-	channels   map[int]*channel
-	done       chan struct{}
-	err        error // set before done is closed
+	mutex    sync.Mutex
+	lastID   int
+	open     map[string]*exchange
+	channels map[int]*channel
+	done     chan struct{}
+	err      error // set before done is closed
 }
 
 // exchange is one request and what has come for it. The mutex of its mux guards it.
@@ -206,14 +199,4 @@ func (m *mux) reply(ctx context.Context, x *exchange) (*frame, error) {
 		return nil, err
 	}
 	return frames[0], nil
-}
-
-// probe finds out whether the daemon can cancel a question, and has short lines. Call it before the
-// mux is shared.
-func (m *mux) probe(ctx context.Context) error {
-	m.askForShortLines()
-	reply, err := m.call(ctx, request{"op": "cancel", "question": noQuestion}, nil)
-	m.canCancel = err == nil && (reply.Error == nil || reply.Error.Code != "unknown_op")
-	m.isShort = err == nil && m.peers != nil
-	return err
 }

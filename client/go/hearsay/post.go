@@ -229,7 +229,7 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 		}
 		failed := len(b.sizes)
 		if err == nil {
-			failed, err = c.countFailed(m, failed, reply)
+			failed, err = c.countFailed(failed, reply)
 		} else {
 			err = c.explain(c.ctx, err)
 		}
@@ -258,9 +258,8 @@ func (b *batch) begin(ctx context.Context, m *mux) {
 	if d.line = append(d.line, b.head...); len(b.sizes) == 1 {
 		d.addInt("size", b.sizes[0])
 	} else {
-		if d.addInts("sizes", b.sizes); m.takesBrief {
-			d.add("brief", true)
-		}
+		d.addInts("sizes", b.sizes)
+		d.add("brief", true) // the reply need not list the ids
 	}
 	b.sent, b.err = m.begin(ctx, d, b.payloads, false)
 }
@@ -281,25 +280,16 @@ func (c *Client) noteAnswer(b *batch, failed int, err error) {
 	})
 }
 
-// countFailed also notes whether the daemon takes the key "brief".
-func (c *Client) countFailed(m *mux, count int, f *frame) (int, error) {
-	var refused int
-	var tooOld []string
-	targets := map[string]any{"refused": &refused, "too_old": &tooOld, "takes_brief": &m.takesBrief}
-	if err := readMembers(f.line, func(key []byte) any { return targets[string(key)] }); err != nil {
-		return count, err
-	}
-	if len(tooOld) > 0 || len(f.Warnings) > 0 {
-		go func() {
-			c.logTooOld(tooOld)
-			_ = c.check(f) // its error is returned below
-		}()
+func (c *Client) countFailed(count int, f *frame) (int, error) {
+	if len(f.Warnings) > 0 {
+		go func() { _ = c.check(f) }() // its error is returned below
 	}
 	if f.Error == nil {
 		return 0, nil
 	}
-	if refused == 0 { // an error is about all of them
-		refused = count
+	var reply struct{ Refused int }
+	if f.decode(&reply) == nil && reply.Refused > 0 { // any other error is about all of them
+		count = reply.Refused
 	}
-	return refused, f.Error.err()
+	return count, f.Error.err()
 }

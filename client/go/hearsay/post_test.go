@@ -58,26 +58,18 @@ func postTogether(t *testing.T, c *Client, count int) {
 	}
 }
 
-func TestPostsAreBriefOnceTheDaemonHasAgreed(t *testing.T) {
-	for members, isBrief := range map[string]bool{`"ok":true,"takes_brief":true`: true, `"ok":true`: false} {
-		c, daemon, requests := postsTo(t)
-		postTogether(t, c, batchMax+2)
-		first, last := <-requests, <-requests
-		if first.Brief || last.Brief {
-			t.Fatal("brief before the daemon has agreed")
+func TestPostsAskForBriefReplies(t *testing.T) {
+	c, daemon, requests := postsTo(t)
+	postTogether(t, c, batchMax+2)
+	for _, count := range []int{batchMax, 2} {
+		r := <-requests
+		if len(r.Sizes) != count || !r.Brief {
+			t.Fatal(len(r.Sizes), r.Brief)
 		}
-		first.answer(daemon, members)
-		postTogether(t, c, batchMax+3)
-		last.answer(daemon, members)
-		third, fourth := <-requests, <-requests
-		if len(third.Sizes) != batchMax || len(fourth.Sizes) != 3 || third.Brief != isBrief {
-			t.Fatal(len(third.Sizes), len(fourth.Sizes), third.Brief)
-		}
-		third.answer(daemon, members)
-		fourth.answer(daemon, members)
-		if err := c.Flush(c.ctx); err != nil || c.outbox.sentCount != 0 {
-			t.Fatal(err, c.outbox.sentCount)
-		}
+		r.answer(daemon, `"ok":true`)
+	}
+	if err := c.Flush(c.ctx); err != nil || c.outbox.sentCount != 0 {
+		t.Fatal(err, c.outbox.sentCount)
 	}
 }
 

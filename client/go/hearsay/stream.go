@@ -15,9 +15,6 @@ var errResume = errors.New("hearsay: resume")
 type stream struct {
 	client  *Client
 	request func() request
-	// optional are the keys that each release has added to the request, newest first. They are left
-	// out, release by release, for a daemon that refuses the request.
-	optional [][]string
 	// handle gets the reply and then each event. While it blocks, nothing more is read.
 	handle func(*conn, *frame) error
 	// onLoss, unless it is nil, is called when a connection has ended.
@@ -89,15 +86,11 @@ func (s *stream) connect() (*conn, *frame, error) {
 		return nil, nil, err
 	}
 	if s.takesShortLines {
-		c.askForShortLines()
+		_, err = s.client.begin(c, request{"op": "short"})
 	}
-	r := s.request()
-	reply, err := s.client.begin(c, r)
-	for i := 0; i < len(s.optional) && codeOf(err) == "bad_request"; i++ {
-		for _, key := range s.optional[i] {
-			delete(r, key)
-		}
-		reply, err = s.client.begin(c, r)
+	var reply *frame
+	if err == nil {
+		reply, err = s.client.begin(c, s.request())
 	}
 	if err != nil {
 		c.close()
@@ -150,7 +143,7 @@ func (s *stream) leave(ctx context.Context, r request) error {
 	}
 }
 
-// begin sends the first request of a connection, and reads its reply.
+// begin sends a request on a connection that has no events yet, and reads its reply.
 func (c *Client) begin(on *conn, r request) (*frame, error) {
 	if err := on.send(on.ctx, r, nil); err != nil {
 		return nil, err

@@ -76,7 +76,7 @@ func (c *Client) Subscribe(ctx context.Context, topics []string, options *Subscr
 	if s.options.Since != 0 && s.options.After != "" {
 		return nil, &Error{"bad_request", "Since and After do not go together"}
 	}
-	s.stream = stream{client: c, request: s.request, handle: s.handle, optional: [][]string{{"began"}}}
+	s.stream = stream{client: c, request: s.request, handle: s.handle}
 	if s.options.Name != "" {
 		s.receipts = newReceipts(c, s.options.Name)
 	}

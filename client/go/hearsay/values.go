@@ -61,10 +61,6 @@ func (h *held) Close() error {
 	return nil
 }
 
-// assumedSyncTime is what a daemon before 0.5.0 is given to catch up, since it cannot say when it
-// has. It is the same in api/sync.h.
-const assumedSyncTime = 6 * time.Second
-
 // Watch delivers the current values and then each change, also those during a daemon restart.
 // A deletion during a restart is delivered once the daemon has caught up with the other hosts.
 type Watch struct {
@@ -87,14 +83,14 @@ type watchedValue struct {
 
 type listing struct {
 	Values   []watchedValue
-	Complete *bool  // nil from a daemon before 0.5.0
+	Complete bool
 	Self     string // the daemon's host, whose values are always complete
 }
 
 // Watch follows the values whose keys match a pattern.
 func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
 	w := &Watch{items: make(chan Value), known: map[place]watchedValue{}}
-	w.stream = stream{client: c, handle: w.handle, optional: [][]string{{"sync"}}, request: func() request {
+	w.stream = stream{client: c, handle: w.handle, request: func() request {
 		return request{"op": "get", "keys": []string{pattern}, "watch": true, "sync": true}
 	}}
 	if err := w.stream.start(ctx); err != nil {
@@ -112,17 +108,17 @@ func (w *Watch) Close() error {
 	return nil
 }
 
-func (w *Watch) handle(on *conn, f *frame) error {
+func (w *Watch) handle(_ *conn, f *frame) error {
 	switch f.Event {
 	case "", "listing":
 		var list listing
 		if err := f.decode(&list); err != nil {
 			return err
 		}
-		if list.Values != nil {
-			return w.catchUp(on, list)
+		if f.Event == "" {
+			return w.catchUp(list)
 		}
-		if list.Complete == nil || *list.Complete { // nil in the reply to catchUp's ping
+		if list.Complete {
 			return w.deleteUnconfirmed(func(watchedValue) bool { return true })
 		}
 	case "isolated": // no complete listing is in sight
@@ -147,8 +143,8 @@ func (w *Watch) handle(on *conn, f *frame) error {
 
 // catchUp tells how a listing differs from what the program knows. The newest value of a key
 // comes last, as it would among events.
-func (w *Watch) catchUp(on *conn, list listing) error {
-	values, complete := list.Values, list.Complete
+func (w *Watch) catchUp(list listing) error {
+	values := list.Values
 	w.unconfirmed = map[place]watchedValue{}
 	for at, old := range w.known {
 		w.unconfirmed[at] = old
@@ -156,13 +152,9 @@ func (w *Watch) catchUp(on *conn, list listing) error {
 	for _, value := range values {
 		delete(w.unconfirmed, place{value.Key, value.HostID})
 	}
-	isGone := func(old watchedValue) bool { return complete != nil && *complete || old.HostID == list.Self }
+	isGone := func(old watchedValue) bool { return list.Complete || old.HostID == list.Self }
 	if err := w.deleteUnconfirmed(isGone); err != nil {
 		return err
-	}
-	if complete == nil && len(w.unconfirmed) > 0 {
-		// Its reply stands behind all values that have come by then.
-		time.AfterFunc(assumedSyncTime, func() { _ = on.send(on.ctx, request{"op": "ping"}, nil) })
 	}
 	for i := len(values) - 1; i >= 0; i-- {
 		if err := w.tell(values[i]); err != nil {

@@ -79,8 +79,7 @@ type Worker struct {
 	limit, told int         // the concurrency, and what the daemon was last told of it
 	isJoined    bool        // there is a connection, and it has resumed the jobs
 	hasLeft     bool        // on that connection
-	hasLeases   bool        // the last daemon keeps jobs over its restart
-	parking     *time.Timer // while it does that
+	parking     *time.Timer // runs while the jobs of a queue wait for the daemon's restart
 }
 
 // WorkQueue works on a durable queue, which keeps each job on disk until one worker on any host has
@@ -139,10 +138,10 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 	w.stream = stream{client: c, handle: w.handle, onLoss: w.noteLoss, request: func() request {
 		w.held.mutex.Lock()
 		defer w.held.mutex.Unlock()
-		r := w.request(w.kind == "queue")
+		r := w.request()
 		r["recall"] = true // this lasts for the connection
 		return r
-	}, optional: [][]string{{"recall"}, {"resume", "grace", "cut_off_wait"}}, awaitsSync: len(topics) == 0}
+	}, awaitsSync: len(topics) == 0}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}
@@ -152,7 +151,7 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 
 // request needs the mutex. The time to confirm also runs while a job waits here, so the worker takes
 // no more than can run.
-func (w *Worker) request(withLeases bool) request {
+func (w *Worker) request() request {
 	w.told = w.limit
 	r := request{"op": "subscribe", w.kind: w.name, "limit": w.limit}
 	if len(w.topics) > 0 || w.kind == "group" {
@@ -161,7 +160,7 @@ func (w *Worker) request(withLeases bool) request {
 	r.setSeconds("timeout", w.options.Timeout)
 	r.setSeconds("since", w.options.Since)
 	setNonZero(r, "attempts", w.options.Attempts)
-	if withLeases {
+	if w.kind == "queue" {
 		r["resume"] = w.held.toResume()
 		r.setSeconds("grace", w.options.Grace)
 		if r.setSeconds("cut_off_wait", w.options.CutOffWait); w.options.CutOffWait == Forever {
@@ -188,7 +187,7 @@ func (w *Worker) SetConcurrency(jobs int) error {
 func (w *Worker) tellLimit() {
 	w.places.grow(w.limit)
 	if w.isJoined && w.told != w.limit && w.leaving.Err() == nil {
-		w.held.send(w.request(w.hasLeases), limitID)
+		w.held.send(w.request(), limitID)
 	}
 }
 
@@ -312,10 +311,7 @@ func (w *Worker) noteReply(on *conn, f *frame) error {
 	switch {
 	case reply.ID == "" && f.Error == nil: // of a new connection
 		client.warnOfUncovered(f)
-		w.held.on, w.hasLeases = on, reply.Resumed != nil
-		if !w.hasLeases && (w.options.Grace != 0 || w.options.CutOffWait != 0) {
-			client.logf("hearsayd is older than 0.5.0, and ignores Grace and CutOffWait")
-		}
+		w.held.on = on
 		fallthrough
 	case reply.ID == resumeID:
 		w.resume(reply.Resumed)
@@ -332,7 +328,7 @@ func (w *Worker) noteReply(on *conn, f *frame) error {
 // resume needs the mutex.
 func (w *Worker) resume(ids []string) {
 	if w.held.resume(ids); len(w.held.resuming) > 0 {
-		w.held.send(w.request(w.hasLeases), resumeID)
+		w.held.send(w.request(), resumeID)
 		return
 	}
 	w.isJoined = true
@@ -351,10 +347,11 @@ func (w *Worker) noteLoss() {
 	defer w.held.mutex.Unlock()
 	defer w.endIfDrained()
 	w.isJoined, w.hasLeft = false, false
-	if w.held.suspend(); !w.hasLeases {
+	if w.held.suspend(); w.kind == "group" {
 		w.held.loseSuspended()
+		return
 	}
-	if !w.hasLeases || w.parking != nil || len(w.held.jobs) == 0 {
+	if w.parking != nil || len(w.held.jobs) == 0 {
 		return
 	}
 	wait := w.options.Timeout
@@ -431,9 +428,5 @@ func (w *Worker) run(job *Job) {
 		err = fmt.Errorf("it has run longer than %v: %w", w.options.RunMax, err)
 	}
 	w.stream.client.logf("attempt %d at the job %s of %q has failed: %v", job.Attempt, job.ID, job.Topic, err)
-	cause := ""
-	if w.kind == "queue" {
-		cause = err.Error()
-	}
-	job.fail(w.options.RetryDelay, cause, errors.Is(err, ErrPermanentFailure))
+	job.fail(w.options.RetryDelay, err.Error(), errors.Is(err, ErrPermanentFailure))
 }
