@@ -1,16 +1,15 @@
 "use strict";
 
-const { Connection, Multiplexer, onAbort } = require("./connection");
 const { PAYLOAD_MAX } = require("./options");
 const { check } = require("./stream");
 const { Turns } = require("./turns");
 
 /** @typedef {import("./connection").Line} Line */
 /** @typedef {import("./connection").Frame} Frame */
+/** @typedef {import("./connection").Multiplexer} Multiplexer */
 
 const OPEN_MAX = 16384; // questions of one connection, in the daemon
 const OPEN_BYTES_MAX = 32 << 20; // so that one client leaves room in the daemon's api.memory
-const NO_QUESTION = `${"0".repeat(32)}/0`; // a well-formed id that no question has
 
 /**
  * The questions of a client, which share one connection. Beyond the daemon's limits they wait here for their turn,
@@ -20,9 +19,7 @@ class Asker {
   #context;
   #shared;
   #turns = new Turns(OPEN_BYTES_MAX);
-  /** @type {WeakMap<Multiplexer, Promise<Line>>} Each daemon's reply to a trial of `cancel`. */
-  #probes = new WeakMap();
-  /** @type {Multiplexer | undefined} The last that could be shared. */
+  /** @type {Multiplexer | undefined} The last that was opened. */
   #ready;
 
   /** @param {import("./stream").Context} context @param {() => Promise<Multiplexer>} shared opens it if need be */
@@ -39,24 +36,12 @@ class Asker {
     let frames;
     while (!frames) {
       signal?.throwIfAborted();
-      const shared = this.#ready?.isOpen ? this.#ready : await this.#open();
-      request.while_connected = shared ? true : undefined;
-      frames = await (shared ? this.#collect(shared, request, payload, signal)
-        : this.#turns.run(PAYLOAD_MAX, () => this.#collectAlone(request, payload, signal)));
+      if (!this.#ready?.isOpen) this.#ready = await this.#shared();
+      frames = await this.#collect(this.#ready, request, payload, signal);
     }
-    const tooOld = check(this.#context, frames[0].line).too_old;
+    check(this.#context, frames[0].line);
     const answers = frames.filter(({ line }) => line.status).map(answerOf);
-    return { answers, missing: frames[frames.length - 1].line.missing, tooOld };
-  }
-
-  /** Returns nothing if the daemon cannot cancel a question. */
-  async #open() {
-    const shared = await this.#shared();
-    if (!this.#probes.has(shared)) {
-      shared.connection.askForShortLines();
-      this.#probes.set(shared, shared.call({ op: "cancel", question: NO_QUESTION }));
-    }
-    return this.#ready = (await this.#probes.get(shared))?.error?.code === "unknown_op" ? undefined : shared;
+    return { answers, missing: frames[frames.length - 1].line.missing, tooOld: [] };
   }
 
   /**
@@ -69,24 +54,6 @@ class Asker {
       signal?.throwIfAborted();
       return shared.isOpen ? shared.ask(request, payload, signal) : undefined;
     });
-  }
-
-  /**
-   * A daemon before 0.4.0 cancels a question only when its connection closes, so there each has its own. They count
-   * as the largest, 32 at a time, since all programs share 256 connections.
-   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
-   */
-  async #collectAlone(request, payload, signal) {
-    const { socket, restartWaitMs, closed } = this.#context;
-    signal?.throwIfAborted();
-    const own = new Multiplexer(await Connection.open(socket, restartWaitMs, closed));
-    const listeners = [signal, closed].map((each) => onAbort(each, () => own.close(each?.reason)));
-    try {
-      return await own.ask(request, payload);
-    } finally {
-      own.connection.close();
-      for (const remove of listeners) remove();
-    }
   }
 }
 

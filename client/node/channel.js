@@ -71,8 +71,7 @@ class Connector {
 
   /** @param {AbortSignal} signal @returns {Promise<Connection>} */
   async open(signal) {
-    const channel = this.#sockets >= SOCKETS_MAX && await this.#openChannel(signal);
-    if (channel) return channel;
+    if (this.#sockets >= SOCKETS_MAX) return this.#openChannel(signal);
     this.#sockets++;
     try {
       const own = await Connection.open(this.#context.socket, this.#context.restartWaitMs, signal);
@@ -84,18 +83,13 @@ class Connector {
     }
   }
 
-  /**
-   * Returns nothing if the daemon is older than 0.4.0.
-   * @param {AbortSignal} signal
-   */
+  /** @param {AbortSignal} signal */
   async #openChannel(signal) {
     const carrier = await abortable(this.#carrier(), signal);
     const channel = new Channel(carrier);
     try {
       const request = { op: "channel.open", channel: channel.number, window: WINDOW };
-      const reply = await abortable(carrier.call(request), signal);
-      if (reply.error?.code === "unknown_op") return channel.close();
-      check(this.#context, reply);
+      check(this.#context, await abortable(carrier.call(request), signal));
       return channel;
     } catch (error) {
       channel.close();

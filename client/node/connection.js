@@ -16,9 +16,7 @@ const NEWLINE = 10;
 const SURROGATE = /\p{Surrogate}/u;
 const RETRY_PAUSE_MS = 100;
 const NO_PAYLOAD = Buffer.alloc(0);
-// Of requests whose replies nobody waits for. An old daemon answers them with `unknown_op`.
-const NAMING_ID = "client.name";
-const SHORT_ID = "short";
+const NAMING_ID = "client.name"; // nobody waits for the reply to that request
 // Requests are gathered for no longer, so that the daemon works on the first while the program makes the rest.
 const GATHER_MS = 1;
 
@@ -54,17 +52,12 @@ class Connection {
     this.buffer = NO_PAYLOAD;
     this.begin = 0; // of the next frame in the buffer
     this.missing = 1; // bytes of that frame, at least
-    /** @type {Map<number, Line> | undefined} The hosts of short lines, if the daemon has agreed to those. */
-    this.peers = undefined;
+    /** @type {Map<number, Line>} The hosts of short lines, by their numbers. */
+    this.peers = new Map();
     /** @type {Buffer[] | undefined} What waits for the end of this turn. */
     this.gathered = undefined;
     this.writtenAt = 0;
     this.offset = 0; // of the next request, in bytes
-  }
-
-  /** It waits for no reply: both forms are read. */
-  askForShortLines() {
-    this.send({ op: "short", id: SHORT_ID });
   }
 
   /** @param {string} [name] of the program, if it has one */
@@ -143,8 +136,7 @@ class Connection {
   take() {
     for (let frame; (frame = this.cut());) {
       const { line } = frame;
-      if (line.id === SHORT_ID) this.peers = line.ok ? new Map() : undefined;
-      else if (line.event === "peer") this.peers?.set(line.peer, line);
+      if (line.event === "peer") this.peers.set(line.peer, line);
       else if (line.id !== NAMING_ID) return frame;
     }
     return undefined;
@@ -163,7 +155,7 @@ class Connection {
     this.begin = next;
     const payload = Buffer.allocUnsafe(next - end - 1); // a view would pin the whole buffer
     buffer.copy(payload, 0, end + 1, next);
-    return { line, payload, peer: this.peers?.get(line.peer) };
+    return { line, payload, peer: this.peers.get(line.peer) };
   }
 
   /** Reads what take() has found missing. */
@@ -242,9 +234,9 @@ class Multiplexer {
   }
 
   /**
-   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id. In the short
-   * form, a question to one responder has only a reply, and is cancelled by the id of its request. It returns nothing
-   * if a daemon that stops has not taken the request.
+   * Returns the reply to a question and its events. An abort cancels it, once the reply has told its id. A question to
+   * one responder has only a reply, since it needs short lines, and is cancelled by the id of its request. It returns
+   * nothing if a daemon that stops has not taken the request.
    * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @returns {Promise<Frame[] | undefined>}
    */
   ask(request, payload, signal) {
@@ -275,7 +267,7 @@ class Multiplexer {
       const rejectIfTaken = (/** @type {any} */ error) =>
         error?.code === "disconnected" && this.connection.isUntaken(offset) ? resolve(undefined) : reject(error);
       this.begin(request, { take, reject: rejectIfTaken }, (numbered) => this.connection.sendSoon(numbered, payload));
-      if (signal && request.one && this.connection.peers) cancelOnAbort("ask", request.id);
+      if (signal && request.one) cancelOnAbort("ask", request.id);
     });
     return signal ? outcome.finally(() => stopListening()) : outcome;
   }

@@ -1,6 +1,6 @@
 "use strict";
 
-const { HearsayError, refusalOf } = require("./errors");
+const { HearsayError } = require("./errors");
 
 /** @typedef {import("./connection").Line} Line */
 /**
@@ -55,13 +55,7 @@ class HeldJobs {
    * @param {Line} reply
    */
   noteAnswer({ id, error }) {
-    const job = this.#jobs.get(id);
-    if (job?.outcome?.final && error?.code === "bad_request") { // a daemon before 0.5.0
-      delete job.outcome.final;
-      this.#sendFor(job, job.outcome);
-    } else if (!error || !refusalOf(error).retryable) { // otherwise the daemon is about to close the connection
-      this.#jobs.delete(id);
-    }
+    if (!error?.retryable) this.#jobs.delete(id); // otherwise the daemon is about to close the connection
     return this.#jobs.has(id);
   }
 

@@ -2,7 +2,7 @@
 
 /**
  * Returns a client once the daemon of this host has answered. docs/reference/API.md describes the operations.
- * In every call, an unknown option or one of the wrong type is a TypeError.
+ * In every call, an unknown option or one of the wrong type is a TypeError. It needs hearsayd 0.6.0 or later.
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
 
@@ -14,10 +14,7 @@ export interface Abortable {
 export interface ConnectOptions extends Abortable {
   /** The default is $HEARSAY_SOCKET, then the system's socket, then that of `hearsayd --user`. */
   socket?: string;
-  /**
-   * Identifies the program in `hearsay clients` and the web console: 1 to 64 bytes without control characters.
-   * A daemon before 0.5.0 ignores it.
-   */
+  /** Identifies the program in `hearsay clients` and the web console: 1 to 64 bytes without control characters. */
   name?: string;
   /** How long connect() waits for a daemon that is not there yet. The default is 0. */
   startWaitMs?: number;
@@ -65,10 +62,7 @@ export interface Addressed extends Abortable {
   headers?: HeadersInit;
   /** Hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows, "!WORD" leaves out. */
   to?: string | string[];
-  /**
-   * Only the hosts of `to` can read it: keys, roles and names that the keeper has signed, but no tags. A host that is
-   * too old to open it is left out, and named in a warning or in `tooOld`.
-   */
+  /** Only the hosts of `to` can read it: keys, roles and names that the keeper has signed, but no tags. */
   sealed?: boolean;
 }
 
@@ -235,7 +229,7 @@ export interface Answers {
   answers: Answer[];
   /** Labels of hosts that were silent, gone or had an error. */
   missing: string[];
-  /** Labels of hosts whose daemon cannot be asked. */
+  /** Always empty. */
   tooOld: string[];
 }
 

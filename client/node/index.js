@@ -70,7 +70,7 @@ class Client {
     this.#asker = new Asker(this.#context, () => this.#multiplexer("asking"));
     this.#publisher = new Publisher(this.#context);
     this.#outbox = new Outbox((request, payload, onReply) => this.#publisher.call(request, payload)
-      .then((reply) => (onReply(reply), this.#checkPublished(reply))), warn);
+      .then((reply) => (onReply(reply), check(this.#context, reply))), warn);
     this.queues = queuesOf(this, this.#context, (...given) => this.#publish(...given));
     setMaxListeners(0, this.#closing.signal);
   }
@@ -87,14 +87,7 @@ class Client {
     const request = { ...publishRequest(keys, options), size: bytes.length };
     this.#outbox.send();
     return this.#track(this.#publisher.call(request, bytes, options.signal)
-      .then((reply) => this.#checkPublished(reply)));
-  }
-
-  /** @param {Line} reply */
-  #checkPublished(reply) {
-    check(this.#context, reply);
-    if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
-    return reply;
+      .then((reply) => check(this.#context, reply)));
   }
 
   /**
@@ -184,7 +177,7 @@ class Client {
     checkOptions(options, "signal");
     const { signal } = options;
     const request = () => ({ op: "get", keys: [pattern], watch: true, sync: true });
-    const stream = new Stream(this.#context, request, signal, "sync");
+    const stream = new Stream(this.#context, request, signal);
     const loop = changes(stream, await stream.start());
     return { [Symbol.asyncIterator]: () => loop, close: async () => stream.close() };
   }
@@ -256,25 +249,31 @@ class Client {
   async #multiplexer(kind) {
     const lane = this.#lanes[kind];
     if (lane.open?.isOpen && !lane.opening) return lane.open;
-    const Socket = kind === "asking" ? TrackingSocket : undefined;
-    return lane.opening ??= this.#open(lane, Socket).finally(() => (lane.opening = undefined));
+    return lane.opening ??= this.#open(lane, kind === "asking").finally(() => (lane.opening = undefined));
   }
 
-  /** @param {{open?: Multiplexer}} lane @param {typeof TrackingSocket} [Socket] */
-  async #open(lane, Socket) {
+  /** @param {{open?: Multiplexer}} lane @param {boolean} isForAsking */
+  async #open(lane, isForAsking) {
     const { socket, name, restartWaitMs, closed } = this.#context;
-    lane.open = new Multiplexer((await Connection.open(socket, restartWaitMs, closed, Socket)).named(name));
-    if (closed.aborted) lane.open.close(closed.reason);
-    return lane.open;
+    const connection = await Connection.open(socket, restartWaitMs, closed, isForAsking ? TrackingSocket : undefined);
+    const opened = lane.open = new Multiplexer(connection.named(name));
+    if (closed.aborted) opened.close(closed.reason);
+    try {
+      if (isForAsking) check(this.#context, await opened.call({ op: "short" }));
+    } catch (error) {
+      opened.close(error);
+      throw error;
+    }
+    return opened;
   }
 
   /** @param {Line} keys @param {import("./index").Payload} payload @param {import("./index").AskOptions} options */
   #ask({ topic, one, retry }, payload, { to, sealed, headers, timeoutMs, signal }) {
     const bytes = bytesOf(payload);
-    // It has all keys that are set later, since an object that is spread or grows takes several times as long.
+    // It has the id that is set later, since an object that is spread or grows takes several times as long.
     const request = {
       op: sealed ? "ask.sealed" : "ask", id: 0, topic, one, retry, size: bytes.length, headers: headersOf(headers),
-      timeout: seconds(timeoutMs), while_connected: undefined,
+      timeout: seconds(timeoutMs), while_connected: true,
     };
     if (to !== undefined || sealed) Object.assign(request, selection(to, sealed));
     return abortable(this.#asker.ask(request, bytes, signal), signal);
@@ -287,25 +286,12 @@ class Client {
  */
 function publishRequest(keys, options) {
   const { to, sealed, headers, lifetimeMs, wait, delayMs, jobId, jobKey } = options;
-  // A daemon without queues refuses `copies`, but would ignore a delay.
+  // Without `copies`, the daemon ignores a delay or an id if no queue has the topic.
   const { copies = (delayMs ?? jobId ?? jobKey) === undefined ? undefined : 1 } = options;
   return {
     op: sealed ? "publish.sealed" : "publish", ...keys, headers: headersOf(headers), lifetime: seconds(lifetimeMs),
     wait, delay: seconds(delayMs), job_id: jobId, job_key: jobKey, copies, ...selection(to, sealed),
   };
-}
-
-// What a daemon before 0.5.0 is given to catch up, since it cannot say when it has. As in api/sync.h.
-const ASSUMED_SYNC_MS = 6000;
-
-/**
- * Its reply stands behind all values that have come by then.
- * @param {Stream} stream
- */
-function pingWhenAssumedSynced({ connection }) {
-  setTimeout(() => {
-    if (connection && !connection.life.signal.aborted) connection.send({ op: "ping", id: "synced" });
-  }, ASSUMED_SYNC_MS).unref();
 }
 
 /**
@@ -330,8 +316,7 @@ async function *changes(stream, reply) {
       const values = sent.map(valueOf).reverse();
       if (line.values) unconfirmed = new Map(known);
       for (const value of values) unconfirmed.delete(placeOf(value));
-      if (line.values && line.complete === undefined && unconfirmed.size > 0) pingWhenAssumedSynced(stream);
-      const isComplete = line.complete || line.id === "synced";
+      const isComplete = line.complete;
       const isIsolated = line.event === "isolated";
       const missing = isComplete || isIsolated || line.self ? [...unconfirmed.values()] : [];
       const gone = missing.filter((old) => isComplete || old.host === line.self ||
@@ -357,7 +342,7 @@ function valueOf({ key, value, host, name, label, since }) {
 }
 
 /**
- * Separate keys, which an older daemon refuses instead of selecting more hosts.
+ * Returns the keys `to`, `where` and `except` of a request.
  * @param {string | string[]} [to] @param {boolean} [sealed]
  */
 function selection(to, sealed) {

@@ -52,7 +52,7 @@ function bytesOf(payload) {
 }
 
 /**
- * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. None is left out, for older daemons.
+ * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. The key is left out if there are none.
  * @param {import("./index").HeadersInit} [headers]
  */
 function headersOf(headers) {

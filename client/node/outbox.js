@@ -76,8 +76,9 @@ class Outbox {
     const { request, sizes, bytes, length } = this.#batch;
     this.#batch = undefined;
     let refused = 0;
+    // With `brief` the reply does not list the ids of the messages.
     /** @type {Promise<void>} */
-    const sent = this.#call({ ...request, ...(sizes.length > 1 ? { sizes } : { size: length }) },
+    const sent = this.#call({ ...request, ...(sizes.length > 1 ? { sizes, brief: true } : { size: length }) },
       bytes.subarray(0, length), (reply) => (refused = reply.refused))
       .catch((error) => this.#noteFailure(refused || sizes.length, error))
       .then(() => this.#noteAnswer(sent, sizes.length, length));

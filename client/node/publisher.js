@@ -10,14 +10,10 @@ const { TrackingSocket } = require("./tracking-socket");
  * @typedef {object} Call
  * @property {Buffer} bytes of its request
  * @property {boolean} isBatch
- * @property {boolean} isBrief its line ends with BRIEF_END
  * @property {(reply: Line) => void} resolve
  * @property {(error: unknown) => void} reject
  * @property {number} [giveUpAt] from when a daemon first did not take it
  */
-
-// Batches come from post(), which needs no ids in the reply.
-const BRIEF_END = ',"brief":true}\n';
 
 /**
  * A client's connection for publishing, since backpressure stalls a whole one. Requests that a daemon has not got go to
@@ -31,7 +27,6 @@ class Publisher {
   /** @type {Connection | undefined} */
   #connection;
   #isRunning = false;
-  #takesBrief = false; // the daemon of this connection has said so
 
   /** @param {import("./stream").Context} context */
   constructor(context) {
@@ -50,10 +45,8 @@ class Publisher {
       signal?.throwIfAborted();
       this.#context.closed.throwIfAborted();
       const id = request.id = ++this.#lastId;
-      const isBatch = "sizes" in request;
-      const isBrief = isBatch && this.#takesBrief;
-      const bytes = Buffer.concat([encode(isBrief ? { ...request, brief: true } : request), payload]);
-      this.#calls.set(id, { bytes, isBatch, isBrief, resolve, reject });
+      const bytes = Buffer.concat([encode(request), payload]);
+      this.#calls.set(id, { bytes, isBatch: "sizes" in request, resolve, reject });
       stopListening = onAbort(signal, () => {
         this.#calls.delete(id);
         reject(signal?.reason);
@@ -99,19 +92,6 @@ class Publisher {
     } finally {
       this.#connection = undefined;
       connection.close();
-      this.#forgetBrief();
-    }
-  }
-
-  /** The next daemon may be an older one. */
-  #forgetBrief() {
-    this.#takesBrief = false;
-    for (const call of this.#calls.values()) {
-      if (!call.isBrief) continue;
-      const { bytes } = call;
-      const at = bytes.indexOf(BRIEF_END);
-      call.bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(at + BRIEF_END.indexOf("}"))]);
-      call.isBrief = false;
     }
   }
 
@@ -120,7 +100,6 @@ class Publisher {
     // A refusal of the whole connection, such as too_many_clients.
     if (line.id === undefined && line.error) throw refusalOf(line.error);
     const call = this.#calls.get(line.id);
-    if (line.takes_brief) this.#takesBrief = true;
     // A stop has cut its payload off. Of a batch, the messages before the cut would be published twice.
     if (line.error?.code === "bad_size" && !call?.isBatch) return;
     this.#calls.delete(line.id);

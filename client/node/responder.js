@@ -65,7 +65,7 @@ class Responder {
     if (!Number.isInteger(limit) || limit < 1 || limit > OPEN_MAX) {
       throw new HearsayError("bad_request", "`concurrency` is a whole number from 1 to 16,384");
     }
-    this.#stream = new Stream(context, () => ({ op: "answer", topics, limit }), signal, "limit");
+    this.#stream = new Stream(context, () => ({ op: "answer", topics, limit }), signal);
     this.#stream.takesShortLines = true;
     this.#handler = handler;
     this.#turns = concurrency === undefined ? undefined : new Turns(concurrency);
@@ -109,8 +109,8 @@ class Responder {
 
   /** @param {Open} open @param {Frame} frame */
   async #respond(open, { line, payload, peer }) {
-    const { question: id, topic, headers = {}, publisher = peer?.host, sealed = false } = line;
-    const { name, label } = peer ?? line;
+    const { question: id, topic, headers = {}, sealed = false } = line;
+    const { host: publisher, name, label } = /** @type {import("./connection").Line} */ (peer);
     const timeoutMs = line.timeout * 1000;
     const wait = new Wait();
     /** @type {Question} */
@@ -147,8 +147,7 @@ class Responder {
   }
 
   /**
-   * It has to wait only if the daemon is older than 0.4.0, which ignores the limit, or if handlers of an earlier
-   * connection still run.
+   * It has to wait only if handlers of an earlier connection still run.
    * @param {Question} question @param {Wait} wait
    */
   #run(question, wait) {

@@ -11,7 +11,7 @@ const EXIT_MEMORY_MS = 10000; // a server's last messages may follow its exit; t
 
 /**
  * Which Socket.IO servers run. Each holds one value, `TOPIC/~server/SLOT`, with its id, for all its namespaces. Some
- * servers have none, for lack of rights or with the adapter of 0.4.0, so only the removal of a value proves an exit.
+ * servers have none, for lack of rights, so only the removal of a value proves an exit.
  * Emits "exit" with a server's id, and "return" if such a server has a value again.
  */
 class Presence extends EventEmitter {

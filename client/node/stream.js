@@ -42,14 +42,11 @@ class Stream {
    * @param {Context} context
    * @param {() => Line} request is called for each connection
    * @param {AbortSignal} [signal]
-   * @param {(string | string[])[]} optional the keys that each release has added to the request, newest first. They
-   * are left out, release by release, for a daemon that refuses the request.
    */
-  constructor(context, request, signal, ...optional) {
+  constructor(context, request, signal) {
     this.context = context;
     this.request = request;
     this.signal = signal;
-    this.optional = optional;
     this.takesShortLines = false;
     this.isClosed = false; // by close(), so that its loop ends without an error
     this.life = new AbortController();
@@ -78,16 +75,17 @@ class Stream {
     this.connection?.close();
     this.connection = await this.context.connect(this.life.signal);
     this.life.signal.throwIfAborted();
-    if (this.takesShortLines) this.connection.askForShortLines();
-    let request = this.request();
-    this.connection.send(request);
-    let reply = await this.read();
-    for (const keys of this.optional) {
-      if (reply.line.error?.code !== "bad_request") break;
-      request = { ...request, ...Object.fromEntries([keys].flat().map((key) => [key, undefined])) };
-      this.connection.send(request);
-      reply = await this.read();
-    }
+    if (this.takesShortLines) await this.call({ op: "short" });
+    return this.call(this.request());
+  }
+
+  /**
+   * Sends a request on a connection that has no events yet, and returns its reply.
+   * @param {Line} request
+   */
+  async call(request) {
+    /** @type {Connection} */ (this.connection).send(request);
+    const reply = await this.read();
     check(this.context, reply.line);
     return reply;
   }

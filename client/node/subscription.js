@@ -90,7 +90,7 @@ async function subscribe(context, topics, options, confirm, onClosed) {
   /** @type {number | undefined} When the first request was made. */
   let began;
   let beganUptime = 0; // from when on it wants messages, in seconds since the boot
-  const stream = new Stream(context, request, options.signal, "began");
+  const stream = new Stream(context, request, options.signal);
   const frames = stream.frames(await stream.start());
 
   function request() {

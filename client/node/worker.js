@@ -43,8 +43,7 @@ class Worker {
   #waiting = 0; // their number
   #isJoined = false; // there is a connection, and it has resumed the jobs
   #hasLeft = false; // on that connection
-  #hasLeases = false; // the last daemon keeps jobs over its restart
-  /** @type {NodeJS.Timeout | undefined} While it does that. */
+  /** @type {NodeJS.Timeout | undefined} Runs while the jobs of a queue wait for the daemon's restart. */
   #parking;
 
   /**
@@ -74,18 +73,18 @@ class Worker {
     }
     const leases = { grace: seconds(graceMs), cut_off_wait: isForever ? "forever" : seconds(cutOffWaitMs) };
     // The time to confirm also runs while a job waits here, so take no more than can run.
-    this.#request = (withLeases = this.#hasLeases) => ({
+    this.#request = () => ({
       op: "subscribe", topics: topics.length > 0 || kind === "group" ? topics : undefined, [kind]: name,
       limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts, since: seconds(sinceMs),
-      ...withLeases && { ...leases, resume: this.#held.toResume().map((job) => job.id) },
+      ...kind === "queue" && { ...leases, resume: this.#held.toResume().map((job) => job.id) },
     });
-    const join = () => ({ ...this.#request(kind === "queue"), recall: true }); // `recall` lasts for the connection
-    this.#stream = new Stream(context, join, signal, "recall", ["resume", ...Object.keys(leases)]);
+    const join = () => ({ ...this.#request(), recall: true }); // `recall` lasts for the connection
+    this.#stream = new Stream(context, join, signal);
     this.#kind = kind;
     this.#title = `the ${kind} ${name}`;
     this.#handler = handler;
     this.#limit = concurrency;
-    this.#options = { timeoutMs, runMaxMs, retryDelayMs, onGap, graceMs, cutOffWaitMs };
+    this.#options = { timeoutMs, runMaxMs, retryDelayMs, onGap, graceMs };
   }
 
   async start() {
@@ -149,13 +148,7 @@ class Worker {
     if (this.#held.noteAnswer(line)) return;
     if (error) this.#warn(`a job of ${this.#title} may be repeated: ${error.message}`);
     const isNewConnection = id === undefined && !error;
-    if (isNewConnection) {
-      this.#hasLeases = resumed !== undefined;
-      onAbort(this.#stream.connection?.life.signal, () => this.#noteLoss());
-      if (!resumed && (this.#options.graceMs || this.#options.cutOffWaitMs)) {
-        this.#warn("hearsayd is older than 0.5.0, and ignores `graceMs` and `cutOffWaitMs`");
-      }
-    }
+    if (isNewConnection) onAbort(this.#stream.connection?.life.signal, () => this.#noteLoss());
     if (isNewConnection || id === "limit") this.#places = this.#told;
     if (isNewConnection || id === "resume") this.#resume(resumed ?? []);
     if (id === "leave") this.#hasLeft = true;
@@ -174,7 +167,7 @@ class Worker {
   #noteLoss() {
     this.#isJoined = this.#hasLeft = false;
     this.#held.suspend();
-    if (!this.#hasLeases || this.#stream.life.signal.aborted) return this.#endParking();
+    if (this.#kind === "group" || this.#stream.life.signal.aborted) return this.#endParking();
     const { timeoutMs, graceMs = 0 } = this.#options;
     const waitMs = Math.max(Math.min(timeoutMs, PARKING_MAX_MS), graceMs);
     this.#parking ??= setTimeout(() => this.#endParking(), Math.min(waitMs, TIMER_MAX_MS)).unref();
@@ -244,7 +237,7 @@ class Worker {
       this.#warn(`attempt ${job.attempt} at the job ${job.id} of ${job.topic} has failed: ${inspect(error)}`);
       this.#held.settle(held, {
         op: "release", failed: true, delay: seconds(this.#options.retryDelayMs),
-        error: this.#kind === "queue" ? textOf(job.signal.reason ?? error) : undefined,
+        error: textOf(job.signal.reason ?? error),
         final: error instanceof PermanentFailure || undefined,
       });
     } finally {

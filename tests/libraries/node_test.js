@@ -370,6 +370,12 @@ withHosts("sealed messages and questions", 2, async (client, _, beta) => {
   assert.equal(`${(await client.askOne("q", "one", options)).payload}`, "true one");
 });
 
+withHosts("an unknown operation comes with the advice to upgrade", 1, async (client) => {
+  const message =
+    '"teleport" is not an operation; the local hearsayd is older than this program, so upgrade and restart it';
+  await assert.rejects(client.call("teleport"), { code: "unknown_op", message, retryable: false });
+});
+
 withHosts("without a daemon", 1, async (client, alpha) => {
   await alpha.stop();
   await assert.rejects(connect({ socket: alpha.socket }), { code: "unavailable", retryable: true });
