@@ -14,7 +14,7 @@ namespace {
 hearsay_code stop_answering(hearsay_client* handle) {
     handle->listening.repeat("answer", "");
     const bool reconnects = std::exchange(handle->reconnects, false);
-    const hearsay_code code = handle->ask_newer(R"("op":"answer","topics":[])");
+    const hearsay_code code = handle->ask(R"("op":"answer","topics":[])");
     handle->reconnects = reconnects;
     return reconnects && handle->is_connected && code == HEARSAY_CLOSED ? HEARSAY_OK : code;
 }
@@ -25,15 +25,11 @@ hearsay_code begin_answering(hearsay_client* handle, const char* const* topics, 
     if (count == 0) return stop_answering(handle);
     if (topics == nullptr || !std::all_of(topics, topics + count, is_safe_topic))
         return hearsay::client::refuse_topic(handle);
-    const std::string unlimited = hearsay::client::topics_request("answer", topics, count);
-    std::string request = unlimited;
+    std::string request = hearsay::client::topics_request("answer", topics, count);
     if (limit > 0) request += R"(,"limit":)" + std::to_string(limit);
     // A question may come before the reply.
     const bool had_limit = std::exchange(handle->has_answer_limit, limit > 0);
-    hearsay_code code = handle->ask_newer(request);
-    // A daemon before 0.3.0 refuses the key.
-    if (code == HEARSAY_REFUSED && handle->reply.find(R"(\"limit\" is not a key)") != request.npos)
-        code = handle->ask_newer(request = unlimited);
+    const hearsay_code code = handle->ask(request);
     if (code == HEARSAY_OK)
         handle->listening.repeat("answer", request);
     else
@@ -75,7 +71,7 @@ hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, cons
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "the id of a question and an answer are needed");
         handle->deadlines.erase(question_id);
-        return handle->ask_newer(hearsay::client::reply_request(question_id, failed != 0, size),
-                                 {static_cast<const char*>(payload), size});
+        return handle->ask(hearsay::client::reply_request(question_id, failed != 0, size),
+                           {static_cast<const char*>(payload), size});
     });
 }

@@ -65,12 +65,8 @@ hearsay_code send_to(hearsay_client* handle, std::string request, const char* co
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");
     request += R"(,"size":)" + std::to_string(size);
     handle->reached = 0;
-    handle->too_old.clear();
     handle->away.clear();
-    const std::string_view bytes(static_cast<const char*>(payload), size);
-    const hearsay_code code = secrecy == Secrecy::sealed
-                                  ? hearsay::client::ask_sealing(handle, request, bytes)
-                                  : handle->ask_newer(request, bytes);
+    const hearsay_code code = handle->ask(request, {static_cast<const char*>(payload), size});
     if (code == HEARSAY_OK) hearsay::client::note_reach(handle);
     return code;
 }
@@ -99,12 +95,10 @@ hearsay_code put_question(hearsay_client* handle, const char* const* to, std::si
         request += text_member("topic", topic) + more;
         if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
         if (handle->cancels_on_close) request += R"(,"while_connected":true)";
-        const std::uint64_t kept_before = handle->kept_count;
         const hearsay_code code =
             send_to(handle, std::move(request), to, count, payload, size, secrecy);
         if (code != HEARSAY_OK) return code;
-        handle->open_question(json_text(json_member(handle->reply, "question")).value_or(""),
-                              handle->kept_count - kept_before);
+        handle->questions.insert(hearsay::text_at(handle->reply, "question"));
         return copy_id(handle, "question", question_id);
     });
 }
@@ -127,7 +121,6 @@ void hearsay::client::note_reach(hearsay_client* handle) {
     const auto hosts = json_number(json_member(handle->reply, "hosts"));
     if (!hosts) return;
     handle->reached = *hosts;
-    handle->too_old = labels_in(handle->reply, "too_old");
     handle->away = labels_in(handle->reply, "away");
 }
 
@@ -139,16 +132,6 @@ std::optional<std::string> hearsay::client::recipients_member(hearsay_client* ha
     handle->fail(HEARSAY_BAD_ARGUMENT,
                  "sealing needs 1 to 700 recipients in `to`, of at most 60 KiB of UTF-8 together");
     return std::nullopt;
-}
-
-hearsay_code hearsay::client::ask_sealing(hearsay_client* handle, std::string_view members,
-                                          std::string_view payload) {
-    const hearsay_code code = handle->ask(members, payload);
-    if (code == HEARSAY_REFUSED && handle->error_code == "unknown_op")
-        handle->error_text =
-            "hearsayd of this host is too old to seal, and has not sent this: upgrade and restart "
-            "it";
-    return code;
 }
 
 hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given,
@@ -215,7 +198,7 @@ int hearsay_is_out_of_order(const hearsay_client* handle) {
 const char* hearsay_user(const hearsay_client* handle) { return handle->item.user.c_str(); }
 
 std::size_t hearsay_reached(const hearsay_client* handle, const char** too_old) {
-    if (too_old != nullptr) *too_old = handle->too_old.c_str();
+    if (too_old != nullptr) *too_old = "";
     return handle->reached;
 }
 
@@ -227,8 +210,8 @@ hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, std
         if (!are_texts(topics, count) || list == nullptr)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "topics of UTF-8 and a place for the list are needed");
-        const hearsay_code code = handle->ask_newer(operation_member<api::Kept>() + "," +
-                                                    list_member("topics", topics, count));
+        const hearsay_code code =
+            handle->ask(operation_member<api::Kept>() + "," + list_member("topics", topics, count));
         handle->value.clear();
         JsonWriter json(handle->value);
         json.begin_array();
@@ -245,7 +228,7 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id) {
     return guarded(handle, [&] {
         if (!is_text(message_id))
             return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a message is needed");
-        return handle->ask_newer(R"("op":"withdraw")" + text_member("message", message_id));
+        return handle->ask(R"("op":"withdraw")" + text_member("message", message_id));
     });
 }
 
@@ -283,7 +266,7 @@ hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id) {
         const hearsay_code code = handle->ask(R"("op":"cancel")" + question);
         if (code == HEARSAY_OK && handle->questions.erase(question_id) > 0)
             handle->keep({R"({"event":"abandoned")" + question + "}", {}});
-        return code == HEARSAY_REFUSED && handle->error_code == "unknown_op" ? HEARSAY_OK : code;
+        return code;
     });
 }
 
@@ -304,7 +287,7 @@ hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* va
         const hearsay_set_options chosen = options == nullptr ? hearsay_set_options{} : *options;
         if (chosen.lifetime_ms > 0) request += R"(,"lifetime":)" + seconds_text(chosen.lifetime_ms);
         if (chosen.while_connected != 0) request += R"(,"while_connected":true)";
-        const hearsay_code code = handle->ask_newer(request);
+        const hearsay_code code = handle->ask(request);
         if (code == HEARSAY_OK)
             handle->listening.repeat(std::string("set ") + key,
                                      chosen.while_connected != 0 ? request : "");
@@ -316,7 +299,7 @@ hearsay_code hearsay_unset(hearsay_client* handle, const char* key) {
     return guarded(handle, [&] {
         if (!is_text(key)) return handle->fail(HEARSAY_BAD_ARGUMENT, "a key is needed");
         handle->listening.repeat(std::string("set ") + key, "");
-        return handle->ask_newer(R"("op":"unset")" + text_member("key", key));
+        return handle->ask(R"("op":"unset")" + text_member("key", key));
     });
 }
 
@@ -326,7 +309,7 @@ hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** v
             return handle->fail(HEARSAY_BAD_ARGUMENT, "a key and a place for its value are needed");
         *value = nullptr;
         const hearsay_code code =
-            handle->ask_newer(operation_member<api::Values>() + "," + list_member("keys", &key, 1));
+            handle->ask(operation_member<api::Values>() + "," + list_member("keys", &key, 1));
         if (code != HEARSAY_OK) return code;
         const auto reply = read_reply<api::Values>(handle->reply);
         if (reply.values.empty()) return code;
@@ -341,7 +324,7 @@ hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, std:
         if (count == 0 || !are_texts(keys, count))
             return handle->fail(HEARSAY_BAD_ARGUMENT, "keys are needed");
         const std::string request = operation_member<api::Values>() + R"(,"watch":true,)" +
-                                    list_member("keys", keys, count);
+                                    list_member("keys", keys, count) + R"(,"sync":true)";
         return handle->watch(request);
     });
 }

@@ -112,7 +112,6 @@ bool add_follow_options(const hearsay_follow_options& options, std::string& requ
         return false;
     request += R"(,"name":)";
     append_json_string(request, is_named ? options.name : own_name().c_str());
-    // Always there: a daemon that knows no readers with names refuses this key, and not the name.
     request += R"(,"keep":)" + std::to_string(is_named ? kKeepNamed : kKeepOwn);
     const hearsay_subscribe_options others{nullptr, options.since_ms, options.ordered};
     return add_subscribe_options(others, request);

@@ -53,7 +53,7 @@ hearsay_code join_as_worker(hearsay_client* handle, bool is_queue, const char* n
     if (chosen.timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(chosen.timeout_ms);
     if (chosen.attempts > 0) request += R"(,"attempts":)" + std::to_string(chosen.attempts);
     if (chosen.since_ms > 0) request += R"(,"since":)" + seconds_text(chosen.since_ms);
-    work.lease_members = more;
+    request += more;
     work.limit = chosen.limit;
     work.is_queue = is_queue;
     return handle->join(std::move(work));
@@ -65,11 +65,9 @@ std::string release_members(std::uint32_t delay_ms, bool has_failed) {
     return members;
 }
 
-std::string failure_members(const hearsay_client& handle, std::uint32_t delay_ms,
-                            const char* error) {
+std::string failure_members(std::uint32_t delay_ms, const char* error) {
     std::string members = release_members(delay_ms, true);
-    // A daemon before 0.4.0, which has only groups, refuses the key.
-    if (handle.work && handle.work->is_queue && error != nullptr)
+    if (error != nullptr)
         members += R"(,"error":)" + hearsay::json_of({error, strnlen(error, kErrorSizeMax)});
     return members;
 }
@@ -138,18 +136,15 @@ hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, std::ui
 hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, std::uint32_t delay_ms,
                               const char* error) {
     return guarded(handle, [&] {
-        return ask_about_job(handle, "release", job_id, failure_members(*handle, delay_ms, error));
+        return ask_about_job(handle, "release", job_id, failure_members(delay_ms, error));
     });
 }
 
 hearsay_code hearsay_fail_job_permanently(hearsay_client* handle, const char* job_id,
                                           const char* error) {
     return guarded(handle, [&] {
-        const std::string members = failure_members(*handle, 0, error);
-        const auto code = ask_about_job(handle, "release", job_id, members + R"(,"final":true)");
-        const bool is_old =
-            code == HEARSAY_REFUSED && hearsay::client::is_unknown_key(handle->reply);
-        return is_old ? ask_about_job(handle, "release", job_id, members) : code;
+        return ask_about_job(handle, "release", job_id,
+                             failure_members(0, error) + R"(,"final":true)");
     });
 }
 

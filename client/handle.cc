@@ -36,12 +36,6 @@ using Clock = std::chrono::steady_clock;
 // Events and changes of values are not kept for who was away.
 constexpr auto kMissedEvents = R"({"event":"gap","reason":"restarted","messages":0})";
 
-// Asks for the event "listing". A daemon before 0.5.0 refuses it, and is asked again without it.
-constexpr auto kWithSync = R"(,"sync":true)";
-
-constexpr auto kNoLeases =
-    R"({"warnings":["hearsayd is older than 0.5.0, and ignores the grace and the cut-off wait"]})";
-
 // A daemon that starts lets its group in a moment after it has made the socket.
 bool is_away(hearsay_code code) {
     return code == HEARSAY_NOT_RUNNING || code == HEARSAY_NO_PERMISSION || code == HEARSAY_CLOSED;
@@ -105,7 +99,7 @@ void hearsay_client::forget() {
     watched.reset();
     work.reset();
     has_answer_limit = false;
-    listening_request = dated_request = watch_request = repeated_from = repeated_to = 0;
+    listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
 }
@@ -261,20 +255,6 @@ void hearsay_client::note_warnings(std::string_view answer) {
         on_warning(json_text(text).value_or(""));
 }
 
-hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_view payload) {
-    const hearsay_code code = ask(members, payload);
-    explain_age(code);
-    return code;
-}
-
-// What a daemon says that does not know an operation or one of its keys.
-void hearsay_client::explain_age(hearsay_code code) {
-    if (code == HEARSAY_REFUSED &&
-        (error_code == "unknown_op" || hearsay::client::is_unknown_key(reply) ||
-         error_text == R"(subscribe needs "topics")"))
-        error_text = "hearsayd is older than this program and cannot do that: restart it";
-}
-
 hearsay_code hearsay_client::receive_reply(std::uint64_t id, Patience patience) {
     const std::string wanted = std::to_string(id);
     while (true) {
@@ -298,9 +278,8 @@ hearsay_code hearsay_client::receive_reply(std::uint64_t id, Patience patience) 
 }
 
 hearsay_code hearsay_client::fail_refused(std::string_view answer) {
-    const std::string_view error = json_member(answer, "error");
-    fail(HEARSAY_REFUSED, json_text(json_member(error, "message")).value_or("refused"));
-    error_code = json_text(json_member(error, "code")).value_or("");
+    fail(HEARSAY_REFUSED, hearsay::client::refusal_text(answer));
+    error_code = hearsay::text_at(json_member(answer, "error"), "code");
     is_retryable = hearsay::client::is_transient(answer);
     return HEARSAY_REFUSED;
 }
@@ -316,7 +295,6 @@ void hearsay_client::keep(Frame&& frame) {
         return;
     }
     inbox_size += frame.size();
-    ++kept_count;
     inbox.push_back(std::move(frame));
 }
 
@@ -344,17 +322,6 @@ bool hearsay_client::next_of_batch() {
     }
     ++batch_index;
     return true;
-}
-
-// Its end may have come already, before the answer to the request that asked it.
-void hearsay_client::open_question(const std::string& id, std::uint64_t kept_since) {
-    const auto ends_it = [&](const Frame& frame) {
-        return json_member(frame.line, "event") == "\"asked\"" &&
-               json_text(json_member(frame.line, "question")) == id;
-    };
-    const auto count =
-        static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(kept_since, inbox.size()));
-    if (std::none_of(inbox.end() - count, inbox.end(), ends_it)) questions.insert(id);
 }
 
 int hearsay_client::time_left_ms(const std::string& question) {
@@ -474,7 +441,6 @@ hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
     finishes_by_hand = by_hand;
     const hearsay_code code = ask(request);
     if (code == HEARSAY_OK) following.begin(std::move(request));
-    explain_age(code);
     return code;
 }
 
@@ -483,11 +449,7 @@ hearsay_code hearsay_client::join(hearsay::client::Work wanted) {
         return fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
     reconnects = true;
     wanted.begin_anew();
-    hearsay_code code = ask_newer(wanted.join_request());
-    while (code == HEARSAY_REFUSED && wanted.gives_up_keys(reply))
-        code = ask_newer(wanted.join_request());
-    if (code == HEARSAY_OK && !wanted.has_leases && !wanted.lease_members.empty())
-        note_warnings(kNoLeases);
+    hearsay_code code = ask(wanted.join_request());
     // The host cannot tell yet whether the queue exists. Each later call asks again, as after a
     // restart, so that no event loop waits here.
     if (code == HEARSAY_REFUSED && error_code == "busy" && wanted.is_queue) {
@@ -515,7 +477,7 @@ hearsay_code hearsay_client::await_joined(const Deadline& deadline) {
 hearsay_code hearsay_client::ask_as_worker(const std::string& request) {
     const Deadline deadline = deadline_in(timeout_ms);
     // A restart that cuts an extension off must not look like the loss of a job that is resumed.
-    const bool may_repeat = work->has_leases && request.starts_with(R"("op":"extend")");
+    const bool may_repeat = work->is_queue && request.starts_with(R"("op":"extend")");
     while (true) {
         hearsay_code code = await_joined(deadline);
         if (code != HEARSAY_OK) return code;
@@ -573,8 +535,7 @@ bool hearsay_client::is_job_cancelled(const std::string& id) {
 }
 
 hearsay_code hearsay_client::watch(const std::string& request) {
-    hearsay_code code = ask_newer(request + kWithSync);
-    if (code == HEARSAY_REFUSED && error_code == "bad_request") code = ask_newer(request);
+    const hearsay_code code = ask(request);
     if (code != HEARSAY_OK) return code;
     listening.repeat("watch", request);
     watch_request = 0;
@@ -638,8 +599,7 @@ std::vector<std::string> hearsay_client::drop_messages() {
 
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
-    is_retryable = item.view.kind == HEARSAY_ANSWER &&
-                   (item.event == "nobody" || json_member(item.line, "retryable") == "true");
+    is_retryable = item.view.kind == HEARSAY_ANSWER && hearsay::flag_at(item.line, "retryable");
     *out = item.view;
     return HEARSAY_OK;
 }
@@ -712,19 +672,11 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
         listening_request = work->begin_anew() ? ++last_id : 0;
         if (listening_request != 0) requests = request_line(last_id, work->join_request());
     } else if (listening.has_topics()) {
-        const std::string id = newest_id();
-        const std::string request = listening.request_after(id);
-        // An older daemon refuses the first of these two, and a newer one the second. To wait for
-        // the refusal would let a `subscribe` of the program overtake the second.
-        if (const std::string beginning = listening.beginning_for(id); !beginning.empty()) {
-            dated_request = ++last_id;
-            requests = request_line(dated_request, request + beginning);
-        }
         listening_request = ++last_id;
-        requests += request_line(listening_request, request);
+        requests = request_line(listening_request, listening.request_after(newest_id()));
     }
     for (const auto& [what, request] : listening.repeated()) {
-        requests += request_line(++last_id, what == "watch" ? request + kWithSync : request);
+        requests += request_line(++last_id, request);
         if (what == "watch") watch_request = last_id;
     }
     if (listening.has_events()) requests += request_line(++last_id, R"("op":"events")");
@@ -746,18 +698,13 @@ void hearsay_client::keep_events(std::vector<std::string> lines) {
 }
 
 void hearsay_client::note_watch_answer(std::string_view line) {
-    const bool was_with_sync = std::exchange(watch_request, 0) <= repeated_to;
-    const std::string code = hearsay::text_at(json_member(line, "error"), "code");
-    if (code.empty() && watched) return keep_events(watched->take_reply(line));
-    if (hearsay::client::is_denial(code)) refusal = line;
-    if (code != "bad_request" || !was_with_sync) return;
-    watch_request = send(listening.repeated().at("watch"));
+    watch_request = 0;
+    if (hearsay::flag_at(line, "ok") && watched) keep_events(watched->take_reply(line));
 }
 
 bool hearsay_client::note_join_answer(std::string_view line) {
-    const bool is_ok = hearsay::flag_at(line, "ok");
-    if (!is_ok && !work->gives_up_keys(line)) return false;
-    if (!is_ok || !work->note_joined(line)) {
+    if (!hearsay::flag_at(line, "ok")) return false;
+    if (!work->note_joined(line)) {
         listening_request = send(work->join_request());
         return true;
     }
@@ -803,14 +750,11 @@ void hearsay_client::note_answer(std::string_view line) {
     if (work && !hearsay::client::is_transient(line)) work->note_answer(number);
     if (number != 0 && number >= repeated_from && number <= repeated_to) {
         note_warnings(line);
-        // The program would otherwise wait for ever, for what it is no longer allowed to get.
-        const auto code = json_text(json_member(json_member(line, "error"), "code"));
-        if (number != dated_request && hearsay::client::is_denial(code.value_or("")))
-            refusal = line;
+        // The program would otherwise wait for ever, for what it will not get.
+        const std::string code = hearsay::text_at(json_member(line, "error"), "code");
+        if (hearsay::client::is_denial(code) || code == "bad_request") refusal = line;
     }
     if (request == std::to_string(watch_request)) return note_watch_answer(line);
-    if (number != 0 && number == dated_request && hearsay::flag_at(line, "ok"))
-        listening_request = 0;
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;
     if (work ? note_join_answer(line) : hearsay::flag_at(line, "ok")) return;

@@ -103,14 +103,12 @@ struct hearsay_client {
     std::atomic<std::uint32_t> call_under_way = 0;
     std::chrono::steady_clock::time_point opened_at{};  // the last connection
     std::uint64_t listening_request = 0;  // that went on listening and is not answered yet
-    std::uint64_t dated_request = 0;      // the same with `began`, which goes just before it
     std::uint64_t repeated_from = 0;      // the first of the requests that went on with the rest
     std::uint64_t repeated_to = 0;        // the last of them
     std::string refusal;                  // an answer to one of these, if that was a no
     std::uint64_t watch_request = 0;      // that went on watching values, until it is answered
     std::set<std::string> questions;      // whose end has not come
     std::size_t reached = 0;              // by the last one, or by a message to some hosts
-    std::string too_old;                  // those it could not reach
     std::string away;                     // those that a kept message waits for
     std::string slowed;
     std::string uncovered = "[]";
@@ -124,7 +122,6 @@ struct hearsay_client {
 
     std::deque<hearsay::client::Frame> inbox;
     std::size_t inbox_size = 0;
-    std::uint64_t kept_count = 0;  // of all frames that have entered the inbox
     std::uint64_t dropped = 0;
 
     hearsay::client::Frame batch;                 // a "messages" frame being given out
@@ -143,16 +140,11 @@ struct hearsay_client {
     }
     // Sends `members` ("\"op\":...", without braces) and `payload`; `reply` is then the answer.
     hearsay_code ask(std::string_view members, std::string_view payload = {});
-    // The same for what a daemon before 0.2.0 may not know.
-    hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
     // Sends a publish, whose answer goes to `posted`.
     hearsay_code post(std::string_view members, std::string_view payload);
     hearsay_code flush(std::size_t& failed);
-    void explain_age(hearsay_code code);
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);
-    // `kept_since`: so many frames have entered the inbox since it was asked.
-    void open_question(const std::string& id, std::uint64_t kept_since);
     // Of a question to this handle, by all that the daemon has sent so far.
     int time_left_ms(const std::string& question);
     hearsay_code watch(const std::string& request);
@@ -170,7 +162,7 @@ struct hearsay_client {
     // Of those that have come alone or in batches and were not given out. Returns the last id of
     // each line.
     std::vector<std::string> drop_messages();
-    // Waits for no answer, which is `unknown_op` from an old daemon.
+    // Waits for no answer.
     void send_name();
     void forget();
 

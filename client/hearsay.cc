@@ -244,11 +244,9 @@ hearsay_code hearsay_enqueue_keyed_many(hearsay_client* handle, const char* queu
         if (job.job_id != nullptr || job.to_count != 0 || job.sealed != 0)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "job_id, to and sealed are for hearsay_publish_job()");
-        const hearsay_code code = publish_all(handle, topic, payloads, count, &job.options,
-                                              hearsay::client::job_members(job, queue, job_key),
-                                              accepted, job_key != nullptr);
-        handle->explain_age(code);
-        return code;
+        return publish_all(handle, topic, payloads, count, &job.options,
+                           hearsay::client::job_members(job, queue, job_key), accepted,
+                           job_key != nullptr);
     });
 }
 
@@ -275,17 +273,14 @@ hearsay_code hearsay_subscribe_with(hearsay_client* handle, const char* const* t
         if (topics == nullptr || count == 0 || !std::all_of(topics, topics + count, is_safe_topic))
             return refuse_topic(handle);
         if (handle->work) return refuse_worker(handle);
-        const std::string request = topics_request("subscribe", topics, count);
+        const std::string request = topics_request("subscribe", topics, count) + R"(,"runs":true)";
         std::string more;
         if (options != nullptr && !hearsay::client::add_subscribe_options(*options, more))
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "since_id is the id of a message, and excludes since_ms");
-        hearsay_code code = handle->ask(request + R"(,"runs":true)" + more);
-        // A daemon before 0.2.0 may know no runs.
-        if (more.empty() && code == HEARSAY_REFUSED && handle->error_code == "bad_request")
-            code = handle->ask(request + R"(,"batch":true)");
+        const hearsay_code code = handle->ask(request + more);
         if (code == HEARSAY_OK && handle->following.is_on())
-            handle->following.add(request + R"(,"runs":true)");
+            handle->following.add(request);
         else if (code == HEARSAY_OK)
             handle->listening.subscribe(topics, count, options);
         return code;

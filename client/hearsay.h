@@ -3,7 +3,8 @@
 
 /*
  * Talk to the hearsay daemon on this host: publish messages, listen to them, ask what it knows.
- * This is docs/reference/API.md for C; hearsay.hpp is the same for C++.
+ * This is docs/reference/API.md for C; hearsay.hpp is the same for C++. It needs hearsayd 0.6.0 or
+ * later.
  *
  * Every call blocks until it is done, at most as long as hearsay_set_timeout() says; hearsay_next()
  * is told how long. Nothing prints, raises signals or touches global state.
@@ -82,7 +83,7 @@ void hearsay_close(hearsay_client* handle);
 void hearsay_set_reconnect(hearsay_client* handle, int on);
 
 /* Names the program in `hearsay clients` and the web console, on this connection and all later
- * ones: 1 to 64 bytes of UTF-8 without control characters. A daemon before 0.5.0 ignores it. */
+ * ones: 1 to 64 bytes of UTF-8 without control characters. */
 hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name);
 
 /* The path of the last hearsay_connect(). */
@@ -173,7 +174,7 @@ hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_job_options* options, size_t* accepted);
 /* These two into one queue, which must have the topic: the job is stored there, or refused with
- * "no_such_queue", "no_queue" or "busy". `queue` NULL: as above. They need a daemon of 0.5.0. */
+ * "no_such_queue", "no_queue" or "busy". `queue` NULL: as above. */
 hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const char* topic,
                              const void* payload, size_t size, const hearsay_job_options* options,
                              char* message_id);
@@ -208,8 +209,7 @@ hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, s
                                 const hearsay_publish_options* options, char* message_id);
 
 /* Of the last hearsay_publish_to() or hearsay_ask(): how many living hosts it is for. `*too_old`,
- * which may be NULL, gets the labels of those that run a hearsayd which cannot be reached so,
- * "web8, web9"; "": none. */
+ * which may be NULL, is always set to "". */
 size_t hearsay_reached(const hearsay_client* handle, const char** too_old);
 
 /* ---- headers ---------------------------------------------------------------------------- */
@@ -245,7 +245,7 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
 
 /* Puts a question to all hosts, or with `count` not 0 to those of `to`, as of hearsay_publish_to().
  * What they say comes from hearsay_next(): a HEARSAY_ANSWER of each host, as it comes, then
- * HEARSAY_ASKED. A handle may have 16,384 open questions; 64 with a daemon before 0.4.0.
+ * HEARSAY_ASKED. A handle may have 16,384 open questions.
  *
  *     hearsay_ask(client, NULL, 0, "load", NULL, 0, 0, NULL);
  *     while (hearsay_next(client, &item, -1) == HEARSAY_OK && item.kind != HEARSAY_ASKED)
@@ -273,7 +273,7 @@ hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size
                              uint32_t timeout_ms, unsigned flags, char* question_id);
 
 /* Gives a question up, and its responders are told. What has come of it so far is followed by
- * HEARSAY_ASKED. Harmless for one that is over. A daemon before 0.4.0 lets it run to its end. */
+ * HEARSAY_ASKED. Harmless for one that is over. */
 hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id);
 /* `on` not 0: questions from now on are cancelled if the handle is closed, or its process ends,
  * while they are open. By default their responders go on. */
@@ -299,9 +299,7 @@ hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, s
 /* hearsay_answer() for a program that works on `limit` questions at once; 1 for the loop above.
  * The others wait in the daemon, which refuses those that would be too late. hearsay_next() gives
  * no question that is late or cancelled, and the HEARSAY_EVENT "cancelled" with the `id` of one
- * whose asker has given up. Reply to every question, also then: only that frees its place.
- *
- * A daemon before 0.4.0 sends up to 64 at once, and no cancellation. */
+ * whose asker has given up. Reply to every question, also then: only that frees its place. */
 hearsay_code hearsay_answer_limited(hearsay_client* handle, const char* const* topics, size_t count,
                                     uint32_t limit);
 /* The milliseconds until the deadline of such a question. 0: nobody waits for it any more, as it is
@@ -321,8 +319,7 @@ hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, cons
  * roles ("@db") and names that the keeper has signed; anything else is refused with
  * "bad_recipient".
  *
- * Nothing is ever sent in plain text instead: a daemon that is too old refuses with "unknown_op",
- * and recipients that are too old get nothing. Check hearsay_reached() for those. */
+ * Nothing is ever sent in plain text instead. */
 hearsay_code hearsay_publish_sealed(hearsay_client* handle, const char* const* to, size_t count,
                                     const char* topic, const void* payload, size_t size,
                                     const hearsay_publish_options* options, char* message_id);
@@ -378,7 +375,7 @@ hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_
 hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
                                  const hearsay_run_options* options);
 /* hearsay_run() with the command and its output sealed. `options->to` is needed, as of
- * hearsay_publish_sealed(). A recipient that cannot open it ends as "too_old". */
+ * hearsay_publish_sealed(). */
 hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words, size_t count,
                                 const hearsay_run_options* options, char* run_id);
 /* hearsay_run_results() finds a sealed run too, but may first send its id in plain text. This does
@@ -563,8 +560,7 @@ typedef struct hearsay_queue_options {
         cut_off_wait_ms; /* if it is suddenly alone, it leaves the backlog; or HEARSAY_FOREVER */
 } hearsay_queue_options;
 
-/* hearsay_join_queue() with further options. A daemon before 0.5.0 works without them, and
- * hearsay_warnings() says so. */
+/* hearsay_join_queue() with further options. */
 hearsay_code hearsay_join_queue_with(hearsay_client* handle, const char* queue,
                                      const char* const* topics, size_t count,
                                      const hearsay_queue_options* options);
@@ -582,10 +578,11 @@ hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
 hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
                              int failed);
 /* hearsay_release() of a job that has failed, with the cause, which may be NULL. A queue keeps its
- * first 200 bytes for `hearsay queue show`, where others may read it; a group keeps none. */
+ * first 200 bytes for `hearsay queue show`, where others may read it. Of a group's worker,
+ * `hearsay clients` shows the last one. */
 hearsay_code hearsay_fail_job(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
                               const char* error);
-/* The same for a job that no further attempt can help. A daemon before 0.5.0 tries it again. */
+/* The same for a job that no further attempt can help. */
 hearsay_code hearsay_fail_job_permanently(hearsay_client* handle, const char* job_id,
                                           const char* error);
 /* Its time to confirm starts again. Call it now and then during long work. */

@@ -137,7 +137,7 @@ public:
                                  payload.size(), &options, id));
         return id;
     }
-    // How many living hosts that, or a question, was for, and those that are too old for it.
+    // How many living hosts that, or a question, was for. `too_old` is always set to "".
     std::size_t reached(std::string* too_old = nullptr) const {
         const char* labels = "";
         const std::size_t hosts = hearsay_reached(handle_.get(), &labels);

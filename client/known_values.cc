@@ -20,8 +20,6 @@ std::string deletion_event(api::Value value) {
 
 std::vector<std::string> KnownValues::take_reply(std::string_view reply) {
     const auto listing = api::read_leniently<api::Values>(reply);
-    // An older daemon never says that a value is gone for good.
-    if (!listing.is_complete.has_value()) known_.clear();
     unconfirmed_.clear();
     for (const auto& [place, value] : known_) unconfirmed_.insert(place);
     std::vector<std::string> lines;
@@ -29,9 +27,10 @@ std::vector<std::string> KnownValues::take_reply(std::string_view reply) {
         unconfirmed_.erase({value.key, value.host});
         lines.push_back(value_event(value.json));
     }
+    const bool is_complete = flag_at(reply, "complete");
     const std::string self = text_at(reply, "self");
     for (const Place& place : unconfirmed_)
-        lines.push_back(listing.is_complete == true || place.second == self
+        lines.push_back(is_complete || place.second == self
                             ? deletion_event(known_.at(place))
                             : value_event(api::to_json(known_.at(place)), R"("stale":true,)"));
     return lines;

@@ -64,12 +64,10 @@ std::string Listening::request_after(const std::string& id) const {
             std::clamp<std::int64_t>(age + since_ms_, 1, kLifetimeMaxMs));
     }
     add_subscribe_options(options, request);  // true: the daemon has taken them before
+    // An id does not say when its reader began: API.md, "since".
+    if (!id.empty() && since_id_.empty() && began_uptime_ms_ >= 0)
+        request += R"(,"began":)" + seconds_text(static_cast<std::uint64_t>(began_uptime_ms_));
     return request + R"(,"runs":true)";
-}
-
-std::string Listening::beginning_for(const std::string& id) const {
-    if (id.empty() || !since_id_.empty() || began_uptime_ms_ < 0) return "";
-    return R"(,"began":)" + seconds_text(static_cast<std::uint64_t>(began_uptime_ms_));
 }
 
 }  // namespace hearsay::client

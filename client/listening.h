@@ -34,9 +34,6 @@ public:
     // Members of a subscribe request for what came after that message; when it is "", for all that
     // the first request was meant to bring.
     std::string request_after(const std::string& id) const;
-    // The member that tells such a request when the reading began. "": that is not known, or the
-    // request says it already.
-    std::string beginning_for(const std::string& id) const;
 
 private:
     using Clock = std::chrono::steady_clock;

@@ -12,16 +12,16 @@
 namespace hearsay::client {
 
 bool is_transient(std::string_view reply) {
-    const std::string_view error = json_member(reply, "error");
-    if (!json_member(error, "retryable").empty()) return flag_at(error, "retryable");
-    const std::string code = text_at(error, "code");  // of a daemon before 0.5.0
-    return code == "busy" || code == "leaving" || code == "too_many_clients" ||
-           code == "no_network" || code == "clock_skewed" || code == "no_responders";
+    return flag_at(json_member(reply, "error"), "retryable");
 }
 
-bool is_unknown_key(std::string_view reply) {
-    const std::string message = text_at(json_member(reply, "error"), "message");
-    return message.find("\" is not a key") != std::string::npos;
+std::string refusal_text(std::string_view reply) {
+    const std::string_view error = json_member(reply, "error");
+    std::string text = json_text(json_member(error, "message")).value_or("refused");
+    if (text_at(error, "code") == "unknown_op" ||
+        text.find("is not a key of a request") != std::string::npos)
+        text += "; the local hearsayd is older than this program, so upgrade and restart it";
+    return text;
 }
 
 std::string seconds_text(std::uint64_t milliseconds) {

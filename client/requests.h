@@ -19,14 +19,14 @@ inline bool is_denial(std::string_view code) { return code == "forbidden" || cod
 
 // Whether a reply says that nothing was done, and that the request may succeed after a pause.
 bool is_transient(std::string_view reply);
-// Whether a reply says that the daemon does not know a key of the request.
-bool is_unknown_key(std::string_view reply);
+// Returns the message of a refusal, with advice if the daemon does not know the operation or a key.
+std::string refusal_text(std::string_view reply);
 
 // All but its "size" or "sizes".
 std::string publish_request(const char* topic, const hearsay_publish_options* options,
                             Secrecy secrecy = Secrecy::plain);
-// What follows it for a job, with its comma. `copies` is always there: without it a daemon that
-// knows no queues would deliver a delayed job at once.
+// What follows it for a job, with its comma. `copies` is always there: without it the daemon
+// would deliver a delayed job at once if no queue has its topic.
 std::string job_members(const hearsay_job_options& options, const char* queue, const char* job_key);
 // `op` is "confirm", "extend" or "release".
 std::string job_request(const char* op, const std::string& id);
@@ -34,9 +34,8 @@ std::string job_request(const char* op, const std::string& id);
 std::string topics_request(const char* op, const char* const* topics, std::size_t count);
 // `name` is "topics", "keys" or "to".
 std::string list_member(const char* name, const char* const* texts, std::size_t count);
-// "to", "where" and "except", as far as they have words: &WORD is of "where" and !WORD of "except",
-// which an older daemon refuses instead of selecting more. nullopt: the words are not UTF-8, or
-// beyond what kSelectionLimits says.
+// "to", "where" and "except", as far as they have words: &WORD is of "where" and !WORD of "except".
+// nullopt: the words are not UTF-8, or beyond what kSelectionLimits says.
 std::optional<std::string> selection_members(const char* const* words, std::size_t count);
 inline constexpr const char* kSelectionLimits =
     "hosts are selected by at most 4096 words of at most 255 bytes of UTF-8, and 60 KiB together";

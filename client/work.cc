@@ -5,13 +5,10 @@
 
 #include "api/json/reader.h"
 #include "api/json/writer.h"
-#include "client/requests.h"
 
 namespace hearsay::client {
 
 bool Work::begin_anew() {
-    has_leases = is_queue;
-    has_recalls = true;
     unanswered_.clear();
     for (auto& [id, job] : jobs_) {
         job.request_id = 0;
@@ -27,18 +24,8 @@ std::string Work::join_request() {
         job.lease = Lease::resuming;
         ids.push_back(id);
     }
-    return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U)) +
-           (has_recalls ? R"(,"recall":true)" : "") +
-           (has_leases ? lease_members + R"(,"blocking":true,"resume":)" + json_list_of(ids) : "");
-}
-
-// The newest key goes first.
-bool Work::gives_up_keys(std::string_view reply) {
-    if (!is_unknown_key(reply)) return false;
-    // The next request has to name the jobs of the refused one again.
-    for (auto& [id, job] : jobs_)
-        if (job.lease == Lease::resuming) job.lease = Lease::to_resume;
-    return std::exchange(has_recalls, false) || std::exchange(has_leases, false);
+    return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U)) + R"(,"recall":true)" +
+           (is_queue ? R"(,"blocking":true,"resume":)" + json_list_of(ids) : "");
 }
 
 bool Work::note_joined(std::string_view reply) {

@@ -21,21 +21,15 @@ public:
     static constexpr std::size_t kIdsPerRequest = 1024;  // the daemon's most
     static constexpr std::size_t kJobsMax = 65536;       // eight times what a worker can hold
 
-    std::string request;        // the members of `subscribe` that every daemon with queues knows
-    std::string lease_members;  // its options that need 0.5.0, with their commas
+    std::string request;  // the members of `subscribe` that stay the same for each connection
     std::uint32_t limit = 0;
     bool is_queue = false;
-    bool has_leases = false;  // it is a queue, and this daemon has not refused `resume`
-    bool has_recalls = false;  // this daemon has not refused `recall`
     bool has_left = false;
 
     // A connection has ended. False: the worker has left, and has no reason to join again.
     bool begin_anew();
     // It names jobs that have yet to be resumed, as many as fit.
     std::string join_request();
-    // Takes a refusal of that. True: the daemon is too old for recalls or for leases, and is to be
-    // asked without them.
-    bool gives_up_keys(std::string_view reply);
     // Takes a yes. False: another such request has to follow.
     bool note_joined(std::string_view reply);
     // A success counts on any connection, and a release only for a job that was resumed.

@@ -26,8 +26,7 @@ TEST_CASE("a question goes to whom it is for, and its answers come until all are
     FakeDaemon daemon([&](FakeConnection& connection) {
         request = connection.line();
         request += connection.bytes(4);
-        connection.answer(request,
-                          R"("ok":true,"question":"u/1","hosts":3,"too_old":["web8","web9"])");
+        connection.answer(request, R"("ok":true,"question":"u/1","hosts":3,"too_old":[])");
         connection.send(answer_line("u/1", "ok", "0.7\n") + answer_line("u/1", "silent", "") +
                         R"({"event":"asked","question":"u/1","ok":1,"missing":["a","b"]})"
                         "\n");
@@ -38,9 +37,9 @@ TEST_CASE("a question goes to whom it is for, and its answers come until all are
     CHECK(request ==
           R"({"id":1,"op":"ask","topic":"load","timeout":1.500,"to":["role=web","ops"],"size":4})"
           "/var");
-    std::string too_old;
+    std::string too_old = "unset";
     CHECK(client.reached(&too_old) == 3);
-    CHECK(too_old == "web8, web9");
+    CHECK(too_old.empty());
     auto item = client.next(5000);
     REQUIRE(item);
     CHECK((item->kind == HEARSAY_ANSWER && item->event == std::string("ok")));
@@ -112,30 +111,10 @@ TEST_CASE("a responder with a limit gets no late or cancelled question, and free
     CHECK((event && event->event == std::string("cancelled") && event->id == std::string("u/2")));
 }
 
-TEST_CASE("a limit that an older daemon refuses is left out") {
-    std::string second;
-    FakeDaemon daemon([&](FakeConnection& connection) {
-        connection.answer(connection.line(), R"("ok":false,"error":{"code":"bad_request",)"
-                                             R"("message":"\"limit\" is not a key of a request"})");
-        second = connection.line();
-        connection.answer(second, R"("ok":true)");
-    });
-    Client client;
-    client.connect(daemon.path());
-    client.answer_limited({"load"}, 3);
-    CHECK(second == R"({"id":2,"op":"answer","topics":["load"]})");
-}
-
-TEST_CASE("a cancelled question ends at once, or with an older daemon when it is over") {
-    const bool is_older = GENERATE(false, true);
+TEST_CASE("a cancelled question ends at once") {
     FakeDaemon daemon([&](FakeConnection& connection) {
         connection.answer(connection.line(), R"("ok":true,"question":"u/1","hosts":1)");
-        connection.answer(connection.line(), is_older
-                                                 ? R"("ok":false,"error":{"code":"unknown_op"})"
-                                                 : R"("ok":true)");
-        if (is_older)
-            connection.send(R"({"event":"asked","question":"u/1"})"
-                            "\n");
+        connection.answer(connection.line(), R"("ok":true)");
         connection.line();
     });
     Client client;
@@ -143,7 +122,7 @@ TEST_CASE("a cancelled question ends at once, or with an older daemon when it is
     client.cancel(client.ask("load"));
     const auto item = client.next(5000);
     REQUIRE((item && item->kind == HEARSAY_ASKED && item->id == std::string("u/1")));
-    CHECK(item->event == std::string(is_older ? "asked" : "abandoned"));
+    CHECK(item->event == std::string("abandoned"));
     client.cancel("u/1");
     CHECK_FALSE(client.next(0));
 }
@@ -210,22 +189,18 @@ TEST_CASE("a message says whether it is out of order") {
     }
 }
 
-TEST_CASE("a value is text or nothing, and an older daemon is named as the cause") {
+TEST_CASE("a value is text or nothing") {
     FakeDaemon daemon([&](FakeConnection& connection) {
         api::Values found;
         for (const char* const text : {"1", "2"}) found.values.emplace_back().text = text;
         const std::string reply = api::to_json(found);
         connection.answer(connection.line(), R"("ok":true,)" + reply.substr(1, reply.size() - 2));
         connection.answer(connection.line(), R"("ok":true,"values":[])");
-        connection.answer(
-            connection.line(),
-            R"("ok":false,"error":{"code":"unknown_op","message":"no op \"unset\""})");
     });
     Client client;
     client.connect(daemon.path());
     CHECK(client.get("a") == "1");
     CHECK_FALSE(client.get("a"));
-    CHECK_THROWS_WITH(client.unset("a"), Catch::Contains("older than this program"));
     CHECK(hearsay_set(client.get(), "a", "\xff", nullptr) == HEARSAY_BAD_ARGUMENT);
     for (const auto& to : {std::vector<std::string>(4097, "a"),
                            std::vector<std::string>(300, std::string(255, 'a')),

@@ -179,7 +179,6 @@ TEST_CASE("the child of a fork connects anew, listens on and keeps the number of
                 return;
             }
             again = line;
-            connection.line();  // the same without `began`
             connection.send(message("a/1"));
             const std::string question = connection.line();
             connection.answer(question, R"("ok":true,"version":"9.9","api":1)");
@@ -199,7 +198,7 @@ TEST_CASE("the child of a fork connects anew, listens on and keeps the number of
     waitpid(child, &status, 0);
     CHECK(status == 0);
     daemon.finish();
-    CHECK_THAT(again, Catch::Contains(R"("topics":["t"],"since":"a/0","runs":true)"));
+    CHECK_THAT(again, Catch::Contains(R"("topics":["t"],"since":"a/0","began":)"));
 }
 
 TEST_CASE("a program that goes into the background keeps its connection") {
@@ -232,14 +231,11 @@ TEST_CASE("a program that goes into the background keeps its connection") {
 }
 
 TEST_CASE("who wants it goes on behind the last message when the daemon is back") {
-    const bool knows_began = GENERATE(false, true);
-    const std::string accepted = R"("ok":true)";
-    const std::string refused = R"("ok":false,"error":{"code":"bad_request","message":"no"})";
     std::vector<std::string> lines;
     FakeDaemon daemon(
         [&](FakeConnection& connection) {
             lines.push_back(connection.line());
-            connection.answer(lines.back(), lines.size() == 1 || knows_began ? accepted : refused);
+            connection.answer(lines.back(), R"("ok":true)");
             if (lines.size() == 1) {
                 connection.send(
                     R"({"event":"messages","messages":[{"id":"a/7","topic":"t","count":3}],)"
@@ -247,8 +243,6 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
                     "\nxyz");
                 return;
             }
-            lines.push_back(connection.line());
-            connection.answer(lines.back(), knows_began ? refused : accepted);
             connection.send("{\"event\":\"gap\",\"reason\":\"unknown_id\",\"messages\":0}\n");
             connection.send(message("b/0"));
             const std::string question = connection.line();
@@ -272,7 +266,6 @@ TEST_CASE("who wants it goes on behind the last message when the daemon is back"
     CHECK_THAT(lines[1], Catch::Contains(R"("since":"a/9")"));
     const double began = std::stod(std::string(json_member(lines[1], "began"))) + 2;
     CHECK((before - 0.001 <= began && began <= after));
-    CHECK_THAT(lines[2], Catch::Contains(R"("since":"a/9")") && !Catch::Contains("began"));
 }
 
 TEST_CASE("a message that a stop cuts off goes to the next daemon, but a batch does not") {
@@ -352,6 +345,25 @@ TEST_CASE("a daemon that stays away is a timeout, and one that says no is a refu
     CHECK_THROWS_WITH(client.version(), Catch::Contains("there is no socket"));
     client.set_reconnect(false);
     CHECK_THROWS_AS(client.next(50), Error);
+}
+
+TEST_CASE("a watch that the next daemon cannot read is a refusal") {
+    std::atomic<int> connections = 0;
+    FakeDaemon daemon(
+        [&](FakeConnection& connection) {
+            const std::string line = connection.line();
+            connection.answer(line,
+                              ++connections == 1
+                                  ? R"("ok":true,"values":[],"complete":true)"
+                                  : R"("ok":false,"error":{"code":"bad_request","message":"no"})");
+        },
+        2);
+    Client client;
+    client.connect(daemon.path());
+    client.set_reconnect();
+    client.watch({"db*"});
+    CHECK(next_of(client.get()) == "gap");
+    CHECK(next_of(client.get()) == "code " + std::to_string(HEARSAY_REFUSED));
 }
 
 TEST_CASE("sizes and payloads that cannot be are refused and not read") {

@@ -77,6 +77,19 @@ TEST_CASE("refusals carry the code, the sentence and the count of the others") {
     hearsay_free(handle);
 }
 
+TEST_CASE("an operation that the daemon does not know comes with the advice to upgrade") {
+    FakeDaemon daemon([](FakeConnection& connection) {
+        connection.answer(connection.line(),
+                          R"("ok":false,"error":{"code":"unknown_op","message":"no \"unset\""})");
+    });
+    Client client;
+    client.connect(daemon.path());
+    CHECK_THROWS_WITH(client.unset("a"),
+                      "no \"unset\"; the local hearsayd is older than this program, so upgrade "
+                      "and restart it");
+    CHECK(std::string(hearsay_error_code(client.get())) == "unknown_op");
+}
+
 TEST_CASE("a topic that could lead the daemon astray is never sent") {
     FakeDaemon daemon([](FakeConnection&) {});
     hearsay_client* const handle = hearsay_new();
@@ -158,21 +171,6 @@ TEST_CASE("an entry for several messages comes once for each, with its own id") 
     CHECK(seen ==
           R"({"id":"ab/9","topic":"t","seq":4}ab/9tx {"id":"ab/10","topic":"t","seq":4}ab/10t )"
           R"({"id":"ab/11","topic":"t","seq":4}ab/11tyz {"id":"cd/0","topic":"u"}cd/0uw )");
-}
-
-TEST_CASE("a daemon that knows no runs is asked for batches") {
-    std::string line;
-    FakeDaemon daemon([&](FakeConnection& connection) {
-        connection.answer(connection.line(), R"("ok":false,"error":{"code":"bad_request",)"
-                                             R"("message":"there is no key \"runs\""})");
-        line = connection.line();
-        connection.answer(line, R"("ok":true)");
-    });
-    Client client;
-    client.connect(daemon.path());
-    client.subscribe({"*"});
-    daemon.finish();
-    CHECK(line == R"({"id":2,"op":"subscribe","topics":["*"],"batch":true})");
 }
 
 TEST_CASE("an entry for more messages than there are payloads ends with them") {
