@@ -139,6 +139,13 @@ class Proxy(socketserver.ThreadingUnixStreamServer):
         return data
 
 
+class IgnorantDaemon(Proxy):
+    """It refuses some operations and keys as unknown."""
+
+    def request(self, data):
+        return re.sub(rb'(?<!"id":)"(short|channel|channel.open|recall|sync)"', rb'"\1_"', data)
+
+
 class LaterDaemon(Proxy):
     """It has a retryable error that no library knows, and records the requests."""
     requests = b""
@@ -776,6 +783,7 @@ class Posts(Hosts):
             self.assertEqual(program("pour t/a 8000 8"), "ok")
         self.assertEqual(program("flush"), "ok")
         self.assertLessEqual(counting.requests.count(b'"t/a"'), 9)
+        self.assertNotIn(b'"messages"', counting.replies)  # the ids are of no use to the program
 
 
 class Queues(Hosts):
@@ -1027,6 +1035,14 @@ class Leases(WithQueue):
             api.call("release", message=api.next_event("message")[0]["id"], failed=True, delay=3600)
         eventually(lambda: self.stored()[0]["state"] == "delayed", "the pause")
         self.assertEqual([program("retry q"), program("now q")], ["0", "1"])
+
+    def test_what_the_daemon_does_not_know_is_an_error(self):
+        self.create_queue()
+        daemon = self.proxy(IgnorantDaemon)
+        for line in "join q", "work t/* workers", "watch key":
+            self.assertEqual(Program(self, daemon)(line), "refused bad_request", line)
+        for line in () if LANGUAGE == "c" else ("request service -", "answer service 1", "crowd 50"):
+            self.assertEqual(Program(self, daemon)(line), "refused unknown_op", line)
 
     def test_daemon_says_what_is_retryable(self):
         self.start_hosts(1)
