@@ -81,19 +81,17 @@ void RunCourse::begin() {
     if (plan_.needs) runs::state_needs(client_, *plan_.needs, plan_.order);
     plan_.check();
     plan_.order.id = runs::new_run_id();
-    has_records_ = runs::RecordWriter::is_supported(client_);
     adopt(runs::Promise::of_new_run(roster_, plan_));
     // A reboot of this host ends the run.
     if (plan_.is_rolling() &&
         (plan_.waits_for_reboot || runs::disruption_of(plan_.order) != runs::Disruption::none))
         goes_last_ = text_at(client_.request(R"({"op":"key"})"), "node");
     if (plan_.later_ms != 0 && !plan_.is_staged()) queue_for_all();
-    discover();
     if (plan_.later_ms != 0 && plan_.is_staged()) {
         look_at_all();
         queue_for_offline_hosts();
     }
-    if (!has_records_ || (hosts_.empty() && !promise_.order)) return;
+    if (hosts_.empty() && !promise_.order) return;
     record_.drive(plan_);
     if (promise_.order) return write_record(true);  // too late to refuse
     write_to_daemon(true);
@@ -105,7 +103,6 @@ void RunCourse::look_up(const std::string& id) {
     adopt(runs::Promise::of_earlier_run(client_, roster_, plan_, id));
     plan_.order.id = promise_.id;
     if (promise_.is_recorded) record_.amend(promise_.id);
-    discover();
 }
 
 void RunCourse::adopt(runs::Promise promise) {
@@ -118,8 +115,8 @@ void RunCourse::adopt(runs::Promise promise) {
 }
 
 const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& to) {
-    const runs::QueuedOrder& order = promise_.order.emplace(
-        runs::QueuedOrder::publish(client_, plan_, to, hosts_, has_records_));
+    const runs::QueuedOrder& order =
+        promise_.order.emplace(runs::QueuedOrder::publish(client_, plan_, to, hosts_));
     plan_.order.id = order.id;
     disk_error_ = order.unsaved;
     if (order.unlisted_files > 0)
@@ -142,7 +139,7 @@ void RunCourse::queue_for_all() {
 
 void RunCourse::look_at_all() {
     is_surveying_ = true;
-    while (!knows_all() || has_step(Step::look)) {
+    while (has_step(Step::look)) {
         if (Clock::now() >= next_turn_) take_turn();
         take_one(std::nullopt);
     }
@@ -185,12 +182,6 @@ void RunCourse::stop() {
 }
 
 void RunCourse::cancel_order() {
-    if (promise_.order && promise_.is_narrowed) {  // an older daemon has yet to find who is meant
-        while (!knows_all()) {
-            if (Clock::now() >= next_turn_) take_turn();
-            take_one(std::nullopt);
-        }
-    }
     promise_.refresh(client_);
     if (!promise_.order) {
         if (!hosts_.empty()) runs::QueuedOrder::await_withdrawal(client_, promise_.id);
@@ -208,7 +199,7 @@ void RunCourse::cancel_order() {
         keys.push_back(id);
         host.obeys_cancel = false;
     }
-    const runs::Selection all = roster_.select({}).value_or(runs::Selection{});
+    const runs::Selection all = roster_.select({});
     for (const runs::Selection::Host& known : all.hosts)
         if (const auto host = hosts_.find(known.id); host != hosts_.end())
             host->second.obeys_cancel = known.takes_lists;
@@ -293,14 +284,7 @@ void RunCourse::take_turn() {
     turn_ = std::clamp(std::min(2 * turn_, members * kTurnPerMember), kTurn, kRetry);
     next_turn_ = Clock::now() + turn_;
     roster_.watch_daemon();
-    // The time to meet the others counts from the daemon's return.
-    if (discover_at_ && client_.fd() < 0 && Clock::now() < daemon_lost_at_ + kLostAfter)
-        discover_at_ = Clock::now() + runs::Roster::kDaemonBack;
-    if (discover_at_ && Clock::now() >= *discover_at_) {
-        discover();
-        discover_at_.reset();
-    }
-    if (knows_all() && !promise_.is_narrowed)
+    if (!promise_.is_narrowed)
         for (const auto& [id, host] : promise_.known)
             if (!hosts_.contains(id))
                 give_up(promise_.add(id, host.label, plan_.secrecy), {RunState::off});
@@ -311,7 +295,7 @@ void RunCourse::take_turn() {
 }
 
 void RunCourse::let_start() {
-    if (plan_.is_rolling() && !rollout_ && knows_all() && !has_step(Step::look))
+    if (plan_.is_rolling() && !rollout_ && !has_step(Step::look))
         rollout_.emplace(plan_, hosts_, goes_last_);
     const bool is_halted = rollout_ && rollout_->is_halted(hosts_);
     for (auto& [id, host] : hosts_) {
@@ -379,22 +363,6 @@ void RunCourse::write_record(bool waits_for_disk) try {
 }
 
 // ---- asking
-
-// With a daemon that cannot select. A word may name a host that has left the lists long ago, which
-// must not cost the question to the others.
-void RunCourse::discover() {
-    for (const std::vector<std::string>& to : promise_.to_discover) try {
-            discovering_.insert(client_.ask(api::kRunTopic, RunOrder{RunStep::look, id()}.text(),
-                                            to, kSilentAfterMs));
-            for (const std::string& label : texts_at(client_.get()->reply, "too_old"))
-                for (const auto& [key, member] : roster_.members())
-                    if (member.label == label && !hosts_.contains(key))
-                        set(promise_.add(key, label, Secrecy::plain), Step::done,
-                            {RunState::too_old});
-        } catch (const Error& error) {
-            if (!promise_.order || error.name() != "no_such_member") throw;
-        }
-}
 
 void RunCourse::ask_due_hosts() {
     // A probe has an order of its own.
@@ -472,7 +440,7 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
         for (const std::string& id : ids) hosts_.at(id).question = question;
         note_too_old(ids);
     } catch (const Error& error) {
-        if (is_denial(error.name()) || error.name() == "unknown_op") throw;
+        if (is_denial(error.name())) throw;
         // Later it may be the command itself that moves this host to another network.
         if (error.name() == "no_network" && !has_asked_ && !only_looks_) throw;
         // One host that was banned or forgotten meanwhile must not cost the question to the others.
@@ -499,25 +467,11 @@ void RunCourse::note_too_old(const std::vector<std::string>& ids) {
 
 void RunCourse::take(const hearsay_item& item) {
     const std::string question = item.id;
-    if (item.kind == HEARSAY_ASKED) {
-        // Our own daemon was restarted, and has to meet the others first.
-        if (discovering_.erase(question) > 0 && std::string_view(item.event) == "lost") {
-            daemon_lost_at_ = Clock::now();
-            discover_at_ = daemon_lost_at_ + runs::Roster::kDaemonBack;
-        }
+    if (item.kind == HEARSAY_ASKED)
         for (auto& [id, host] : hosts_)
             if (host.question == question) miss(host, "gone", "");
-    }
     if (item.kind != HEARSAY_ANSWER) return;
-    const std::string id = item.publisher;
-    if (discovering_.contains(question) && !hosts_.contains(id)) {
-        Host& found = promise_.add(id, item.label, Secrecy::plain);
-        found.question = question;
-        found.refuse_at = Clock::now() + kServiceBack;
-        found.is_cancelled = is_stopped_;
-        changed_.insert(id);
-    }
-    const auto host = hosts_.find(id);
+    const auto host = hosts_.find(item.publisher);
     if (host == hosts_.end() || host->second.question != question) return;
     const std::string_view said(static_cast<const char*>(item.payload), item.payload_size);
     const std::string how = item.event;
@@ -736,8 +690,7 @@ bool RunCourse::has_step(Step step) const {
 
 bool RunCourse::is_over() const {
     const auto is_listed = [&](const auto& entry) { return hosts_.contains(entry.first); };
-    return knows_all() &&
-           std::ranges::all_of(hosts_, [](const auto& entry) { return entry.second.is_over(); }) &&
+    return std::ranges::all_of(hosts_, [](const auto& entry) { return entry.second.is_over(); }) &&
            (promise_.is_narrowed || std::ranges::all_of(promise_.known, is_listed));
 }
 

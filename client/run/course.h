@@ -53,7 +53,6 @@ private:
     void write_to_daemon(bool waits_for_disk);
     void write_record(bool waits_for_disk);
 
-    void discover();
     void ask_due_hosts();
     std::optional<RunStep> step_to_ask(const Host& host) const;
     RunOrder order_for(RunStep step, const std::vector<std::string>& ids) const;
@@ -73,7 +72,6 @@ private:
     void give_up(Host& host, RunReport seen);
     void set(Host& host, Step step, RunReport report);
     bool has_step(Step step) const;
-    bool knows_all() const { return discovering_.empty() && !discover_at_; }
     bool is_over() const;
 
     Client client_;
@@ -90,10 +88,7 @@ private:
     bool is_stopped_ = false;
     bool has_asked_ = false;           // the daemon has taken a question
     std::optional<Error> disk_error_;  // is thrown when the run is over
-    bool has_records_ = false;
-    std::set<std::string> changed_;      // keys
-    std::set<std::string> discovering_;  // open questions that find out who is meant
-    std::optional<Clock::time_point> discover_at_;
+    std::set<std::string> changed_;    // keys
     Clock::time_point daemon_lost_at_;
     Clock::time_point next_turn_;
     runs::Span turn_{0};

@@ -18,18 +18,10 @@ void add_selection(Promise& promise, const Selection& selection, Secrecy secrecy
     }
 }
 
-void add_selected(Promise& promise, Roster& roster, const std::vector<std::string>& words,
-                  Secrecy secrecy) {
-    if (const auto selection = roster.select(words))
-        add_selection(promise, *selection, secrecy);
-    else
-        promise.to_discover.push_back(words);
-}
-
 // A word may name a host that was forgotten long ago, which must not hide the others.
 void add_still_selected(Promise& promise, Roster& roster, const std::vector<std::string>& words,
                         Secrecy secrecy) try {
-    add_selected(promise, roster, words, secrecy);
+    add_selection(promise, roster.select(words), secrecy);
 } catch (const Error& error) {
     if (error.name() != "no_such_member") throw;
 }
@@ -38,7 +30,7 @@ void add_audience(Promise& promise, Roster& roster, const QueuedOrder& order, Se
     for (const auto& [key, member] : roster.members())
         if (order.names(key) && !promise.former_keys.contains(key))
             promise.add(key, member.label, secrecy);
-    if (order.to.empty()) add_selected(promise, roster, {}, secrecy);
+    if (order.to.empty()) add_selection(promise, roster.select({}), secrecy);
     for (const std::string& word : order.open_words())
         add_still_selected(promise, roster, {word}, secrecy);
 }
@@ -64,7 +56,7 @@ void learn_replacements(Promise& promise, Roster& roster) {
     };
     Hosts& known = promise.known;
     if (std::ranges::none_of(known, is_owing)) return;
-    const Selection all = roster.select({}).value_or(Selection{});
+    const Selection all = roster.select({});
     for (const auto& [old_key, new_key] : all.replaced) {
         const auto old = known.find(old_key);
         if (old == known.end() || !is_owing(*old) || new_key.empty() ||
@@ -84,17 +76,13 @@ void learn_replacements(Promise& promise, Roster& roster) {
 Promise Promise::of_new_run(Roster& roster, const Plan& plan) {
     Promise promise;
     promise.conditions = plan.conditions();
-    const auto selection = plan.secrecy == Secrecy::sealed
-                               ? roster.recipients(plan.to)
-                               : roster.select(plan.to, plan.later_ms != 0);
-    if (!selection) {
-        promise.to_discover.push_back(plan.to);
-        return promise;
-    }
-    if (!selection->mistake.empty())
-        throw Error(HEARSAY_REFUSED, selection->mistake.c_str(), "no_such_member");
-    add_selection(promise, *selection, plan.secrecy);
-    promise.warnings = selection->warnings;
+    const Selection selection = plan.secrecy == Secrecy::sealed
+                                    ? roster.recipients(plan.to)
+                                    : roster.select(plan.to, plan.later_ms != 0);
+    if (!selection.mistake.empty())
+        throw Error(HEARSAY_REFUSED, selection.mistake.c_str(), "no_such_member");
+    add_selection(promise, selection, plan.secrecy);
+    promise.warnings = selection.warnings;
     return promise;
 }
 
@@ -139,15 +127,15 @@ Promise Promise::of_earlier_run(Client& daemon, Roster& roster, const Plan& plan
     else if (repeats_selection)
         add_still_selected(promise, roster, plan.to, secrecy);
     else
-        add_selected(promise, roster, plan.to, secrecy);
-    if (!knows_hosts && promise.to_discover.empty())
+        add_selection(promise, roster.select(plan.to), secrecy);
+    if (!knows_hosts)
         promise.warnings.emplace_back(
             "this host has no record of the run, so it asks the hosts that are selected now");
     return promise;
 }
 
 std::vector<std::string> Promise::audience(const Plan& plan) const {
-    if (!to_discover.empty() || plan.to.empty()) return plan.to;
+    if (plan.to.empty()) return plan.to;
     const bool is_filtered = std::ranges::any_of(plan.to, [](const std::string& word) {
         return word.starts_with('&') || word.starts_with('!');
     });

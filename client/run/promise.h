@@ -15,8 +15,6 @@ struct Promise {
     std::string id;  // of an earlier run, whole
     Hosts hosts;
     std::optional<QueuedOrder> order;
-    // With a daemon that is too old to select: questions to these words find the other hosts.
-    std::vector<std::vector<std::string>> to_discover;
     Hosts known;  // all that the record and kept messages name, also if they are not selected
     std::set<std::string> former_keys;  // of hosts that count under their new one
     bool is_narrowed = false;           // to other hosts than the run's own

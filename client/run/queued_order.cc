@@ -35,11 +35,10 @@ bool is_key_word(const std::string& word) {
 }  // namespace
 
 QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
-                                 const std::vector<std::string>& to, const Hosts& promised,
-                                 bool is_recorded) {
+                                 const std::vector<std::string>& to, const Hosts& promised) {
     RunOrder order = plan.order;
     order.id.clear();
-    order.is_recorded = is_recorded;
+    order.is_recorded = true;
     if (!order.needs) order.files = standing_offers(daemon);
     const std::size_t offered = order.files.size();
     while (!order.needs && order.files.size() > kFilesListedMin &&

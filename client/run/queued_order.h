@@ -29,7 +29,7 @@ struct QueuedOrder {
 
     // `to` empty: all hosts.
     static QueuedOrder publish(Client& daemon, const Plan& plan, const std::vector<std::string>& to,
-                               const Hosts& promised, bool is_recorded);
+                               const Hosts& promised);
     // Nullopt: there is none, or it has expired or been withdrawn.
     static std::optional<QueuedOrder> find(Client& daemon, const std::string& id);
     // If that order has been withdrawn, returns when this is on disk: an earlier try may have

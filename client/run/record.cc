@@ -54,8 +54,10 @@ std::string state_members(const Host& host, bool is_staged) {
     return members;
 }
 
-bool is_too_old_for_records(const Error& error) {
-    return error.name() == "unknown_op" || error.name() == "bad_request";
+std::string condition_members(const api::RunConditions& conditions) {
+    return R"("wait_reboot":)" + std::string(conditions.reboot ? "true" : "false") +
+           R"(,"wait_healthy":)" + json_of(conditions.service) + R"(,"wait_timeout":)" +
+           std::to_string(conditions.timeout_s);
 }
 
 // How long ago a time of the daemon was, which has this host's clock.
@@ -89,26 +91,18 @@ std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) tr
         run.hosts.emplace(entry.id, recorded_host(entry));
     return run;
 } catch (const Error& error) {
-    if (error.name() != "no_such_run" && !is_too_old_for_records(error)) throw;
+    if (error.name() != "no_such_run") throw;
     return std::nullopt;
-}
-
-bool RecordWriter::is_supported(Client& daemon) try {
-    ask_for<api::Runs>(daemon, R"("brief":true)");
-    return true;
-} catch (const Error& error) {
-    if (!is_too_old_for_records(error)) throw;
-    return false;
 }
 
 void RecordWriter::drive(const Plan& plan) {
     id_ = plan.order.id;
     is_staged_ = plan.is_staged();
-    conditions_ = plan.conditions();
     const std::vector<std::string>& words = plan.order.words;
     opening_ = R"("to":)" + storable_list(plan.to) + R"(,"command":)" +
                (plan.secrecy == Secrecy::sealed ? storable_list({words[0]}) + R"(,"sealed":true)"
                                                 : storable_list(words));
+    if (plan.conditions().is_set()) opening_ += "," + condition_members(plan.conditions());
 }
 
 bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
@@ -120,7 +114,6 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
     if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
     if (!is_driving()) {
         send(opening_ + R"(,"wait":false)");
-        send_conditions();
         driving_connection_ = daemon_.get()->opened_at;
         for (const auto& [id, host] : hosts) note(host);  // it may have crashed before writing
     }
@@ -146,16 +139,6 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
     if (error.name() != "cannot_write_state") throw;
     unwritten_.clear();  // only the last request waits for the disk
     return false;
-}
-
-// By themselves, because an older daemon refuses these keys.
-void RecordWriter::send_conditions() try {
-    if (!conditions_.is_set()) return;
-    send(R"("wait":false,"wait_reboot":)" + std::string(conditions_.reboot ? "true" : "false") +
-         R"(,"wait_healthy":)" + json_of(conditions_.service) + R"(,"wait_timeout":)" +
-         std::to_string(conditions_.timeout_s));
-} catch (const Error& error) {
-    if (!is_too_old_for_records(error)) throw;
 }
 
 void RecordWriter::release() {

@@ -19,17 +19,15 @@ struct Recorded {
     Hosts hosts;
     api::RunConditions conditions;
 
-    // Nullopt: it has none, or is too old to record. Throws Error.
+    // Nullopt: it has none. Throws Error.
     static std::optional<Recorded> read(Client& daemon, const std::string& id);
 };
 
 // Writes the promised hosts of a run and their states to this host's daemon: docs/reference/API.md,
-// "run.record". Does nothing with a daemon that is too old for that.
+// "run.record".
 class RecordWriter {
 public:
     explicit RecordWriter(Client& daemon) : daemon_(daemon) {}
-
-    static bool is_supported(Client& daemon);
 
     // Becomes the client that drives the run.
     void drive(const Plan& plan);
@@ -44,13 +42,11 @@ public:
 
 private:
     void send(const std::string& members);
-    void send_conditions();
 
     Client& daemon_;
     std::string id_;       // empty: nothing is recorded
     std::string opening_;  // makes a connection the driver
     bool is_staged_ = false;
-    api::RunConditions conditions_;
     std::optional<Clock::time_point> driving_connection_;
     std::set<std::string> unwritten_;
 };

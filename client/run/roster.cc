@@ -33,14 +33,13 @@ const api::Value* value_of(const api::Values& all, const std::string& id, const 
 
 }  // namespace
 
-std::optional<Selection> Roster::select(const std::vector<std::string>& words, bool is_kept) {
+Selection Roster::select(const std::vector<std::string>& words, bool is_kept) {
     hearsay_client* const handle = daemon_.get();
     const auto members = selection_members(pointers_to(words).data(), words.size());
     if (!members) throw Error(HEARSAY_BAD_ARGUMENT, kSelectionLimits, "");
     const hearsay_code code =
         handle->ask(operation_member<api::Selection>() + (members->empty() ? "" : "," + *members) +
                     (is_kept ? R"(,"lifetime":7200)" : ""));
-    if (code == HEARSAY_REFUSED && handle->error_code == "unknown_op") return std::nullopt;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Selection>(handle->reply);
     Selection selection{{}, reply.warnings, {}, reply.mistake};

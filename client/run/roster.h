@@ -42,8 +42,7 @@ public:
 
     explicit Roster(Client& daemon) : daemon_(daemon) {}
 
-    // Nullopt: the daemon is too old to say.
-    std::optional<Selection> select(const std::vector<std::string>& words, bool is_kept = false);
+    Selection select(const std::vector<std::string>& words, bool is_kept = false);
     // The same for a sealed run.
     Selection recipients(const std::vector<std::string>& words);
 
