@@ -28,7 +28,7 @@ std::uint64_t number_in(std::string_view head, std::string_view key) {
     return json_number(json_member(head, key)).value_or(0);
 }
 
-// Keys that older releases lack are left out while they have their default.
+// An optional key is left out while it has its default.
 void add(std::string& head, std::string_view key, const std::string& value, bool is_set) {
     if (is_set) head += "," + json_of(key) + ":" + value;
 }
@@ -225,10 +225,6 @@ std::optional<RunOrder> RunOrder::read(std::string_view text) {
         order.needs.value_or(0) <= order.files.size() &&
         (order.step == RunStep::exec || order.needs_files() || !order.needs_exec());
     return is_good ? std::optional(std::move(order)) : std::nullopt;
-}
-
-bool RunReport::has_feature(std::string_view name) const {
-    return std::ranges::find(features, name) != features.end();
 }
 
 std::string RunReport::text() const {

@@ -43,7 +43,7 @@ enum class RunState : std::uint8_t {
     off,
     silent,
     lost,
-    too_old,
+    too_old,  // only in stored records of runs
     unknown,
 };
 constexpr auto words_of(RunState) {
@@ -93,7 +93,7 @@ struct RunFile {
     std::string name;  // empty if it is sealed
     std::string created;
     std::vector<std::string> to;  // keys, tags and roles; empty: all hosts
-    std::string hash = {};        // of its content; empty if it is sealed, or from an older sender
+    std::string hash = {};        // of its content; empty if sealed, and in some stored orders
     std::uint64_t need = 0;       // which of the stated files it is a version of, from 1
 
     bool operator==(const RunFile&) const = default;
@@ -107,18 +107,16 @@ struct RunOrder {
     std::uint64_t timeout_s = 0;  // 0: the host's
     std::vector<std::string> words = {};
 
-    // Only with "exec" or "needs", which older handlers refuse. They would run "start" without
-    // these.
+    // These four go only with the steps "exec" and "needs".
     std::string input = {};
     std::string script = {};  // runs in place of words[0], which is then only its name
     std::string directory = {};
     std::map<std::string, std::string> environment = {};
 
     // How many files the sender has stated. None: it has not, and all of `files` count. Above 0
-    // only with the step "needs", which older handlers refuse. They would run it with any version.
+    // only with the step "needs".
     std::optional<std::uint64_t> needs = {};
 
-    // Hints, which older handlers ignore.
     bool is_live = false;      // keep the output for "read"
     bool reboots = false;      // after it, start nothing until the host has rebooted
     bool is_recorded = false;  // the sender's daemon stores the reports as they arrive
@@ -164,9 +162,9 @@ struct RunReport {
     std::string user = {};
     std::string output = {};  // empty if there is a `chunk`
 
-    // Older handlers send none of these.
+    // A stored report may lack any of these.
     std::string cause = {};                  // `why` for programs
-    std::vector<std::string> features = {};  // "exec", "read", "cancel", "reboot", "needs"
+    std::vector<std::string> features = {};  // initiators of 0.6.0 test them
     std::string boot = {};                   // the host's boot id now
     std::string began_boot = {};             // and when the command started
     std::optional<std::uint64_t> size = {};  // of all that it printed
@@ -181,7 +179,6 @@ struct RunReport {
     bool depends_on(const RunConditions& wanted) const {
         return wanted.is_set() && (status == RunState::ok || (wanted.reboot && is_own_shutdown));
     }
-    bool has_feature(std::string_view name) const;
 
     std::string text() const;
     static std::optional<RunReport> read(std::string_view text);

@@ -45,17 +45,6 @@ RunReport refusal_by_daemon(const std::string& how, const std::string& text) {
     return {RunState::refused};
 }
 
-// Why these handlers cannot do what is planned; empty: they can.
-std::string missing_feature(const runs::Plan& plan, const RunReport& answer) {
-    if (plan.order.needs_exec() && !answer.has_feature("exec"))
-        return "its hearsay-handlers takes no input, script, directory or variables";
-    if (plan.order.needs_files() && !answer.has_feature("needs"))
-        return "its hearsay-handlers cannot check the files that a command needs";
-    if (plan.waits_for_reboot && !answer.has_feature("reboot"))
-        return "its hearsay-handlers cannot tell whether it has rebooted";
-    return "";
-}
-
 std::string details_of(const runs::Host& host) {
     const RunReport& report = host.report;
     return R"({"cause":)" + json_of(report.cause) + R"(,"size":)" +
@@ -132,8 +121,6 @@ void RunCourse::queue_for_all() {
     for (auto& [id, host] : hosts_) {
         promise_.inform(host);
         host.is_queued = !host.is_secondhand || order.is_open();
-        if (std::ranges::count(order.too_old, host.label) > 0)
-            set(host, Step::done, {RunState::too_old});
     }
 }
 
@@ -157,11 +144,10 @@ void RunCourse::queue_for_offline_hosts() {
         words.push_back(host.word.empty() ? id : host.word);
     }
     if (offline.empty()) return;
-    const runs::QueuedOrder& order = queue_order(words);
+    queue_order(words);
     for (Host* const host : offline) {
-        host->is_queued = std::ranges::count(order.too_old, host->label) == 0;
-        set(*host, host->is_queued ? Step::park : Step::done,
-            {host->is_queued ? RunState::later : RunState::too_old});
+        host->is_queued = true;
+        set(*host, Step::park, {RunState::later});
     }
 }
 
@@ -174,7 +160,7 @@ void RunCourse::stop() {
         if (error.name() != "not_saved" && error.name() != "cannot_write_state") throw;
         disk_error_ = error;
         if (error.name() == "cannot_write_state")
-            for (auto& [id, host] : hosts_) host.obeys_cancel = false;
+            for (auto& [id, host] : hosts_) host.misses_cancel = true;
     }
     is_stopped_ = true;
     for (auto& [id, host] : hosts_) cancel(host);
@@ -195,14 +181,7 @@ void RunCourse::cancel_order() {
                     "can stop it for all",
                     "not_yours");
     std::vector<std::string> keys;
-    for (auto& [id, host] : hosts_) {
-        keys.push_back(id);
-        host.obeys_cancel = false;
-    }
-    const runs::Selection all = roster_.select({});
-    for (const runs::Selection::Host& known : all.hosts)
-        if (const auto host = hosts_.find(known.id); host != hosts_.end())
-            host->second.obeys_cancel = known.takes_lists;
+    for (const auto& [id, host] : hosts_) keys.push_back(id);
     if (!keys.empty()) order.cancel_for(client_, keys);
 }
 
@@ -395,7 +374,7 @@ std::optional<RunStep> RunCourse::step_to_ask(const Host& host) const {
         case Step::start:
             return plan_.order.step;
         case Step::follow:
-            return plan_.order.is_live && host.can_read ? RunStep::read : RunStep::wait;
+            return plan_.order.is_live ? RunStep::read : RunStep::wait;
         case Step::stop:
             return RunStep::stop;
         case Step::wait:
@@ -438,7 +417,6 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
                                          : client_.ask(api::kRunTopic, text, ids, timeout_ms);
         has_asked_ = true;
         for (const std::string& id : ids) hosts_.at(id).question = question;
-        note_too_old(ids);
     } catch (const Error& error) {
         if (is_denial(error.name())) throw;
         // Later it may be the command itself that moves this host to another network.
@@ -449,17 +427,6 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
         const bool asks_each = (error.name() == "no_such_member" || is_too_large) && ids.size() > 1;
         for (const std::string& id : ids)
             asks_each ? ask(step, {id}) : miss(hosts_.at(id), "gone", error.what());
-    }
-}
-
-// Of those that the last question was for. One that was told to start is not known to have failed.
-void RunCourse::note_too_old(const std::vector<std::string>& ids) {
-    const auto labels = texts_at(client_.get()->reply, "too_old");
-    for (const std::string& id : ids) {
-        Host& host = hosts_.at(id);
-        if (host.step != Step::look || std::ranges::count(labels, host.label) == 0) continue;
-        host.question.clear();
-        give_up(host, {RunState::too_old});
     }
 }
 
@@ -490,15 +457,12 @@ void RunCourse::hear(Host& host, RunReport report) {
     host.heard_at = Clock::now();
     if (host.step == Step::probe) return recover(host, &report);
     // A host tells of a sealed run only when it is asked sealed.
-    if (only_looks_ && report.status == RunState::refused && host.secrecy == Secrecy::plain &&
-        roster_.member_now(host.id).opens_sealed) {
+    if (only_looks_ && report.status == RunState::refused && host.secrecy == Secrecy::plain) {
         host.secrecy = Secrecy::sealed;
         return;
     }
-    if (host.step == Step::look || host.step == Step::recheck) {
-        host.can_read = report.has_feature("read");
+    if (host.step == Step::look || host.step == Step::recheck)
         host.before = {report.boot, plan_.is_staged() ? roster_.member_now(host.id).epoch : 0};
-    }
     report.status == RunState::unstarted ? hear_new(host, report)
                                          : hear_of_command(host, std::move(report));
 }
@@ -516,8 +480,6 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
             state = report_with_cause(RunState::later, report.cause, report.why);
         return set(host, Step::done, std::move(state));
     }
-    if (const std::string why = missing_feature(plan_, report); !why.empty())
-        return set(host, Step::done, {RunState::too_old, why});
     if (report.cause == "shutting_down" && (is_looked_at || host.is_queued))
         return give_up(host, report_with_cause(RunState::off, report.cause, "is shutting down"));
     if (host.is_queued) {  // the order is on its way there
@@ -540,7 +502,7 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
 }
 
 void RunCourse::hear_of_command(Host& host, RunReport report) {
-    const bool is_live = plan_.order.is_live && host.can_read;
+    const bool is_live = plan_.order.is_live;
     const bool was_read = host.step == Step::start || host.step == Step::follow;
     if (report.status == RunState::refused) {
         if (host.may_have_started) report.status = RunState::lost;
@@ -552,12 +514,8 @@ void RunCourse::hear_of_command(Host& host, RunReport report) {
     pass_output(host, report);
     if (report.status == RunState::running) {
         host.may_have_started = report.cause != "queued";
-        // A plain "start" is as short as a "wait", and older handlers know no more.
-        const bool repeats_start =
-            host.step == Step::start && !is_live && plan_.order.step == RunStep::start;
         const Step step = host.is_cancelled && !(is_live && was_read) ? Step::stop
                           : only_looks_                               ? Step::done
-                          : repeats_start                             ? Step::start
                                                                       : Step::follow;
         return set(host, step, std::move(report));
     }
@@ -613,7 +571,7 @@ void RunCourse::pass_output(Host& host, RunReport& report) {
 void RunCourse::miss(Host& host, const std::string& how, const std::string& text) {
     host.question.clear();
     host.ask_at = Clock::now() + kRetry;
-    const runs::Roster::Member member = roster_.member_now(host.id);
+    const bool may_be_restarting = roster_.member_now(host.id).may_be_restarting;
     if (host.step == Step::probe) return recover(host, nullptr);
     if (host.step != Step::look && host.step != Step::recheck) {
         host.may_have_started |= !host.is_queued;
@@ -626,12 +584,8 @@ void RunCourse::miss(Host& host, const std::string& how, const std::string& text
     } else if (how == "silent") {
         give_up(host, {RunState::silent});
     } else if (how == "gone") {
-        if (!member.may_be_restarting || is_missing_for(host, kLostAfter))
-            give_up(host,
-                    {!member.keeps_messages && host.is_queued ? RunState::too_old : RunState::off});
+        if (!may_be_restarting || is_missing_for(host, kLostAfter)) give_up(host, {RunState::off});
         host.refuse_at = Clock::now() + kRetry + kServiceBack;
-    } else if (!member.keeps_messages) {
-        give_up(host, {RunState::too_old});
     } else if (Clock::now() >= host.refuse_at) {
         give_up(host, refusal_by_daemon(how, text));
     }

@@ -57,7 +57,6 @@ private:
     std::optional<RunStep> step_to_ask(const Host& host) const;
     RunOrder order_for(RunStep step, const std::vector<std::string>& ids) const;
     void ask(RunStep step, const std::vector<std::string>& ids);
-    void note_too_old(const std::vector<std::string>& ids);
 
     void take(const hearsay_item& item);
     void hear(Host& host, RunReport report);

@@ -15,10 +15,10 @@ bool was_told_to_start(const RunReport& report) {
 
 RunReport state_queued(const Host& host) {
     if (!host.is_cancelled) return {RunState::later};
-    if (!host.obeys_cancel)
+    if (host.misses_cancel)
         return with_cause(RunState::later, "not_cancelled",
-                          "may be too old to skip an order that stands for other hosts; stop the "
-                          "run without --to");
+                          "may still get the order, since its cancellation could not be stored; "
+                          "stop the run again");
     if (host.lacks_order) return with_cause(RunState::skipped, "cancelled", "");
     return with_cause(RunState::lost, "cancelled",
                       "had the order when it went offline, and may have started it by then");
@@ -39,7 +39,7 @@ RunReport Host::state_unheard(RunReport seen) const {
     if (is_away && recorded &&
         (recorded->status == RunState::skipped || recorded->status == RunState::refused))
         return *recorded;
-    if (is_queued && (is_away || (is_cancelled && !obeys_cancel))) return state_queued(*this);
+    if (is_queued && (is_away || (is_cancelled && misses_cancel))) return state_queued(*this);
     if (is_cancelled && recorded &&
         (recorded->status == RunState::asked || recorded->status == RunState::waiting))
         return {RunState::silent,

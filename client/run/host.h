@@ -41,11 +41,10 @@ struct Host {
     bool is_secondhand = false;  // only other hosts have seen it, so no order names its key
 
     bool is_cancelled = false;
-    bool obeys_cancel = true;
+    bool misses_cancel = false;  // the daemon could not store the cancellation of the queued order
 
     // What it has said.
     Recovery::Before before = {};
-    bool can_read = false;
     bool said_new = false;
     bool may_have_started = false;  // then a refusal only hides how it went
     RunOffsets received = {};
@@ -63,7 +62,7 @@ struct Host {
     bool is_busy() const { return step >= Step::recheck && step <= Step::probe; }
 
     // Its state when it has said nothing about the run. `seen` is what happened instead:
-    // RunState::off, "silent", "refused", "too_old", or "skipped" if it does not know the run.
+    // RunState::off, "silent", "refused", or "skipped" if it does not know the run.
     RunReport state_unheard(RunReport seen) const;
     // Its state when it has said this about an earlier run.
     RunReport state_heard(RunReport said) const;

@@ -12,9 +12,6 @@ void add_selection(Promise& promise, const Selection& selection, Secrecy secrecy
         Host& host = promise.add(selected.id, selected.label, secrecy);
         host.word = selected.word;
         host.is_secondhand = selected.is_secondhand;
-        if (!selected.is_too_old) continue;
-        host.report = host.state_unheard({RunState::too_old});
-        host.step = Step::done;
     }
 }
 

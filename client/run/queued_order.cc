@@ -66,7 +66,6 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
             true,
             order.hosts,
             labels_by_key(texts_at(reply, "away"), texts_at(reply, "away_ids")),
-            texts_at(reply, "too_old"),
             unsaved,
             {},
             offered - order.files.size()};
@@ -84,7 +83,6 @@ std::optional<QueuedOrder> QueuedOrder::find(Client& daemon, const std::string& 
                        found.publisher == self,
                        order.value_or(RunOrder{}).hosts,
                        labels_by_key(found.waiting, found.waiting_ids),
-                       found.too_old,
                        std::nullopt,
                        order.value_or(RunOrder{}).conditions};
 }

@@ -22,7 +22,6 @@ struct QueuedOrder {
     bool is_own = false;
     std::map<std::string, std::string> promised;  // labels by key, as the next
     std::map<std::string, std::string> waiting;   // for these it has not been acknowledged
-    std::vector<std::string> too_old;             // labels of hosts that it cannot reach
     std::optional<Error> unsaved = {};  // it has been sent, but is not on this host's disk
     api::RunConditions conditions = {};
     std::size_t unlisted_files = 0;  // the oldest offers, for which the order had no room

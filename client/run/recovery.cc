@@ -3,10 +3,9 @@
 namespace hearsay::client::runs {
 namespace {
 
-// How long a host has to keep answering before it counts as staying up. Both are guesses.
-constexpr Span kSettleAfterMention =
-    std::chrono::seconds(10);                             // `systemd-run --on-active=5 reboot`
-constexpr Span kSettleOfOlder = std::chrono::seconds(2);  // handlers that never announce a shutdown
+// How long a host has to keep answering after a command that mentions a reboot, before it counts as
+// staying up. A guess, which allows for `systemd-run --on-active=5 reboot`.
+constexpr Span kSettleAfterMention = std::chrono::seconds(10);
 
 bool must_reboot(const Plan& plan) {
     return plan.waits_for_reboot ||
@@ -19,14 +18,8 @@ bool must_reboot(const Plan& plan) {
 bool is_ended_by_own_shutdown(const Plan& plan, const RunReport& result) {
     if (result.status != RunState::failed || !plan.is_staged()) return false;
     if (result.is_own_shutdown) return must_reboot(plan) || plan.powers_off();
-    const bool is_cut_off = result.cause == "shutdown" || result.cause == "interrupted" ||
-                            (result.cause.empty() && result.why.starts_with("was cut off"));
+    const bool is_cut_off = result.cause == "shutdown" || result.cause == "interrupted";
     return is_cut_off && disruption_of(plan.order) == Disruption::certain;
-}
-
-Span settle_time(const Plan& plan, bool announces_shutdown) {
-    if (disruption_of(plan.order) != Disruption::none) return kSettleAfterMention;
-    return announces_shutdown ? Span(0) : kSettleOfOlder;
 }
 
 }  // namespace
@@ -45,7 +38,7 @@ Recovery::Recovery(const Plan& plan, RunReport result, Before before, Clock::tim
       needs_boot_id_(plan.waits_for_reboot),
       may_stay_off_(!plan.conditions().is_set()),
       stays_off_(plan.powers_off()),
-      settle_(settle_time(plan, !before_.boot.empty())),
+      settle_(disruption_of(plan.order) == Disruption::none ? Span(0) : kSettleAfterMention),
       timeout_(plan.wait_timeout),
       ended_at_(ended_at) {
     went_down_ = result_.status != RunState::ok && stays_off_;

@@ -22,7 +22,7 @@ class Recovery {
 public:
     // Of the host, just before it was told to start.
     struct Before {
-        std::string boot;  // empty: its handlers are too old to say
+        std::string boot;  // empty: the host cannot read its boot id
         std::uint64_t epoch = 0;
     };
 

@@ -13,7 +13,8 @@ namespace hearsay::client::runs {
 namespace {
 
 constexpr Span kFreshFor{20};         // one turn of a run
-constexpr Span kNoticeOfOlder{8000};  // the default interval and timeout of a check
+// For a service's value without the optional key `notice`: a check's default interval and timeout.
+constexpr Span kDefaultNotice{8000};
 
 std::vector<const char*> pointers_to(const std::vector<std::string>& words) {
     std::vector<const char*> pointers(words.size());
@@ -44,8 +45,7 @@ Selection Roster::select(const std::vector<std::string>& words, bool is_kept) {
     const auto reply = read_reply<api::Selection>(handle->reply);
     Selection selection{{}, reply.warnings, {}, reply.mistake};
     for (const api::SelectedHost& host : reply.hosts)
-        selection.hosts.push_back(
-            {host.id, host.label, host.word, false, host.takes_lists, host.is_secondhand});
+        selection.hosts.push_back({host.id, host.label, host.word, host.is_secondhand});
     for (const api::ReplacedHost& host : reply.replaced)
         selection.replaced[host.id] = host.successor.value_or("");
     return selection;
@@ -62,8 +62,7 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Recipients>(handle->reply);
     Selection selection{{}, reply.warnings, {}, reply.mistake};
-    for (const api::Recipient& host : reply.hosts)
-        selection.hosts.push_back({host.id, host.label, "", host.is_too_old});
+    for (const api::Recipient& host : reply.hosts) selection.hosts.push_back({host.id, host.label});
     return selection;
 }
 
@@ -75,9 +74,7 @@ void Roster::read_members() {
         const bool is_online = !is_gone(member.state);
         const bool has_just_left =
             member.state == api::MemberState::left && member.age < kDaemonBack;
-        members_[member.id] = {
-            member.label,          is_online,           is_online || has_just_left,
-            member.keeps_messages, member.opens_sealed, member.epoch};
+        members_[member.id] = {member.label, is_online, is_online || has_just_left, member.epoch};
     }
 }
 
@@ -117,7 +114,7 @@ ServiceHealth Roster::health_of(const std::string& id, const std::string& servic
     if (value == nullptr) return {"the host does not offer it", ""};
     const auto offer = api::read_leniently<api::ServiceRecord>(value->text.value_or(""));
     ServiceHealth health{offer.why, offer.run + " " + std::to_string(offer.since_ms),
-                         offer.notice_ms == 0 ? kNoticeOfOlder : offer.notice()};
+                         offer.notice_ms == 0 ? kDefaultNotice : offer.notice()};
     if (value->is_held) return health;
     const api::Value* const held = value_of(values_, id, api::kCheckerKey);
     const auto checker =

@@ -15,9 +15,7 @@ struct Selection {
     struct Host {
         std::string id;
         std::string label;
-        std::string word = {};     // addresses it by key, and its successor by name
-        bool is_too_old = false;   // to open what is sealed
-        bool takes_lists = false;  // came with the same release as cancelling for some hosts
+        std::string word = {};  // addresses it by key, and its successor by name
         bool is_secondhand = false;
     };
     std::vector<Host> hosts;
@@ -35,8 +33,6 @@ public:
         std::string label = {};
         bool is_online = false;
         bool may_be_restarting = false;
-        bool keeps_messages = true;
-        bool opens_sealed = false;
         std::uint64_t epoch = 0;
     };
 

@@ -45,8 +45,7 @@ std::vector<KeptReports::Published> KeptReports::published(const std::string& ru
     std::vector<Published> own;
     for (const api::KeptMessage& kept : kept_on(client_, {api::kReportPrefix + run}).messages)
         if (kept.publisher == identity_)
-            own.push_back({kept.id, api::decoded(kept.payload_base64),
-                           kept.waiting_count == 0 && kept.too_old.empty()});
+            own.push_back({kept.id, api::decoded(kept.payload_base64), kept.waiting_count == 0});
     return own;
 }
 
