@@ -27,11 +27,9 @@ constexpr auto kNewsInterval = 250ms;     // between two writes of the status
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
 constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
 constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
-// A daemon before 0.3.0 does not say when all that is old has been sent. It has when it is quiet; a
-// busy topic never is for long, so after kMissedPatience an empty connection is enough.
-constexpr int kQuietMs = 50;
-constexpr auto kMissedPatience = 1s;
-// Under a flood it is never empty. Far more than the queues of all handlers hold.
+constexpr int kReplayPollMs = 50;  // of silence, before the daemon is asked whether more will come
+// Under a flood, new messages follow the replay without a pause. This is far more than the queues
+// of all handlers hold.
 constexpr std::size_t kMissedCountMax = 4 * Runner::kWaitingMax;
 
 bool is_program_replaced() {
@@ -68,8 +66,12 @@ client::Client subscribe_since(const std::string& socket, const std::vector<std:
     }
 }
 
-bool is_replaying(client::Client& past) {
-    return json_member(past.request(R"({"op":"ping"})"), "replaying") == "true";
+// Returns nothing once the daemon has replayed all, and all that it has sent has been read.
+std::optional<hearsay_item> next_replayed(client::Client& past) {
+    auto item = past.next(0);
+    while (!item && flag_at(past.request(R"({"op":"ping"})"), "replaying"))
+        item = past.next(kReplayPollMs);
+    return item ? item : past.next(0);  // the last ones may have come before that reply
 }
 
 bool is_restart(const hearsay_item& item) {
@@ -235,24 +237,15 @@ void Service::read_queued_orders() {
 
 void Service::read_past(client::Client& past,
                         const std::function<void(const hearsay_item&)>& take) {
-    const auto patient_until = Clock::now() + kMissedPatience;
-    for (std::size_t count = 0;; ++count) {
-        const bool is_patient = Clock::now() < patient_until;
-        if (!is_patient && count >= kMissedCountMax) {
-            os::log_warning(
-                "messages may be missing here: too many arrived since a handler's file was "
-                "written");
-            break;
-        }
-        auto item = past.next(is_patient ? kQuietMs : 0);
-        // The reply also shows that the daemon is quiet, and not just short of a processor.
-        while (!item && is_replaying(past)) item = past.next(kQuietMs);
-        if (!item) item = past.next(0);
-        if (!item) break;
+    for (std::size_t count = 0; count < kMissedCountMax; ++count) {
+        const auto item = next_replayed(past);
+        if (!item) return;
         take(*item);
         if (item->kind == HEARSAY_GAP && !is_restart(*item))
             os::log_warning(platform::missing_text(*item));
     }
+    os::log_warning(
+        "messages may be missing here: too many arrived since a handler's file was written");
 }
 
 void Service::answer_topics(const std::set<std::string>& topics) {
