@@ -14,8 +14,8 @@ namespace hearsay::handlers {
 // A file of lines, "begin EXPIRES ID HANDLER" and "end EXPIRES ID HANDLER" with the time in
 // milliseconds since 1970, to which is only appended; written anew when most of it is of no use.
 // What a crash of this program leaves is whole; one of the host may cost the last seconds.
-// A "refused" or "inherited" line follows an "end" line for the same run, so that releases that
-// skip it do not start the run either. "outcome EXPIRES WORD ID HANDLER" follows the others.
+// A "refused" or "inherited" line follows an "end" line for the same run, so that the run does not
+// start even if that line is lost. "outcome EXPIRES WORD ID HANDLER" follows the others.
 //
 // Bound: kCountMax runs and kRefusedMax refusals, of which the first to expire leave. Refusals are
 // counted apart because any member can cause them, and must not push out a run. So are kCountMax

@@ -345,8 +345,6 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     } catch (const std::runtime_error& error) {
         return fail("cannot_start", error.what());
     }
-    // An older release does not read the journal's outcome, and has to know whose run it is.
-    if (event.is_sealed) reports_.save(order.id, entry);
     os::log_info("audit: " + handler.name + ": run " + order.id + " of " + event.sender_text() +
                  ", as " + handler.user + ":" + command_text(order, event.is_sealed));
     entry.report = {.status = RunState::running,

@@ -11,8 +11,8 @@ namespace hearsay::handlers {
 
 // How the last kCountMax runs ended, a file for each. One that cannot be written stays in memory.
 //
-// The file of a sealed run has a name that older releases do not look for, because they would hand
-// it out in plain text. Its first line is the key of the host that may read it.
+// The file of a sealed run ends in ".sealed". Its first line is the key of the host that may read
+// it.
 class Reports {
 public:
     static constexpr std::size_t kCountMax = 128;
