@@ -9,7 +9,7 @@ namespace hearsay::api {
 // The value under kServicePrefix and the name of a service: API.md, "Services and duties".
 struct ServiceRecord {
     std::uint64_t port = 0;
-    std::string address = {};  // the only one to use; hosts of fa1f5ea know no `listens`
+    std::string address = {};  // the only one to use, unless there are `listens`
     Texts protocols = {};      // none: TCP
     Texts listens = {};
     std::string why = {};         // it is not healthy

@@ -47,19 +47,11 @@ Addresses addresses_to_list(const Addresses& sockets, const Addresses& of_host) 
     return listed;
 }
 
-// Hosts of fa1f5ea know `address` and not `listens`. They get it only where no choice is lost.
-std::string address_for_old_hosts(const Addresses& listed, const Addresses& of_host) {
-    const Addresses served = served_addresses(of_host, listed);
-    return served.size() == 1 && served != of_host ? config::address_text(served[0]) : "";
-}
-
 void add_listeners(api::ServiceRecord& record, const Check& check, const Listeners& listeners) {
     if (listeners.has_udp && listeners.has_tcp) record.protocols.emplace_back("tcp");
     if (listeners.has_udp) record.protocols.emplace_back("udp");
     const Addresses listed = addresses_to_list(listeners.bound, check.host_addresses());
-    if (listed.empty() || !check.service().address.empty()) return;
-    record.listens = address_texts(listed);
-    record.address = address_for_old_hosts(listed, check.host_addresses());
+    if (check.service().address.empty()) record.listens = address_texts(listed);
 }
 
 }  // namespace
