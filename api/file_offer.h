@@ -23,7 +23,7 @@ struct FileOffer {
     bool is_only_for_others = false;  // it is addressed to its sender, but does not land there
     std::vector<std::string> earlier = {};  // the offers that it has replaced
     std::int64_t same_earlier = 0;          // how many of those, from the first, had this content
-    bool counts_same = false;               // one of 0.3.0 does not
+    bool counts_same = false;               // a stored offer may lack that count
 
     static FileOffer read(std::string id, std::string created, std::string_view payload);
     static FileOffer read(const KeptMessage& message);

@@ -25,7 +25,7 @@ struct QueueRecord {
     // once, or the last living one until it has filled another.
     Texts stranded = {};
 
-    // Hosts that run 0.4.0 drop the rest, so in each part the default loses every merge.
+    // A stored record may lack the rest, so in each part the default loses every merge.
     std::uint64_t topics_version = 0;  // 0: they were never set, so workers may add patterns
     // Patterns that were removed. A publisher may have accepted jobs before it heard of that.
     Texts former_topics = {};
@@ -37,7 +37,6 @@ struct QueueRecord {
     std::uint64_t pauses = 0;   // counts pauses and resumptions
     std::uint64_t cancelled = 0;
 
-    // Hosts that run 0.5.0 drop the rest too.
     std::uint64_t running_version = 0;
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     std::uint64_t rate_version = 0;
@@ -86,7 +85,7 @@ struct QueueValue {
     std::uint64_t epoch = 0;
     std::uint64_t left = 0;
     std::uint64_t workers = 0;
-    std::uint64_t recallable = 0;  // the workers that have asked for recalls; 0 before 0.6.0
+    std::uint64_t recallable = 0;  // the workers that have asked for recalls
 
     static void fields(auto& field, auto& self) {
         field.required("queue", self.queue);

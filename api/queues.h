@@ -185,7 +185,6 @@ struct Queues {
 // Who is running a job.
 struct QueueLease {
     std::string host;  // its label
-    // A host that runs 0.4.0 tells neither of these.
     std::string worker;
     std::uint64_t since_ms = 0;
 

@@ -18,7 +18,7 @@ struct SavedQueues {
         Bytes network;
         std::string name;
         QueueRecord record{};
-        // 0.4.0 ignores the rest.
+        // A stored file may lack the rest.
         std::uint64_t last_stop_ms = 0;             // if this host was the last holder to stop
         Entries<std::uint64_t> outages{};           // see host::Outages
         std::optional<std::uint64_t> kept_after{};  // see host::QueueFile

@@ -51,7 +51,7 @@ struct Ran {
     std::string label;
     std::string run;
     std::int64_t due_ms = 0;  // when it was called there, by the clock there
-    bool reports_exit = false;  // releases up to fa1f5ea do not
+    bool reports_exit = false;  // a stored record may lack the key "exit"
     std::optional<int> exit_code = std::nullopt;
 
     std::string value() const;

@@ -243,7 +243,7 @@ Json Service::progress(const Question& question) const {
         return offer.is_visible_to(question.is_sealed ? question.asker : "");
     };
     Json answer;
-    if (question.is_sealed) answer["sealed"] = true;  // which an older service does not say
+    if (question.is_sealed) answer["sealed"] = true;  // the command of 0.6.0 tests it
     try {
         // Before a share: its version has to be above this one, whatever the sender's clock says.
         if (about.contains("name") && !about.contains("message"))

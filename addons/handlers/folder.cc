@@ -28,7 +28,7 @@ Folder::Folder(std::string path, const std::string& state)
 
 bool Folder::look() {
     if (!files_.refresh()) return false;
-    // After a release that kept no copies every file looks new, though its messages were handled.
+    // With a state that has no copies every file looks new, though its messages were handled.
     const std::uint64_t floor_ms = files_.is_first_use() ? served_until_ms_ : 0;
     handlers_.clear();
     for (const auto& [name, version] : files_.versions()) {

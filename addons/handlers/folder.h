@@ -33,7 +33,7 @@ public:
     const std::vector<std::string>& warnings() const { return files_.warnings(); }
     // When the service last worked with handlers that are still there; 0: it has not.
     std::uint64_t served_until_ms() const;
-    // The state is that of a release that kept no copies, to which every file looks new.
+    // The stored state has no copies of the files, so every file looks new.
     bool is_upgraded() const { return files_.is_first_use() && served_until_ms_ != 0; }
     // All handlers have had what came since their files were written.
     void settle();

@@ -119,7 +119,7 @@ std::vector<Event> missed_files(client::Client& daemon, const std::string& handl
     std::vector<Event> missed;
     for (const auto& [landed_ms, record] : records_by_landing(folder)) {
         const std::string notice = record.at("notice");
-        if (landed_ms == 0 || notice.empty()) continue;  // of an older release, or still to come
+        if (landed_ms == 0 || notice.empty()) continue;  // not recorded, or still to come
         const Journal::State state = journal.find(notice, handler.name);
         if (state != Journal::State::begun &&
             (state != Journal::State::unknown || landed_ms < since_ms))

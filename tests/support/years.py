@@ -140,7 +140,7 @@ def let_hosts_pass(new_daemon, seed, count, together=10):
 
 
 def add_seen_hosts(keeper, count, since_ms):
-    """To the file `decisions` of a stopped keeper, as releases up to 0.3.0 write them."""
+    """To the file `decisions` of a stopped keeper, in the first stored format of such items."""
     file = keeper.state / "decisions"
     first_line, content = file.read_bytes().split(b"\n", 1)
     for number in range(count):

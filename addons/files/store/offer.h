@@ -72,11 +72,11 @@ struct Offer {
     };
     Update update = Update::unstated;
     // The ids of the last offers of its name that were sealed like it, or not. A queued order has
-    // no hash of a sealed file, nor in 0.3.0 of any, so by these its target judges what has
-    // replaced an offer that it never heard.
+    // no hash of a sealed file, and a stored one may have none at all. So by these ids its target
+    // judges what has replaced an offer that it never heard.
     static constexpr std::size_t kEarlierMax = 16;
     std::vector<std::string> earlier{};
-    // How many of those, from the first, had this content. 0.3.0 does not say.
+    // How many of those, from the first, had this content. A stored offer may lack the count.
     std::optional<std::uint64_t> same_earlier{};
 
     // Throws if that is no offer.

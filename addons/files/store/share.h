@@ -42,7 +42,7 @@ struct Share {
     // It was shared again, so all of it is compared and edits are undone.
     bool must_match = false;
     std::string notice;           // the message that has told handlers
-    std::uint64_t landed_ms = 0;  // when its content got the name; 0: under an older release
+    std::uint64_t landed_ms = 0;  // when its content got the name; 0: its record does not say
     std::uint64_t sound_ms = 0;   // files that were not modified later are as they were received
 
     std::optional<Offer::Envelope> origin;  // of the offer that brought the content, if another

@@ -20,7 +20,7 @@ enum class Manner : std::uint8_t {
 // Manner, root, piece.
 inline constexpr std::size_t kKnockSize = 1 + Hash::kSize + 4;
 
-// `failed`: it is short of descriptors or memory. To a client that does not know it, it is `no`.
+// `failed`: it is short of descriptors or memory.
 enum class Verdict : std::uint8_t { no, yes, busy, failed };
 // Verdict, and of `busy` where to knock next.
 inline constexpr std::size_t kVerdictSize = 1 + PeerKey::kSize;

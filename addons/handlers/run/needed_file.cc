@@ -66,9 +66,9 @@ bool is_needed_version(const NeededFile& need, const FileRecord& version) {
            was_current;
 }
 
-// An order of 0.3.0 has no hash, and nothing may tell any more whether the replacement of its offer
-// has other content. It then takes the replacement, as in that release, unless that would apply one
-// version twice: a later order was queued for it, and its content is new to this host.
+// A stored order may list a file without its hash, and nothing may tell any more whether the
+// replacement of its offer has other content. The order then takes the replacement, unless that
+// would apply one version twice: a later order was queued for it, and its content is new here.
 bool takes_replacement(const NeededFile& need, const FileOffer& replacement, const FileRecord* last,
                        const HostFiles& host) {
     const bool is_known_to_differ =

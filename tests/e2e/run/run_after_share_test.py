@@ -108,7 +108,7 @@ class AfterShare(FilesAndRunsCase):
         self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["old"]))
 
     def listed(self):
-        """The newest offer, as an order of 0.3.0 lists it."""
+        """The newest offer, as a stored order without hashes lists it."""
         offer = self.a.call("kept", topics=["hearsay/files"])["kept"][-1]
         return [{"id": offer["id"], "name": "app.pkg", "created": offer["created"], "to": offer["to"]}]
 
@@ -122,7 +122,7 @@ class AfterShare(FilesAndRunsCase):
         self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
                          (["failed", "ok", "ok", "ok"], ["two"] * 3))
 
-    def test_the_orders_of_older_senders_have_no_hashes_or_no_list(self):
+    def test_stored_orders_may_have_no_hashes_or_no_list(self):
         install = f"cat {self.there.folder}/app.pkg >> $OUT"
         self.share("one")
         runs = [self.queue(install, files=self.listed())]

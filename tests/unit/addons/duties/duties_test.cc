@@ -94,7 +94,7 @@ TEST_CASE("the last run is shown by what any copy of its record knows") {
     };
     Ran ran{"b", "beta", "token", kNowMs};
     say(network, "a", "duty/job/ran", ran.value(), false);
-    CHECK(state() == "ran");  // all that an earlier release tells
+    CHECK(state() == "ran");  // all that a record without the key "exit" tells
     ran.reports_exit = true;
     say(network, "b", "duty/job/ran", ran.value(), false);
     CHECK(state() == "unknown");

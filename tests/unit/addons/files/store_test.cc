@@ -424,7 +424,8 @@ TEST_CASE_METHOD(TwoStores, "a record that cannot be opened at the start is not 
     CHECK(receiver.fact(first, "state") == "whole");
 }
 
-TEST_CASE_METHOD(TwoStores, "a record of release fa1f5ea is read, and its files count as sound") {
+TEST_CASE_METHOD(TwoStores,
+                 "a record in the first stored format is read, and its files count as sound") {
     const fs::path work = fs::directory_iterator(receiver.folder / ".hearsay/shares")->path();
     Json record = Json::parse(text_in(work / "record"));
     REQUIRE(record.erase("landed_ms") + record.erase("sound_ms") == 2);

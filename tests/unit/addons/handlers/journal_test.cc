@@ -83,7 +83,7 @@ TEST_CASE("the file of runs stays small, however many there are") {
     CHECK(about.st_size < 200'000);
 }
 
-TEST_CASE("refusals survive a restart, read as ended to older releases, and push out no run") {
+TEST_CASE("refusals survive a restart, follow a line that ends the run, and push out no run") {
     const host::TemporaryFolder folder;
     const std::string file = folder / "runs";
     {

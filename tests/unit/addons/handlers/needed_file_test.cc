@@ -62,7 +62,7 @@ TEST_CASE("in every state of a host, a command starts only with its version or w
               (has_it || (landed == 0 && !is_stated) ? Arrival::arrived : Arrival::missing));
 }
 
-TEST_CASE("an order of 0.3.0 takes a replacement unless it differs or would be applied twice") {
+TEST_CASE("an order without hashes takes a replacement unless it differs or would apply twice") {
     enum Said : std::uint8_t { nothing, same, other };
     const Said said = GENERATE(nothing, same, other);
     const bool had_content = GENERATE(false, true);
