@@ -11,7 +11,7 @@ namespace {
 std::vector<api::KeptMessage> ask_undeliverable(client::Client& daemon) {
     std::vector<api::KeptMessage> found;
     for (const api::KeptMessage& message : client::ask_for<api::Kept>(daemon).messages)
-        if (message.is_held_back || !message.too_old.empty()) found.push_back(message);
+        if (message.is_held_back) found.push_back(message);
     return found;
 }
 

@@ -258,7 +258,7 @@ class Outages(Viewed):
                            series(word, bad, 12))
         for word in ("workers", "copies"):
             self.check({firing("Queue.*"): (0, 0, 0)}, series(word, 0, 5))
-        # As with hosts of 0.4.0, not all of them report the pause.
+        # Not all hosts report the pause, as when one has yet to hear of it.
         paused = {'hearsay_queue_paused{queue="q",instance="a"}': "1x14 0x30"}
         for word, bad in (("workers", 0), ("oldest", 4000)):
             self.check({firing("Queue.*"): (0, 0, 0, int(word == "oldest"), 1)}, series(word, bad, 30) | paused)

@@ -254,7 +254,7 @@ class Verdict(Console, RunCase):
         state = self.site.state()
         group = {"name": "g", "workers": 1, "waiting": 0, "oldest_age": None, "loss_age": None,
                  "hosts": [{"label": "beta"}]}
-        kept = {"topic": "t", "held_back": False, "too_old": []}
+        kept = {"topic": "t", "held_back": False}
 
         def run(word, age=0):
             return {"runs": {"runs": [{"id": "1", "active": False, "age": age, "states": {"ok": 1, word: 1}}]}}
@@ -277,7 +277,7 @@ class Verdict(Console, RunCase):
                      {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
                      {"files": {"files": [{"state": "coming"}]}}, queue(), queue("ok", "filling", "offline"),
                      queue(paused=True, workers=0, oldest_age=3601)],
-            "unknown": [*(unheard("beta", status) for status in ("silent", "too_old", "error")),
+            "unknown": [*(unheard("beta", status) for status in ("silent", "error")),
                         {"unknown": {"programs": "why"}},
                         member(state="unknown"), run("rebooting"), run("checking"), queue(counts=None),
                         {"groups": [{**group, "waiting": None}]},
@@ -290,7 +290,6 @@ class Verdict(Console, RunCase):
                         *map(run, ("skipped", "refused", "too_old", "off", "silent", "lost", "a_new_word")),
                         {"groups": [{**group, "waiting": 1, "oldest_age": 61}]}, {"duties": [{"state": "waits"}]},
                         {"kept": {"kept": [{**kept, "held_back": True}]}},
-                        {"kept": {"kept": [{**kept, "too_old": ["pi"]}]}},
                         *({"files": {"files": [{"state": word}]}} for word in ("stuck", "waiting", "refused"))],
             "error": [program("failing"), program("dropping"),
                       member(state="failed"), {"components": [{"state": "restarting"}]}, queue(full=True)]}

@@ -155,8 +155,6 @@ export const queues = {
       return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
     if (state.findings.some(codedFor("queue " + subject, "queue_failing")))
       return trouble("error", "failing", "queue_failing", "Queues whose jobs fail again and again");
-    if (state.findings.some(codedFor("queue " + subject, "queue_old_hosts")))
-      return trouble("warning", "old hosts", "queue_old_hosts", "Queues whose settings some hosts cannot keep");
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
     if (counts.blocked) return trouble("warning", "blocked keys", "queue_blocked_key", "Queues with blocked keys");
@@ -274,11 +272,10 @@ const kept = {
   id: "kept", view: "topics", title: "Durable messages",
   rows: (state) => [...state.kept?.older ?? [], ...state.kept?.kept ?? []],
   key: (message) => message.id,
-  status({ held_back, too_old, topic: subject }) {
+  status({ held_back, topic: subject }) {
+    if (!held_back) return { level: "plain", word: "kept" };
     const problem = "Durable messages that cannot be delivered";
-    if (held_back) return { level: "warning", word: "blocked", why: "by a topic ACL", subject, problem };
-    if (too_old.length === 0) return { level: "plain", word: "kept" };
-    return { level: "warning", word: "hosts too old", why: someOf(too_old, 8), subject, problem };
+    return { level: "warning", word: "blocked", why: "by a topic ACL", subject, problem };
   },
   columns: [
     { name: "Topic", value: (k) => k.topic },

@@ -17,9 +17,6 @@ const kProblems = {
   absent: ["warning", "Durable subscriptions whose messages expire without a program", "stalled_subscription"],
 };
 
-/** @type {Record<string, string>} */
-const kUnheardWords = { silent: "no answer", too_old: "too old" };
-
 /** @type {(program: Program) => string} */
 const processOf = ({ pid, user }) => `pid ${pid || "unknown"}, ${user}`;
 
@@ -71,7 +68,7 @@ export const unheard = {
   rows: (state) => state.programs.unheard,
   key: (host) => host.id,
   status({ label: subject, status }, state) {
-    const word = kUnheardWords[status] ?? status;
+    const word = status === "silent" ? "no answer" : status;
     // That a host is down is for the list of hosts to say.
     if (!state.members.some((member) => member.label === subject && member.state === "alive"))
       return { level: "plain", word };

@@ -61,7 +61,7 @@ interface Group {
 
 interface Kept {
   id: string; topic: string; label: string; until: string; held_back: boolean;
-  waiting: string[]; waiting_count: number; too_old: string[];
+  waiting: string[]; waiting_count: number;
 }
 
 interface Run {
