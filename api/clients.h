@@ -78,7 +78,7 @@ struct HostClients {
     std::string label;
     bool is_self = false;
     bool is_draining = false;
-    // "ok"; or why its programs are unknown: "silent", "offline", "too_old" or "error".
+    // "ok"; or why its programs are unknown: "silent", "offline" or "error".
     std::string status = "ok";
     std::vector<Client> clients = {};  // those with a problem first
     std::uint64_t omitted = 0;         // beyond the limit of one host

@@ -62,12 +62,12 @@ struct Groups {
     static constexpr const char* kOperation = "groups";
 
     std::vector<Group> groups;  // by name
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    bool is_complete = false;
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
         field.required("groups", self.groups);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
         field.source(self.json);
     }
 };
@@ -108,7 +108,7 @@ struct GroupRecord {
 
     static void fields(auto& field, auto& self) {
         field.required("epoch", self.epoch);
-        field.defaulted("left", self.left);
+        field.required("left", self.left);
         field.required("began", self.began);
         field.required("workers", self.workers);
         field.required("topics", self.topics);

@@ -55,13 +55,13 @@ struct Kept {
 
     std::uint64_t count = 0;
     std::vector<KeptMessage> messages;  // the oldest first
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    bool is_complete = false;
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
         field.required("count", self.count);
         field.required("kept", self.messages);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
         field.source(self.json);
     }
 };

@@ -26,7 +26,7 @@ struct Member {
     Entries<std::string> tags;
     std::string version;
     std::uint64_t epoch = 0;     // grows with each start of its daemon
-    bool keeps_messages = true;  // a daemon that does not say must not rule it out
+    bool keeps_messages = true;
     bool is_leaf = false;
     bool is_auto_leaf = false;
     bool opens_sealed = false;
@@ -49,10 +49,10 @@ struct Member {
         field.required("tags", self.tags);
         field.required("version", self.version);
         field.required("epoch", self.epoch);
-        field.defaulted("keeps_messages", self.keeps_messages);
-        field.defaulted("leaf", self.is_leaf);
+        field.required("keeps_messages", self.keeps_messages);
+        field.required("leaf", self.is_leaf);
         field.sparse("auto_leaf", self.is_auto_leaf);
-        field.defaulted("opens_sealed", self.opens_sealed);
+        field.required("opens_sealed", self.opens_sealed);
         field.sparse("draining", self.is_draining);
         field.required("age", self.age);
         field.required("last_heard", self.last_heard);
@@ -66,11 +66,11 @@ struct Members {
     static constexpr const char* kOperation = "members";
 
     std::vector<Member> members;  // this host first; none without a network
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    bool is_complete = false;
 
     static void fields(auto& field, auto& self) {
         field.required("members", self.members);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
     }
 };
 

@@ -125,7 +125,7 @@ struct Queue {
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
     // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
-    std::optional<std::uint64_t> done_total = {};
+    std::uint64_t done_total = 0;
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     JobRate max_rate{};
     bool is_keyed = false;
@@ -148,10 +148,10 @@ struct Queue {
         field.required("only_here", self.only_here);
         field.sparse("problem", self.problem);
         field.sparse("broken_here", self.broken_here);
-        field.defaulted("running", self.running);
-        field.defaulted("cancelled", self.cancelled);
-        field.defaulted("copies", self.copies);
-        field.defaulted("copies_wanted", self.copies_wanted);
+        field.required("running", self.running);
+        field.required("cancelled", self.cancelled);
+        field.required("copies", self.copies);
+        field.required("copies_wanted", self.copies_wanted);
         field.sparse("paused", self.is_paused);
         field.sparse("fixed_topics", self.has_fixed_topics);
         field.sparse("attempts", self.attempts);
@@ -161,7 +161,7 @@ struct Queue {
         field.sparse("max_rate", self.max_rate);
         field.sparse("keyed", self.is_keyed);
         field.sparse("old_hosts", self.old_hosts);
-        field.sparse("done_total", self.done_total);
+        field.required("done_total", self.done_total);
         field.source(self.json);
     }
 };
@@ -171,12 +171,12 @@ struct Queues {
 
     std::vector<Queue> queues;             // by name
     bool is_retired = false;               // this host: see `queue.retire`
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    bool is_complete = false;
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
         field.required("queues", self.queues);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
         field.required("retired", self.is_retired);
         field.source(self.json);
     }

@@ -13,9 +13,8 @@
 // A reply that two programs read is a struct of this folder: the daemon fills it, and programs read
 // it. API.md says what each key means. A struct lists its keys once, in the order of the JSON:
 //
-//     field.required(key, member)   every release has sent it, so a reply without it is an error
-//     field.defaulted(key, member)  an older daemon lacks it, and the member keeps its default
-//     field.sparse(key, member)     likewise, and it is left out while it has that default
+//     field.required(key, member)   it is always sent, so a reply without it is an error
+//     field.sparse(key, member)     it is left out while the member has its default
 //     field.source(member)          takes the JSON of the whole object, for `--json` to pass on
 //
 // Unknown keys are ignored. An empty optional is null, a Duration is seconds, and a time is text.

@@ -59,8 +59,8 @@ struct ListedHost {
         field.required("by", self.decided_by);
         field.required("since", self.since);
         field.required("roles", self.roles);
-        field.defaulted("secret", self.secret);
-        field.defaulted("listed_name", self.listed_name);
+        field.required("secret", self.secret);
+        field.required("listed_name", self.listed_name);
         field.sparse("confirmed", self.is_confirmed);
         field.required("keeps", self.is_keeper);
         field.required("here", self.is_online);
@@ -99,25 +99,25 @@ struct Rules {
     Keeper keeper;
     bool is_closed = false;
     Standing own = Standing::unknown;
-    std::optional<bool> has_compared;  // decisions with a neighbour, since its start
+    bool has_compared = false;  // decisions with a neighbour, since its start
     std::vector<ListedHost> hosts;
     std::vector<TopicRule> topics;
     std::vector<Invitation> invitations;
     std::string untrusted = {};    // why grants do not apply to this network; empty: they do
     bool allows_wildcard = false;  // "*" grants all the same
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    bool is_complete = false;
 
     static void fields(auto& field, auto& self) {
         Keeper::fields(field, self.keeper);
         field.required("closed", self.is_closed);
         field.required("own", self.own);
-        field.defaulted("compared", self.has_compared);
+        field.required("compared", self.has_compared);
         field.required("hosts", self.hosts);
         field.required("topics", self.topics);
         field.required("invitations", self.invitations);
         field.sparse("untrusted", self.untrusted);
         field.sparse("allows_wildcard", self.allows_wildcard);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
     }
 };
 

@@ -39,7 +39,7 @@ struct Network {
 
     static void fields(auto& field, auto& self) {
         field.required("name", self.name);
-        field.defaulted("id", self.id);
+        field.required("id", self.id);
         field.required("open", self.is_open);
         field.required("secrets", self.secrets);
     }
@@ -193,7 +193,7 @@ struct Waiting {
     static void fields(auto& field, auto& self) {
         field.required("for", self.reason);
         field.required("label", self.label);
-        field.defaulted("slowed", self.slowed);
+        field.required("slowed", self.slowed);
         field.required("rate", self.rate);
         field.required("debt", self.debt);
         field.required("topics", self.topics);
@@ -235,7 +235,7 @@ struct LocalUse {
     std::uint64_t subscribers = 0;
     std::uint64_t lagged = 0;  // messages and events not given to slow readers
     std::uint64_t missed = 0;  // messages that had left the store before they were read from it
-    // Bytes that the daemon holds for programs, and its budget. A daemon before 0.5.0 has none.
+    // Bytes that the daemon holds for programs, and its budget.
     std::uint64_t memory = 0;
     std::uint64_t memory_limit = 0;
 
@@ -244,8 +244,8 @@ struct LocalUse {
         field.required("subscribers", self.subscribers);
         field.required("lagged", self.lagged);
         field.required("missed", self.missed);
-        field.defaulted("memory", self.memory);
-        field.defaulted("memory_limit", self.memory_limit);
+        field.required("memory", self.memory);
+        field.required("memory_limit", self.memory_limit);
     }
 };
 
@@ -381,11 +381,11 @@ struct Finding {
 };
 
 struct Health {
-    std::optional<std::vector<Finding>> findings;  // the first release has only the sentences
+    std::optional<std::vector<Finding>> findings;
     Texts sentences;                               // of the findings by which monitoring warns
 
     static void fields(auto& field, auto& self) {
-        field.defaulted("findings", self.findings);
+        field.required("findings", self.findings);
         field.required("health", self.sentences);
     }
 };
@@ -398,29 +398,27 @@ struct Status {
     std::uint64_t links = 0;
     MemberCounts members;
     bool is_sole_member = false;  // this host has created its network, and never known another
-    std::optional<Sync> sync;
+    Sync sync;
     std::optional<Scan> scan;
     Rates rates;
     Entries<std::uint64_t> counters;
     Tables tables;
-    std::optional<KeptUse> kept;
+    KeptUse kept;
     std::optional<Waiting> waiting;
     Sockets sockets;
     LocalUse local_use;
-    std::optional<Delivery> delivery;
+    Delivery delivery;
     bool needs_recovery_line = false;
     Texts kept_by;
-    std::optional<std::vector<Component>> components;
+    std::vector<Component> components;
     std::vector<Group> groups;  // those that this host belongs to
     std::vector<Queue> queues;  // of the whole network
     Health health;
-    std::optional<std::vector<WorkTotals>> work;  // none: the daemon is too old to count it
+    std::vector<WorkTotals> work;
     std::optional<Drain> drain;                   // none: this host is not draining
     bool is_stopping = false;                     // after `leave`, while it hands its work over
 
-    bool is_synced() const {
-        return sync ? sync->state == SyncStage::current : daemon.uptime >= kAssumedSyncTime;
-    }
+    bool is_synced() const { return sync.state == SyncStage::current; }
 
     static void fields(auto& field, auto& self) {
         field.required("self", self.daemon);
@@ -428,22 +426,22 @@ struct Status {
         field.required("links", self.links);
         field.required("members", self.members);
         field.sparse("sole_member", self.is_sole_member);
-        field.sparse("sync", self.sync);
+        field.required("sync", self.sync);
         field.required("scan", self.scan);
         field.required("rates", self.rates);
         field.required("counters", self.counters);
         field.required("tables", self.tables);
-        field.defaulted("kept", self.kept);
-        field.defaulted("waiting", self.waiting);
+        field.required("kept", self.kept);
+        field.required("waiting", self.waiting);
         field.required("sockets", self.sockets);
         field.required("api", self.local_use);
-        field.defaulted("delivery", self.delivery);
-        field.defaulted("needs_recovery_line", self.needs_recovery_line);
-        field.defaulted("kept_by", self.kept_by);
-        field.defaulted("components", self.components);
-        field.defaulted("groups", self.groups);
-        field.defaulted("queues", self.queues);
-        field.sparse("work", self.work);
+        field.required("delivery", self.delivery);
+        field.required("needs_recovery_line", self.needs_recovery_line);
+        field.required("kept_by", self.kept_by);
+        field.required("components", self.components);
+        field.required("groups", self.groups);
+        field.required("queues", self.queues);
+        field.required("work", self.work);
         field.sparse("drain", self.drain);
         field.sparse("stopping", self.is_stopping);
         Health::fields(field, self.health);

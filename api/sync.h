@@ -5,8 +5,8 @@
 
 namespace hearsay::api {
 
-// The one fallback for a daemon that cannot say whether it has caught up, as those before 0.5.0.
-// It may have missed a beacon, of which one comes every five seconds.
+// How long a host that knows no other waits before it assumes that it is alone. It may have missed
+// a beacon, of which one comes every five seconds.
 inline constexpr std::chrono::seconds kAssumedSyncTime{6};
 // From the daemon's start until programs that have to act stop waiting for it to catch up. It
 // allows for a network that is 30 seconds late, and for three beacons after that.

@@ -16,14 +16,14 @@ struct StatePlace {
     // Its inode, by which a command in another container sees that its directory is not this one.
     std::string inode;
     std::string network = {};  // for a backup: the content of the file with the token
-    // The daemon knows "copied" in `backup.begin` and "look" in `import.page`. 0.5.0 refuses them.
+    // Always true. The command of 0.6.0 tests it before it sends "copied" or "look".
     bool takes_reports = false;
 
     static void fields(auto& field, auto& self) {
         field.required("directory", self.directory);
         field.required("inode", self.inode);
         field.sparse("network", self.network);
-        field.sparse("reports", self.takes_reports);
+        field.required("reports", self.takes_reports);
     }
 };
 

@@ -40,7 +40,7 @@ struct Values {
     bool is_clock_skewed = false;
     Texts warnings = {};
     std::vector<Value> values;  // by key, the newest first
-    std::optional<bool> is_complete = {};  // none: the daemon is too old to say
+    std::optional<bool> is_complete = {};
 
     static void fields(auto& field, auto& self) {
         field.sparse("clock_skewed", self.is_clock_skewed);

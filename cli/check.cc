@@ -67,7 +67,6 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
 
 // What is unknown does not pass, as somebody is about to switch a host off.
 std::optional<Conclusion> judge_copies(const api::Status& status) {
-    if (!status.sync) return Conclusion{Verdict::unknown, "the daemon is too old for --copies"};
     if (!status.is_synced()) return Conclusion{Verdict::unknown, kNotSynced};
     for (const api::Queue& queue : status.queues)
         if (queue.copies < queue.copies_wanted)
@@ -77,7 +76,6 @@ std::optional<Conclusion> judge_copies(const api::Status& status) {
 }
 
 std::optional<Conclusion> judge_programs(const api::Status& status) {
-    if (!status.work) return Conclusion{Verdict::unknown, "the daemon is too old for --programs"};
     for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
         if (api::is_about_programs(finding.code))
             return Conclusion{Verdict::warning, "programs fail or lose work"};

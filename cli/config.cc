@@ -308,7 +308,8 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
     for (const std::string& key : loaded.unknown)
         std::fprintf(stderr, "hearsay: %s is not shown, as this command is older than hearsayd\n",
                      key.c_str());
-    loaded.config.flood.adaptive = reply.value("adaptive", false);  // older daemons do not adapt
+    // A daemon of 0.6.0 leaves these two keys out of the text.
+    loaded.config.flood.adaptive = reply.value("adaptive", false);
     loaded.config.flood.auto_leaf = reply.value("auto_leaf", false);
     return std::move(loaded.config);
 }

@@ -25,15 +25,6 @@ struct Examination {
     bool is_searching = false;  // the daemon has neither found another host nor given up
 };
 
-// None where there is no network, or a daemon that knows no rules.
-api::Rules rules_of(Visit& visit) {
-    try {
-        return visit.ask<api::Rules>();
-    } catch (const Stop&) {
-        return {};
-    }
-}
-
 std::vector<Finding> review_access(Visit& visit, const api::Rules& rules) {
     AccessFacts facts;
     try {
@@ -64,9 +55,7 @@ Examination examine(const Globals& globals) {
     try {
         Visit visit(globals);
         result.facts = visit.ask("doctor");
-        if (!result.facts.contains("findings"))
-            result.facts["health"] = visit.ask<api::Status>().health.sentences;
-        const api::Rules rules = rules_of(visit);
+        const auto rules = visit.ask<api::Rules>();
         result.notes = unheard_handlers(Installation::current().handlers_folder(), rules);
         for (Finding& finding : review_access(visit, rules))
             result.notes.push_back(std::move(finding));

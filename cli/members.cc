@@ -25,7 +25,7 @@ struct MembersOptions {
 struct MemberList {
     std::vector<api::Member> members;
     std::vector<api::SelectedHost> remembered = {};
-    std::optional<bool> is_complete = {};
+    bool is_complete = false;
 };
 
 Color color_of(api::MemberState state) {

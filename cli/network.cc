@@ -110,8 +110,8 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
     std::printf("name     %s\njoining  %s\nsecrets  %s\n", printable(network->name).c_str(),
                 network->is_open ? "open to anyone who can reach this host" : "with the token",
                 std::to_string(network->secrets).c_str());
-    // Of two networks of one name. Daemons of the first releases do not tell it.
-    if (!network->id.empty()) std::printf("id       %s\n", printable(network->id).c_str());
+    // The id tells two networks of one name apart.
+    std::printf("id       %s\n", printable(network->id).c_str());
 }
 
 void export_network(const Globals& globals, const NetworkOptions& options) {

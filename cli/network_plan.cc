@@ -23,28 +23,6 @@ std::string comment_on(const api::ListedHost& host) {
     return text + "\n";
 }
 
-// A request that plans nothing is refused in any case, and the code tells why.
-bool takes_plans(Visit& visit) try {
-    visit.client().request(R"({"op":"network.plan"})");
-    return true;
-} catch (const Error& error) {
-    return error.name() != "unknown_op";
-}
-
-void admit_now(Visit& visit, const config::NetworkPlan::Host& host) {
-    visit.ask("network.accept", {{"member", host.key}, {"name", host.name}});
-    for (const std::string& role : host.roles)
-        visit.ask("network.role", {{"member", host.key}, {"name", role}});
-}
-
-// A daemon before 0.4.0 has none.
-api::Queues queues_of_daemon(Visit& visit) try {
-    return visit.ask<api::Queues>();
-} catch (const Stop&) {
-    if (visit.client().last_code() != "unknown_op") throw;
-    return {};
-}
-
 std::string table_of_queue(const api::Queue& queue) {
     std::string text = "\n";
     if (queue.has_named_holders) {
@@ -110,8 +88,8 @@ std::string export_plan(Visit& visit, bool with_queues) {
     }
     for (const api::TopicRule& rule : rules.topics)
         text.append("\n").append(config::to_text(config::NetworkPlan::Acl{rule.topic, rule.roles}));
-    const api::Queues queues = queues_of_daemon(visit);
-    if (with_queues && !queues.is_complete.value_or(true))
+    const auto queues = visit.ask<api::Queues>();
+    if (with_queues && !queues.is_complete)
         warn_once("this host has not caught up, so it may not know all queues");
     if (with_queues)
         for (const api::Queue& queue : queues.queues) text += table_of_queue(queue);
@@ -139,34 +117,23 @@ config::NetworkPlan load_plan(const std::string& file) {
 
 Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
                       const std::string& file) {
-    const auto create = [&] { return visit.ask("network.create", {{"name", name}}); };
-    // A daemon of 0.3.0 takes each decision by itself, in the network that it has just created.
-    const bool is_atomic = takes_plans(visit);
-    const Json created = is_atomic ? Json() : create();
     unsigned line = 0;
     try {
-        // The first invitation turns admission control on. Nobody gets this one.
-        if (!is_atomic) visit.ask("network.invite", {{"lifetime", 1}});
         for (const config::NetworkPlan::Host& host : plan.hosts) {
             line = host.line;
-            if (is_atomic)
-                visit.ask("network.plan",
-                          {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
-            else
-                admit_now(visit, host);
+            visit.ask("network.plan",
+                      {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
         }
         for (const config::NetworkPlan::Acl& acl : plan.acls) {
             line = acl.line;
-            visit.ask(is_atomic ? "network.plan" : "network.allow",
-                      {{"topic", acl.topic}, {"roles", acl.roles}});
+            visit.ask("network.plan", {{"topic", acl.topic}, {"roles", acl.roles}});
         }
     } catch (Stop& stop) {
-        if (!is_atomic) visit.ask("network.leave");
         stop.text = printable(config::to_text(config::Problem{file, line, 0, "", ""})) + stop.text +
                     "; no network was created";
         throw;
     }
-    return is_atomic ? create() : created;
+    return visit.ask("network.create", {{"name", name}});
 }
 
 std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan) {
@@ -183,7 +150,7 @@ std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan)
 
 std::string advice_on_jobs(Visit& visit) {
     std::vector<std::string> names;
-    for (const api::Queue& queue : queues_of_daemon(visit).queues) {
+    for (const api::Queue& queue : visit.ask<api::Queues>().queues) {
         const std::string self = visit.ask("key").value("node", "");
         const bool is_holder = std::ranges::count(queue.holders, self, &api::QueueHolder::id) > 0;
         if (queue.only_here > 0 || (is_holder && queue.counts && queue.counts->jobs() > 0))

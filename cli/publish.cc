@@ -182,7 +182,7 @@ void await_queue(Visit& visit, const PublishOptions& options) {
     if (!options.queue || options.is_no_wait) return;
     for (;; std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs))) {
         const auto status = visit.ask<api::Status>();
-        if (!status.sync || status.sync->values >= api::SyncStage::isolated ||
+        if (status.sync.values >= api::SyncStage::isolated ||
             std::ranges::count(status.queues, *options.queue, &api::Queue::name) > 0)
             return;
     }

@@ -187,7 +187,7 @@ api::Queue find_queue(Visit& visit, const std::string& name) {
     const auto reply = visit.ask<api::Queues>();
     const std::vector<api::Queue>& queues = reply.queues;
     const auto queue = std::ranges::find(queues, name, &api::Queue::name);
-    if (queue == queues.end() && reply.is_complete == false)
+    if (queue == queues.end() && !reply.is_complete)
         throw Stop{kExitRefused,
                    "there is no queue " + printable(name) + " so far, but " + kNotSynced};
     if (queue == queues.end())

@@ -127,8 +127,7 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
 // Who may be cut off by `finish`; stops if a living host is known to be.
 ListedHosts look_before_finish(Visit& visit, const RotateOptions& options) {
     const auto network = visit.ask<api::NetworkState>().network;
-    // A daemon that tells no id knows no network.rules either.
-    if (!network || network->id.empty() || network->secrets == 1) return ListedHosts();
+    if (!network || network->secrets == 1) return ListedHosts();
     const ListedHosts living = options.is_forced
                                    ? ListedHosts()
                                    : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);

@@ -96,7 +96,7 @@ std::string duties_text(const Json& reply, const Painter& paint) {
 }
 
 Json listing_json(const Listing& listing, const platform::NetworkState& state) {
-    return with_completeness(Json::parse(listing.json(state)), state.reported_completeness());
+    return with_completeness(Json::parse(listing.json(state)), state.is_complete());
 }
 
 // Prints it whole at each change, and goes on over a restart of the daemon. What that daemon has
@@ -139,7 +139,7 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
         const Json reply = listing_json(listing, state);
         if (chosen.is_watch) watch_listing(globals, listing, chosen.is_json);
         if (chosen.is_json) return print_json(reply);
-        tell_if_incomplete(state.reported_completeness());
+        tell_if_incomplete(state.is_complete());
         std::fputs(listing.text(reply, globals.paint).c_str(), stdout);
     });
 }

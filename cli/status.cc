@@ -204,17 +204,17 @@ void print_status(Visit& visit, const Painter& paint) {
         addresses += (addresses.empty() ? "" : ", ") + address;
     print_field("listening", addresses);
     print_field("links", std::to_string(status.links));
-    if (status.delivery) print_leaf(*status.delivery);
+    print_leaf(status.delivery);
     print_field("members", member_words(status.members));
-    if (status.sync) print_sync(status.sync->state, visit);
+    print_sync(status.sync.state, visit);
     if (status.scan) print_field("scan", scan_words(*status.scan));
     print_rates(status.rates);
     if (counts_upkeep(status))
         print_field("", "including the upkeep of queues; `hearsay top` has each topic's own rate");
-    if (status.delivery) print_routes(status.delivery->routes);
+    print_routes(status.delivery.routes);
     if (status.waiting) print_waiting(*status.waiting);
-    if (status.kept) print_kept_use(*status.kept);
-    if (status.components) print_components(*status.components);
+    print_kept_use(status.kept);
+    print_components(status.components);
     print_health(status, paint);
 }
 

@@ -8,7 +8,6 @@
 #include <set>
 
 #include "api/json/reader.h"
-#include "api/sync.h"
 #include "api/values.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/while_running.h"
@@ -114,20 +113,17 @@ void print_change(const api::Value& change, const Globals& globals, const GetOpt
 }
 
 // What a watch has shown, so that after a restart of the daemon, which tells all anew, it shows
-// what has changed and nothing else. The library reports deletions. The fallback time applies only
-// to an older daemon, and to a held value, whose program may be about to reconnect and set it
-// again.
+// what has changed and nothing else. The library reports deletions. That of a held value is shown
+// only after kSetAgainWithin, since its program may be about to reconnect and set it again.
 class ShownValues {
 public:
     using Clock = std::chrono::steady_clock;
+    static constexpr std::chrono::seconds kSetAgainWithin{6};  // a guess
 
     // Whether it is to be shown.
     bool note(const api::Value& change) {
         const std::pair place(change.key, change.host);
-        if (flag_at(change.json, "stale")) {
-            expiring_.erase(place);
-            return false;
-        }
+        if (flag_at(change.json, "stale")) return false;
         if (!change.text && change.is_held && doubted_.contains(place)) {
             expiring_.insert(place);
             return false;
@@ -143,8 +139,7 @@ public:
 
     void note_restart() {
         doubted_.merge(shown_);
-        for (const auto& [place, value] : doubted_) expiring_.insert(place);
-        settled_at_ = Clock::now() + api::kAssumedSyncTime;
+        settled_at_ = Clock::now() + kSetAgainWithin;
     }
 
     std::optional<Clock::time_point> deadline() const {
@@ -230,10 +225,11 @@ void get(const Globals& globals, const GetOptions& options) {
             "see `hearsay status`\n",
             stderr);
     print_values(reply.values, globals, options);
-    if (reply.is_complete == false && reply.values.empty() && !is_all)
+    const bool is_complete = reply.is_complete.value_or(false);
+    if (!is_complete && reply.values.empty() && !is_all)
         throw Stop{kExitRefused, all_of(keys) + ": not known yet, as " + kNotSynced};
-    if (!reply.values.empty()) return tell_if_incomplete(reply.is_complete);
-    if (reply.is_complete == false)
+    if (!reply.values.empty()) return tell_if_incomplete(is_complete);
+    if (!is_complete)
         return advise(std::string("No values are known yet, as ") + kNotSynced + "\n");
     if (is_all) std::fputs("No values are set. To set one: hearsay set KEY VALUE\n", stderr);
     if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};

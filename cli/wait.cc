@@ -59,18 +59,16 @@ std::string unmet_condition(const api::Status& status, const WaitOptions& option
                std::to_string(options.members) + " members are alive";
     if (!options.is_synced) return "";
     if (!status.network) return "this host is in no network";
-    if (options.needs_copies && !status.sync)
-        throw Stop{kExitRefused, "the daemon is too old for --copies; upgrade and restart it"};
     if (status.is_synced()) return options.needs_copies ? missing_copies(status.queues) : "";
     return std::string("this host has not caught up with the others: it is ") +
-           (status.sync ? name_of(status.sync->state) : "starting");
+           name_of(status.sync.state);
 }
 
 // Looks again at every event, and now and then in case one was missed.
 std::string wait_in(const Globals& globals, const WaitOptions& options, Clock::time_point end,
                     WaitProgress& progress) {
     Visit visit(globals);
-    if (options.is_synced && visit.ask<api::Status>().sync)
+    if (options.is_synced)
         visit.ask("events", {{"sync", true}});
     else
         visit.use([](Client& client) { client.events(); });

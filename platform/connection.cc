@@ -26,11 +26,7 @@ void wait_for_daemon(const std::function<void()>& attempt) {
     wait_for_daemon(attempt, reconnect);
 }
 
-void pin_network(client::Client& client) try {
-    client.request(R"({"op":"network.pin"})");
-} catch (const client::Error& error) {
-    if (error.name() != "unknown_op") throw;
-}
+void pin_network(client::Client& client) { client.request(R"({"op":"network.pin"})"); }
 
 int bounded_wait(const client::Client& client, int wait_ms) {
     const bool is_bounded = wait_ms >= 0 && wait_ms < client::Reconnect::kPauseMs;

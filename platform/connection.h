@@ -15,8 +15,7 @@ void wait_for_daemon(const std::function<void()>& attempt, client::Reconnect& re
 void wait_for_daemon(const std::function<void()>& attempt);
 
 // For a service that grants rights, whenever it connects: binds its grants to the network and
-// keeper of this host (NetworkState::distrust). Does nothing with a daemon that is too old for it.
-// Throws client::Error.
+// keeper of this host (NetworkState::distrust). Throws client::Error.
 void pin_network(client::Client& client);
 
 // The time limit for a poll() on client.fd(), of which there is none while the client reconnects.

@@ -55,23 +55,19 @@ bool DaemonWatcher::connect() {
     heard_at_ = refresh_at_ = now_;
     request(Fields().text("op", "events"), [](std::string_view) {});
     is_refreshing_ = true;  // the values come first
-    watch_values(true);
+    watch_values();
     if (on_connected) on_connected();
     return true;
 }
 
-// A daemon before 0.5.0 refuses the key "sync".
-void DaemonWatcher::watch_values(bool with_sync) {
+void DaemonWatcher::watch_values() {
     Fields fields = Fields().text("op", api::Values::kOperation).texts("keys", keys_);
-    if (with_sync) fields.flag("sync", true);
-    request(fields.flag("watch", true), [this, with_sync](std::string_view reply) {
-        if (with_sync && text_at(json_member(reply, "error"), "code") == "bad_request")
-            return watch_values(false);
+    request(fields.flag("sync", true).flag("watch", true), [this](std::string_view reply) {
         if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
         const auto listing = client::read_reply<api::Values>(reply);
         for (const api::Value& value : listing.values) state_.take_value(value);
-        are_values_complete_ = listing.is_complete;
-        awaits_first_sync_ = listing.is_complete == false;
+        are_values_complete_ = listing.is_complete.value_or(false);
+        awaits_first_sync_ = !are_values_complete_;
         if (awaits_first_sync_) ask_who_is_expected();
         refresh();
     });
@@ -143,7 +139,7 @@ void DaemonWatcher::handle_event(const client::Frame& frame) {
         has_changed_ = true;
     } else if (kind == "listing") {
         are_values_complete_ = flag_at(frame.line, "complete");
-        if (are_values_complete_ == false) state_.take_completeness(false);
+        if (!are_values_complete_) state_.take_completeness(false);
         awaits_first_sync_ = false;
         refresh_at_ = now_;
     } else if (kind == "message") {
@@ -161,16 +157,14 @@ void DaemonWatcher::refresh() {
     is_refreshing_ = true;
     refresh_at_ = now_ + kRefreshPause;
     request(Fields().text("op", api::Rules::kOperation), [this](std::string_view reply) {
-        // A daemon of the first release refuses, and so has no rules.
-        state_.take_rules(flag_at(reply, "ok") ? client::read_reply<api::Rules>(reply)
-                                               : api::Rules{});
+        state_.take_rules(client::read_reply<api::Rules>(reply));
     });
     // Rules and members are complete only if the values were so before they were asked for.
-    request(Fields().text("op", api::Members::kOperation), [this, before = are_values_complete_](
-                                                               std::string_view reply) {
-        state_.take_completeness(before == are_values_complete_ ? before : std::optional(false));
-        handle_members(client::read_reply<api::Members>(reply));
-    });
+    request(Fields().text("op", api::Members::kOperation),
+            [this, before = are_values_complete_](std::string_view reply) {
+                state_.take_completeness(before && are_values_complete_);
+                handle_members(client::read_reply<api::Members>(reply));
+            });
 }
 
 void DaemonWatcher::handle_members(const api::Members& reply) {

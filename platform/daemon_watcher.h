@@ -75,7 +75,7 @@ private:
     };
 
     bool connect();
-    void watch_values(bool with_sync);
+    void watch_values();
     void ask_who_is_expected();
     void warn_if_giving_up();
     void disconnect(client::Failure why);
@@ -99,7 +99,7 @@ private:
     std::optional<std::uint64_t> epoch_;  // there when the state is whole
     bool has_changed_ = false;
     bool is_refreshing_ = false;
-    std::optional<bool> are_values_complete_;  // the state has it after the next refresh
+    bool are_values_complete_ = false;  // the state has it after the next refresh
     bool awaits_first_sync_ = false;
 
     Moment now_ = moment_now();

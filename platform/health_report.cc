@@ -58,8 +58,8 @@ Fields HealthReport::request() const {
     return Fields().text("op", "health.report").text("name", component_).text("key", run_);
 }
 
-// A reply is only read to be discarded: a daemon that refuses, because it is older or this user may
-// not report, shows the component as it would show one that is silent.
+// A reply is only read to be discarded: a daemon that refuses, because this user may not report,
+// shows the component as it would show one that is silent.
 bool HealthReport::send(const Fields& fields, int wait_ms) {
     client::Frame reply;
     while (connection_.fd() >= 0) {

@@ -20,7 +20,7 @@ NetworkState NetworkState::ask(client::Client& client, const std::vector<std::st
     NetworkState state;
     const auto reply = client::ask_for<api::Values>(client, R"("keys":)" + json_list_of(keys));
     for (const api::Value& value : reply.values) state.take_value(value);
-    state.take_completeness(reply.is_complete);
+    state.take_completeness(reply.is_complete.value_or(false));
     if (state.values_.empty()) return state;
     state.ask_members(client);
     state.ask_rules(client);
@@ -96,18 +96,14 @@ bool NetworkState::has_just_arrived(Moment now) const {
     return now - host(self_).since < (has_link_ ? kArrivalTime : Span(api::kAssumedSyncTime));
 }
 
-bool NetworkState::is_complete(Moment now) const {
-    return is_complete_.value_or(!has_just_arrived(now));
-}
-
 bool NetworkState::is_catching_up(Moment now) const {
     const Span patience =
         remembers_nobody_ && !has_link_ ? api::kAssumedSyncTime : api::kSyncPatience;
-    return !is_complete(now) && now - host(self_).since < patience;
+    return !is_complete_ && now - host(self_).since < patience;
 }
 
 bool NetworkState::may_lack_values_of(const Host& other, Moment now) const {
-    if (other.short_key != host(self_).short_key && !is_complete(now)) return true;
+    if (other.short_key != host(self_).short_key && !is_complete_) return true;
     return other.state == HostState::alive && now - other.since < kArrivalTime;
 }
 

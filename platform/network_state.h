@@ -52,7 +52,7 @@ public:
     void take_members(const api::Members& reply);
     void take_rules(const api::Rules& reply);
     void take_value(const api::Value& value);
-    void take_completeness(std::optional<bool> of_values) { is_complete_ = of_values; }
+    void take_completeness(bool of_values) { is_complete_ = of_values; }
     // The number of hosts that `select` lists, which includes this one and those that are offline.
     void take_expected(std::size_t count) { remembers_nobody_ = count <= 1; }
 
@@ -63,10 +63,8 @@ public:
     const std::map<std::string, Host>& hosts() const { return hosts_; }
     bool has_link() const { return has_link_; }
     bool has_other(HostState state) const;
-    // What the daemon has said of its values; none: it is too old to say.
-    std::optional<bool> reported_completeness() const { return is_complete_; }
-    // A host or value that is not here does not exist.
-    bool is_complete(Moment now) const;
+    // The daemon has caught up, so a host or value that is not here does not exist.
+    bool is_complete() const { return is_complete_; }
     // It is not complete, and api::kSyncPatience is not over. A host that has never met another may
     // be the only one, and waits only for a beacon.
     bool is_catching_up(Moment now) const;
@@ -112,7 +110,7 @@ private:
     bool allows_wildcard_ = false;
     bool has_link_ = false;
     bool remembers_nobody_ = false;
-    std::optional<bool> is_complete_;
+    bool is_complete_ = false;
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;
     RolesBy roles_of_host_;

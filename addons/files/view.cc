@@ -20,7 +20,7 @@ std::string terms_text_of(client::Client& daemon) {
     const auto rules = client::ask_for<api::Rules>(daemon);
     std::string text = text_at(config, "text") + rules.untrusted;
     for (const api::ListedHost& host : rules.hosts) text += host.json;
-    return text + (rules.has_compared.value_or(true) ? "compared" : "");
+    return text + (rules.has_compared ? "compared" : "");
 }
 
 void add_address(Peer& peer, const std::string& text) {
@@ -38,7 +38,7 @@ View::View(client::Client& daemon)
       own_key_(text_at(daemon.request(R"({"op":"key"})"), "node")) {
     const auto rules = client::ask_for<api::Rules>(daemon);
     network_.take_rules(rules);
-    has_compared_ = rules.has_compared.value_or(true);  // older daemons do not say
+    has_compared_ = rules.has_compared;
     network_.ask_members(daemon);
     read_peers(daemon);
     const auto kept =

@@ -20,17 +20,13 @@ AccessView AccessView::unavailable(std::string why) {
     return view;
 }
 
-AccessView AccessView::without_rules() { return {}; }
-
 AccessView AccessView::of(const api::Rules& rules, std::string self, bool is_starting,
                           std::uint64_t started_ms) {
     AccessView view;
     view.network_.take_rules(rules);
     view.self_ = std::move(self);
-    view.has_rules_ = true;
     view.is_admitted_ = rules.own == api::Standing::in;
-    view.reports_comparison_ = rules.has_compared.has_value();
-    view.has_compared_ = rules.has_compared.value_or(true);
+    view.has_compared_ = rules.has_compared;
     view.is_starting_ = is_starting;
     view.started_ms_ = started_ms;
     if (!view.has_compared_) {
@@ -51,7 +47,7 @@ bool AccessView::awaits_neighbour(const config::Handler& handler, const Event& e
 }
 
 bool AccessView::is_listed(const Event& event) const {
-    return !has_rules_ || network_.roles_of(event.publisher) != nullptr;
+    return network_.roles_of(event.publisher) != nullptr;
 }
 
 Choice AccessView::choose(std::list<Rule>& rules, const Event& event, Rule* rule) const {
@@ -104,13 +100,11 @@ Verdict AccessView::judge(const config::Handler& handler, const Event& event) co
 
 Verdict AccessView::judge_unselected(const config::Handler& handler, const Event& event) const {
     using enum Verdict::Kind;
-    const bool may_be_late =
-        !reports_comparison_ && event.is_kept() && Clock::now() < event.arrived + kLateRole;
     for (const std::string& word : handler.from) {
         const bool is_role = word.starts_with('@');
         const bool is_bare = !is_role && !handler.takes_orders;
         const bool may_be_role = is_role || (is_bare && config::may_be_ambiguous(word));
-        if (may_be_role && (may_be_late || !is_listed(event)))
+        if (may_be_role && !is_listed(event))
             return {unknown_sender, "the sender's roles are not known yet"};
         if (is_bare && event.name.empty() && word.size() != event.publisher.size())
             return {unknown_sender, "the sender's name is not known yet"};

@@ -37,13 +37,7 @@ struct Choice {
 // ACL and `sealed`. A denial is final, so whatever may only be late gives an unknown verdict.
 class AccessView {
 public:
-    // For a daemon that does not say whether it has compared decisions: how long a role may arrive
-    // after a kept message that needs it. The daemon's own limit is Kept::kDecisionsFirst.
-    static constexpr std::chrono::seconds kLateRole{10};
-
     static AccessView unavailable(std::string why);
-    // For a daemon without `network.rules`: no host has a role, and none is banned.
-    static AccessView without_rules();
     // `rules`: a reply to `network.rules`. `self`: this host's key. `is_starting`: the daemon may
     // still be looking for its neighbours.
     // `started_ms`: since when the daemon is known to run, in Unix time.
@@ -68,9 +62,7 @@ private:
     platform::NetworkState network_;
     std::string unavailable_;
     std::string self_;
-    bool has_rules_ = false;
     bool is_admitted_ = true;
-    bool reports_comparison_ = false;
     bool has_compared_ = true;
     bool knows_others_ = false;  // said only while it has not compared
     bool is_starting_ = false;

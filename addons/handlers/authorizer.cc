@@ -78,7 +78,6 @@ AccessView Authorizer::ask(const std::string& only_host) {
         if (is_partial && only_host != self_) return ask("");
         return AccessView::unavailable("this host is in no network");
     } catch (const client::Error& error) {
-        if (error.name() == "unknown_op") return AccessView::without_rules();
         if (error.code() == HEARSAY_REFUSED) return AccessView::unavailable(error.what());
         disconnect(error);
         return AccessView::unavailable(trouble_);

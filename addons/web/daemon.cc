@@ -139,14 +139,13 @@ Json links_of(const std::vector<api::Member>& members, const Links::Answers& ans
     return has_any ? Json(pairs) : Json();
 }
 
-// Asks for one part of the page. A daemon may refuse it because it is too old, or its clock is off,
-// or by its rules. Then `unknown` gets the reason, and the other parts are needed all the more.
+// Asks for one part of the page. A daemon may refuse it because its clock is off, or by its rules.
+// Then `unknown` gets the reason, and the other parts are needed all the more.
 void ask_part(Json& unknown, const char* part, const std::function<void()>& ask) try {
     ask();
 } catch (const client::Error& error) {
     if (error.code() != HEARSAY_REFUSED) throw;
     std::string why = error.what();
-    if (error.name() == "unknown_op") why = too_old_text();
     if (error.name() == "forbidden")
         why += ". Add _hearsay-web to that table's `read` list, then run `" +
                config::hint::reload_daemon() + "`";
@@ -166,18 +165,15 @@ void add_values(client::Client& client, const char* keys, const char* part, Json
 
 Json findings_of(const api::Health& health) {
     Json findings = Json::array();
-    if (health.findings)
-        for (const api::Finding& one : *health.findings) findings.push_back(document_of(one));
-    else
-        for (const std::string& sentence : health.sentences)
-            findings.push_back(document_of(api::Finding{"", "warning", sentence, {}}));
+    for (const api::Finding& one : health.findings.value_or(std::vector<api::Finding>()))
+        findings.push_back(document_of(one));
     return findings;
 }
 
 // Their problems are among the findings.
 Json components_of(const api::Status& status) {
     Json rows = Json::array();
-    for (const api::Component& one : status.components.value_or(std::vector<api::Component>()))
+    for (const api::Component& one : status.components)
         rows.push_back(
             {{"name", one.name}, {"state", one.state}, {"problems", one.problems.size()}});
     return rows;
@@ -189,10 +185,8 @@ Json queues_of(const api::Status& status) {
     return rows;
 }
 
-// A daemon that does not list components may have this one beside it.
-bool may_have_files(const api::Status& status) {
-    return !status.components ||
-           std::ranges::count(*status.components, "files", &api::Component::name) > 0;
+bool has_files(const api::Status& status) {
+    return std::ranges::count(status.components, "files", &api::Component::name) > 0;
 }
 
 Json topics_of(client::Client& client) {
@@ -235,13 +229,13 @@ Json Daemon::ask_state() {
     Json programs = programs_.json(client.socket_path(), unknown);
     jobs_.note_queues(client.socket_path(), status.queues);
     Json kept;
-    if (status.kept && status.kept->messages > 0) {
+    if (status.kept.messages > 0) {
         kept = kept_.json(client);
         if (kept.at("count") > KeptList::kCheckedMax)
             unknown["kept"] = "there are too many to check them all; see `hearsay kept`";
     }
     Json files;
-    if (may_have_files(status)) {
+    if (has_files(status)) {
         files = files_.json(client);
         if (files.is_null()) unknown["files"] = files_.problem();
     }

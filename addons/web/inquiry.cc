@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "api/json/reader.h"
-#include "config/text/hint.h"
 
 namespace hearsay::web {
 namespace {
@@ -63,13 +62,7 @@ std::optional<Inquiry::Replies> Inquiry::read(const client::Deadline& deadline) 
 
 std::optional<std::string> refusal_in(const std::string& reply) {
     if (flag_at(reply, "ok")) return std::nullopt;
-    const std::string_view error = json_member(reply, "error");
-    return text_at(error, "code") == "unknown_op" ? too_old_text() : text_at(error, "message");
-}
-
-std::string too_old_text() {
-    return "hearsayd is too old for this. Upgrade it, then run `" + config::hint::restart_daemon() +
-           "`";
+    return text_at(json_member(reply, "error"), "message");
 }
 
 }  // namespace hearsay::web

@@ -44,7 +44,5 @@ private:
 
 // The daemon's reason if `reply` is a refusal, else nothing.
 std::optional<std::string> refusal_in(const std::string& reply);
-// That reason, for an operation that the daemon does not know.
-std::string too_old_text();
 
 }  // namespace hearsay::web

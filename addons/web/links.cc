@@ -22,7 +22,7 @@ const Links::Answers& Links::look() {
         } else if (asking_) {
             read();
         }
-    } catch (const client::Error&) {  // too old, or gone: the page has what there is without it
+    } catch (const client::Error&) {  // refused, or gone: the page has what there is without it
         asking_.reset();
     }
     if (now - answered_at_ > kGoodFor) answers_.clear();

@@ -19,7 +19,7 @@ public:
 
     explicit Links(std::string socket) : socket_(std::move(socket)) {}
 
-    // Empty: not known yet, or the daemon is too old to ask.
+    // Empty: not known yet, or the daemon refuses to ask.
     const Answers& look();
 
 private:

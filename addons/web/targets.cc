@@ -15,7 +15,7 @@ namespace {
 
 constexpr platform::Span kTargetsPause{1000};  // and as long as the daemon is waited for
 
-// Nothing from a daemon that is too old for the request, or denies it.
+// Nothing from a daemon that refuses the request.
 std::optional<std::set<std::string>> expected_hosts(client::Client& client) try {
     std::set<std::string> ids;
     for (const api::SelectedHost& host : client::ask_for<api::Selection>(client).hosts)

@@ -84,12 +84,8 @@ public:
         note(key, json.empty() ? FieldProblem{"", true} : read(json, value));
     }
     template <typename T>
-    void defaulted(std::string_view key, T& value) {
-        if (const std::string_view json = find(key); !json.empty()) note(key, read(json, value));
-    }
-    template <typename T>
     void sparse(std::string_view key, T& value) {
-        defaulted(key, value);
+        if (const std::string_view json = find(key); !json.empty()) note(key, read(json, value));
     }
     void source(std::string& json) const { json = object_; }
 
@@ -113,10 +109,6 @@ public:
     void required(std::string_view key, const T& value) {
         json_.key(key);
         write(value);
-    }
-    template <typename T>
-    void defaulted(std::string_view key, const T& value) {
-        required(key, value);
     }
     template <typename T>
     void sparse(std::string_view key, const T& value) {

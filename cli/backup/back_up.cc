@@ -85,8 +85,7 @@ private:
 
     void report_if_due() {
         const auto now = std::chrono::steady_clock::now();
-        if (has_ended_ || !session_.place.takes_reports || now < reported_at_ + kReportPause)
-            return;
+        if (has_ended_ || now < reported_at_ + kReportPause) return;
         reported_at_ = now;
         session_.visit.ask("backup.begin", {{"copied", written_}});
     }

@@ -7,7 +7,7 @@
 namespace hearsay::client {
 
 // The entry of a backup that has the name of its host and its time, as "host" and "time" in JSON.
-// It is no state file. 0.5.0 does not write it, and restores it as a file that no daemon reads.
+// It is no state file. A stored backup may lack it.
 inline constexpr const char* kOriginEntry = "backup.json";
 
 // Whose backup it is, and what it holds.

@@ -204,7 +204,6 @@ private:
 
     // A database does not say whose it is, but the signatures of its first jobs do.
     api::Texts former_networks_of_copy(const std::string& queue) try {
-        if (!session_.place.takes_reports) return {};
         return session_.visit
             .ask<api::ImportedJobs>({{"queue", queue}, {"networks", networks_}, {"look", true}})
             .former_networks;

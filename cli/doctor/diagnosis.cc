@@ -128,12 +128,9 @@ private:
 
 }  // namespace
 
-// The first release has sentences and no codes.
 bool is_reported_alone(const Json& facts) {
-    return std::ranges::any_of(
-        findings_in(api::read_leniently<api::Health>(facts.dump())), [](const Finding& each) {
-            return each.code == "alone" || each.text.starts_with("alone for");
-        });
+    return std::ranges::any_of(findings_in(api::read_leniently<api::Health>(facts.dump())),
+                               [](const Finding& each) { return each.code == "alone"; });
 }
 
 std::vector<Finding> diagnose(const Json& facts, const LocalFacts& local) {

@@ -41,24 +41,12 @@ Color color_of_run(const api::Run& run) {
     return goes_on ? Color::yellow : Color::red;
 }
 
-api::Runs recorded_runs(Visit& visit) {
-    return visit.use([](Client& client) {
-        try {
-            return ask_for<api::Runs>(client);
-        } catch (const Error& error) {
-            if (error.name() != "unknown_op") throw;
-            throw Stop{kExitRefused,
-                       "this hearsayd is too old to record runs; upgrade it, or restart it"};
-        }
-    });
-}
-
 }  // namespace
 
 void list_runs(const Globals& globals, bool is_json) {
     constexpr std::size_t kResultColumn = 3;
     Visit visit(globals);
-    api::Runs reply = recorded_runs(visit);
+    api::Runs reply = visit.ask<api::Runs>();
     if (is_json) return print_json(Json::parse(reply.json));
     std::reverse(reply.runs.begin(), reply.runs.end());
     // The id is whole, because hosts know a run only by that.

@@ -196,7 +196,7 @@ private:
 
     // With what else finds its hosts if this host has no record of it.
     std::string id_to_type() const {
-        constexpr std::size_t kWordsMax = 16;  // a daemon that takes more also keeps records
+        constexpr std::size_t kWordsMax = 16;  // more would make the hint unreadable
         const auto is_filter = [](const std::string& word) {
             return word.starts_with('&') || word.starts_with('!');
         };

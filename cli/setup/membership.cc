@@ -136,7 +136,7 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
     if (network->is_open && !rules.keeper.key)
         return report.add_note("This network has no admin key, so no host has a role.");
     // A host that has just joined does not know the roles yet.
-    if (!rules.keeper.is_here && !rules.has_compared.value_or(false)) return;
+    if (!rules.keeper.is_here && !rules.has_compared) return;
     for (const std::string& role : roles)
         if (!has_role_holder(rules, role))
             report.add_note("No host has the role " + role +

@@ -65,13 +65,12 @@ void start_unit(const std::string& unit, Report& report) {
     if (!state.has("ActiveState=active")) change("start");
 }
 
-// Empty: they all run. A daemon that is older than this command does not know them.
+// Empty: they all run.
 std::string first_not_running(const api::Status& status,
                               const std::vector<std::string>& components) {
-    if (!status.components) return "";
     for (const std::string& name : components) {
         bool is_running = false;
-        for (const api::Component& known : *status.components)
+        for (const api::Component& known : status.components)
             is_running |= known.name == name && known.state == "running";
         if (!is_running) return "hearsay-" + name;
     }

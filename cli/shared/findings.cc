@@ -8,13 +8,8 @@ namespace hearsay::client {
 
 std::vector<Finding> findings_in(const api::Health& health) {
     std::vector<Finding> findings;
-    if (health.findings) {
-        for (const api::Finding& one : *health.findings)
-            findings.push_back({one.code, one.text, one.commands, one.severity == "notice"});
-    } else {
-        for (const std::string& sentence : health.sentences)
-            findings.push_back({"health", sentence, {}});
-    }
+    for (const api::Finding& one : health.findings.value_or(std::vector<api::Finding>()))
+        findings.push_back({one.code, one.text, one.commands, one.severity == "notice"});
     return findings;
 }
 

@@ -34,12 +34,8 @@ void print_secret(const char* name, const std::string& secret, const std::string
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
 std::string admission_advice(Visit& visit) {
-    try {
-        const auto rules = visit.ask<api::Rules>();
-        if (!rules.is_closed || (!rules.invitations.empty() && rules.keeper.is_here)) return "";
-    } catch (const Stop&) {
-        return "";  // a daemon of the first release knows no keeper
-    }
+    const auto rules = visit.ask<api::Rules>();
+    if (!rules.is_closed || (!rules.invitations.empty() && rules.keeper.is_here)) return "";
     return "Hosts that join with this token wait for approval. For a token that admits them at "
            "once, run on a host with the admin key: " +
            config::hint::sudo() + "hearsay network token --new\n";

@@ -84,8 +84,8 @@ private:
 // answer are three different things to do something about.
 Stop stop_for(const Error& error, const std::string& socket_path);
 
-// How a member is named: "label", which tells two of one name apart; "name" of a daemon that sends
-// no labels; the beginning of its key, if it is known by nothing else. Printable.
+// How a member is named: "label", which tells two of one name apart; "name" where there is no
+// label; the beginning of its key, if it is known by nothing else. Printable.
 std::string label_of(const Json& member);
 template <typename Host>
 requires requires(Host host) { host.short_id; }

@@ -105,10 +105,9 @@ void write_self(Page& page, const api::Status& status) {
     page.gauge("members", "Number of members that this host knows, itself included, by state.");
     for (const auto& [state, count] : status.members.by_state())
         page.sample(count, {{"state", name_of(state)}});
-    if (status.sync)
-        write_figures(page, {{status.is_synced(), "synced",
-                              "1 if this host has caught up with the members, rules, values and "
-                              "durable messages of the other hosts, otherwise 0."}});
+    write_figures(page, {{status.is_synced(), "synced",
+                          "1 if this host has caught up with the members, rules, values and "
+                          "durable messages of the other hosts, otherwise 0."}});
 }
 
 void write_findings(Page& page, const api::Status& status) {
@@ -160,26 +159,25 @@ void write_tables(Page& page, const api::Status& status) {
           "Number of incoming datagrams that the kernel dropped because the receive buffer was "
           "full.",
           true}});
-    if (status.kept)
-        write_figures(
-            page,
-            {{status.kept->messages, "kept_messages",
-              "Number of durable messages that this host stores on disk for offline hosts."},
-             {status.kept->bytes, "kept_bytes",
-              "Size of the durable messages that this host stores, in bytes."},
-             {status.kept->bytes_max, "kept_limit_bytes",
-              "Maximum size of all durable messages that this host can store, in bytes."},
-             {status.kept->own_messages, "kept_own_messages",
-              "Number of stored durable messages that this host has published."},
-             {status.kept->own_messages_max, "kept_own_limit_messages",
-              "Maximum number of its own durable messages that this host may have stored at once."},
-             {status.kept->own_bytes, "kept_own_bytes",
-              "Size of the stored durable messages that this host has published, in bytes."},
-             {status.kept->own_bytes_max, "kept_own_limit_bytes",
-              "Maximum size of its own durable messages that this host may have stored at once, in "
-              "bytes."},
-             {status.kept->payload_max, "kept_payload_limit_bytes",
-              "Maximum payload size of one durable message, in bytes."}});
+    write_figures(
+        page,
+        {{status.kept.messages, "kept_messages",
+          "Number of durable messages that this host stores on disk for offline hosts."},
+         {status.kept.bytes, "kept_bytes",
+          "Size of the durable messages that this host stores, in bytes."},
+         {status.kept.bytes_max, "kept_limit_bytes",
+          "Maximum size of all durable messages that this host can store, in bytes."},
+         {status.kept.own_messages, "kept_own_messages",
+          "Number of stored durable messages that this host has published."},
+         {status.kept.own_messages_max, "kept_own_limit_messages",
+          "Maximum number of its own durable messages that this host may have stored at once."},
+         {status.kept.own_bytes, "kept_own_bytes",
+          "Size of the stored durable messages that this host has published, in bytes."},
+         {status.kept.own_bytes_max, "kept_own_limit_bytes",
+          "Maximum size of its own durable messages that this host may have stored at once, in "
+          "bytes."},
+         {status.kept.payload_max, "kept_payload_limit_bytes",
+          "Maximum payload size of one durable message, in bytes."}});
     write_figures(
         page,
         {{status.sockets.send_dropped, "send_dropped",
@@ -330,14 +328,11 @@ void write_queues(Page& page, const std::vector<api::Queue>& queues) {
                         {{"queue", queue.name}});
     page.gauge("queue_bytes", "Size of the queue's waiting, delayed and failed jobs, in bytes.");
     sample_counts(&api::QueueCounts::bytes);
-    // Not `counts.done`, which falls when another holder reports. An older daemon has only that.
+    // Not `counts.done`, which falls when another holder reports.
     page.counter(
         "queue_done_jobs",
         "Number of jobs of the queue that were done on any host since this daemon started.");
-    for (const api::Queue& queue : queues)
-        if (queue.done_total || queue.counts)
-            page.sample(queue.done_total ? *queue.done_total : queue.counts->done,
-                        {{"queue", queue.name}});
+    for (const api::Queue& queue : queues) page.sample(queue.done_total, {{"queue", queue.name}});
     page.gauge(
         "queue_oldest_job_seconds",
         "Time for which the queue's oldest waiting job has been due, in seconds; 0 if none waits.");
@@ -459,17 +454,15 @@ std::string ask_for_metrics(client::Client& daemon) {
     Page page;
     write_self(page, status);
     write_findings(page, status);
-    write_components(page, status.components.value_or(std::vector<api::Component>()));
+    write_components(page, status.components);
     write_tables(page, status);
-    if (status.delivery) write_delivery(page, *status.delivery);
+    write_delivery(page, status.delivery);
     write_groups(page, status.groups);
     write_queues(page, status.queues);
-    if (status.work) {
-        write_work(page, *status.work);
-        for (const auto& self : client::ask_for<api::Clients>(daemon, R"("local":true)").hosts)
-            write_programs(page, self);
-        write_drain(page, status.drain);
-    }
+    write_work(page, status.work);
+    for (const auto& self : client::ask_for<api::Clients>(daemon, R"("local":true)").hosts)
+        write_programs(page, self);
+    write_drain(page, status.drain);
     write_links(page, client::ask_for<api::Links>(daemon).links);
     write_counters(page, status.counters);
     return std::move(page).finish();

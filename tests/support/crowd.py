@@ -56,7 +56,7 @@ class Crowd:
     def __init__(self, daemon, path, members, when_asked="answers"):
         self.daemon = daemon
         self.members = members
-        self.when_asked = when_asked  # or "refuses", as one that is too old, or "hangs"
+        self.when_asked = when_asked  # or "refuses", or "hangs"
         self.questions = []  # when hosts were asked whom they are linked with
         crowd = self
 
@@ -91,7 +91,7 @@ class Crowd:
         if request["op"] == "ask":
             self.questions.append(time.monotonic())
             if self.when_asked == "refuses":
-                yield {"ok": False, "id": known, "error": {"code": "bad_request", "message": "no such op"}}, b""
+                yield {"ok": False, "id": known, "error": {"code": "forbidden", "message": "not allowed"}}, b""
             if self.when_asked != "answers":
                 return
             yield {"ok": True, "id": known, "question": "1/0", "hosts": self.members, "too_old": []}, b""

@@ -125,7 +125,7 @@ bool KeptReports::publish(const Job& job, Reports::Entry run) {
     if (!run.sealed_to.empty() && (run.sealed_to != job.asker || !job.is_sealed))
         report = {.status = api::RunState::refused, .why = Reports::kSealedWhy, .cause = "hidden"};
     if (!job.refusal.empty()) report.why = job.refusal;
-    const api::KeptUse use = client::ask_for<api::Status>(client_).kept.value_or(api::KeptUse{});
+    const api::KeptUse use = client::ask_for<api::Status>(client_).kept;
     // Any member can have an order refused, so those get only half of this host's share.
     if (report.status == api::RunState::refused && is_kept &&
         2 * use.own_messages > use.own_messages_max)

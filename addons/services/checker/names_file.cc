@@ -51,7 +51,7 @@ void NamesFile::advance() {
     const Moment now = moment_now();
     if (!lookout_.is_answering()) return;
     // A first file would deny names that are about to be known. Local ones cannot wait for long.
-    if (lookout_.has_just_arrived() && !lookout_.state().is_complete(now)) return;
+    if (lookout_.has_just_arrived() && !lookout_.state().is_complete()) return;
     if (lookout_.take_changed() || table_.has_grace()) {
         std::string lines = table_.update(lookout_.state(), now);
         if (lines != lines_) renew_at_ = now;

@@ -25,7 +25,7 @@ interface Holder { id: string; label: string; state: string; problem?: string }
 /** `counts` is null while no holder is alive. */
 interface Queue {
   name: string; topics: string[]; full: boolean; workers: number; hosts: { label: string; workers: number }[];
-  holders: Holder[]; oldest_age: number | null; paused?: boolean; running?: number;
+  holders: Holder[]; oldest_age: number | null; paused?: boolean; running: number;
   max_running?: number; max_rate?: number; keyed?: boolean;
   counts: {
     waiting: number; delayed: number; failed: number; bytes: number; done: number; causes: Record<string, number>;

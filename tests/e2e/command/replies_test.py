@@ -29,20 +29,12 @@ READERS = {
     "recipients": ["publish news text --to @ops --sealed --dry-run"],
 }
 AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"]
-# What a key that is left out stands for, as docs/reference/COMPATIBILITY.md states it. All others are required.
+# What a key that the daemon sends only when it applies stands for. All others are required.
 DEFAULTS = {
-    "status": {"network.id": "", "kept": None, "waiting": None, "waiting.slowed": "", "delivery": None,
-               "needs_recovery_line": False, "kept_by": [], "components": None, "findings": None,
-               "groups": [], "queues": [], "sync": None, "api.memory": 0, "api.memory_limit": 0,
-               "work": None},
-    "members": {"members[].keeps_messages": True, "members[].leaf": False, "members[].opens_sealed": False,
-                "complete": None},
     "get": {"complete": None},
     "links": {"links[].behind_nat": False},
-    "network.rules": {"compared": None, "hosts[].secret": "", "hosts[].listed_name": "", "untrusted": "",
-                      "complete": None},
-    "kept": {"kept[].user": "", "kept[].payload_base64": None, "complete": None},
-    "network.show": {"network.id": ""},
+    "network.rules": {"untrusted": ""},
+    "kept": {"kept[].user": "", "kept[].payload_base64": None},
     "select": {"warnings": []},
 }
 # Their keys are data.
@@ -148,15 +140,13 @@ class Replies(unittest.TestCase):
             if not command.startswith("complete"):  # which is silent
                 self.assertEqual(said.count(f'the reply to "{op}" lacks the key "{path}"'), 1, f"{command}: {said}")
 
-    def test_keys_that_a_release_lacks_have_a_default(self):
-        for recorded in (TESTS / "compat/released").glob("*/api.json"):
-            answers = json.loads(recorded.read_text())["answers"]
-            for op in READERS.keys() & answers.keys():
-                for path, _, _ in keys_in(recorded_replies()[op]):
-                    parent = path.rpartition(".")[0]
-                    if not parent or "object" in answers[op].get(parent, ""):
-                        self.assertTrue(path in answers[op] or path in DEFAULTS.get(op, {}),
-                                        f"{recorded.parent.name}: {op}: {path}")
+    def test_every_required_key_is_one_that_the_last_release_sends(self):
+        answers = json.loads((TESTS / "compat/released/f330f228/api.json").read_text())["answers"]
+        for op in READERS:
+            for path, _, _ in keys_in(recorded_replies()[op]):
+                parent = path.rpartition(".")[0]
+                if not parent or "object" in answers[op].get(parent, ""):
+                    self.assertTrue(path in answers[op] or path in DEFAULTS.get(op, {}), f"{op}: {path}")
 
 
 if __name__ == "__main__":

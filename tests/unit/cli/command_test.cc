@@ -19,16 +19,17 @@ namespace {
 using Json = nlohmann::json;
 
 const std::string kMembers =
-    R"("ok":true,"members":[{"id":"aaaaaaaaaaaaaaaaaaaa","short":"aaaaaaaaaaaaaaaa",)"
+    R"("ok":true,"complete":true,"members":[)"
+    R"({"id":"aaaaaaaaaaaaaaaaaaaa","short":"aaaaaaaaaaaaaaaa",)"
     R"("name":"alpha","label":"alpha","self":true,"linked":false,"state":"alive",)"
     R"("addresses":["10.0.0.1:4327"],)"
-    R"("tags":{"role":"web"},"version":"hearsay 0.1.0","epoch":1,"age":720.5,"last_heard":0,)"
-    R"("rtt":null,"clock_offset":null},)"
+    R"("tags":{"role":"web"},"version":"hearsay 0.7.0","epoch":1,"age":720.5,"last_heard":0,)"
+    R"("keeps_messages":true,"leaf":false,"opens_sealed":true,"rtt":null,"clock_offset":null},)"
     R"({"id":"bbbbbbbbbbbbbbbbbbbb","short":"bbbbbbbbbbbbbbbb",)"
     R"("name":"beta\u001b[31m","label":"beta\u001b[31m#bbbb","self":false,"linked":true,)"
     R"("state":"suspect","addresses":[],)"
     R"("tags":{},"version":"","epoch":1,"age":1.25,"last_heard":0,"rtt":0.0004,)"
-    R"("clock_offset":0.12}])";
+    R"("keeps_messages":true,"leaf":false,"opens_sealed":true,"clock_offset":0.12}])";
 
 FakeDaemon::Script replies(const std::string& members) {
     return [members](FakeConnection& connection) { connection.answer(connection.line(), members); };
@@ -117,7 +118,7 @@ TEST_CASE("members are a table, self first, with nothing a terminal would obey")
     CHECK(outcome.exit_code == 0);
     CHECK(outcome.out ==
           "NAME               ADDRESS        STATE      AGE     RTT   CLOCK  VERSION        TAGS\n"
-          "alpha              10.0.0.1:4327  alive    12min    self       -  hearsay 0.1.0  "
+          "alpha              10.0.0.1:4327  alive    12min    self       -  hearsay 0.7.0  "
           "role=web\n"
           "beta\\x1b[31m#bbbb  -              suspect   1.2s  0.40ms  +120ms\n");
 }

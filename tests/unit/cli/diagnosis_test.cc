@@ -111,13 +111,4 @@ TEST_CASE("being alone is told where nothing explains it", "[doctor]") {
     CHECK(codes(facts) == Codes{"drops", "open_network", "seed_silent"});
 }
 
-TEST_CASE("of a daemon that has no findings its health is told", "[doctor]") {
-    Json facts = healthy();
-    facts.erase("findings");
-    facts["health"] = {"it is off: `mend`"};
-    const auto found = diagnose(facts, local());
-    REQUIRE(found.size() == 1);
-    CHECK(found[0].text == "it is off: `mend`");
-}
-
 }  // namespace hearsay::client

@@ -46,9 +46,17 @@ inline Outcome run(const std::string& arguments, const std::string& input = "</d
     return outcome;
 }
 
-// The members of a whole reply to `status` that has these, and defaults for the rest.
+// The members of a whole reply to `status` that has these, from a host that has caught up. Each
+// sentence of its health is also a finding, and the rest has its default.
 inline std::string whole_status(const std::string& members) {
-    const std::string reply = api::to_json(api::read_leniently<api::Status>("{" + members + "}"));
+    auto status = api::read_leniently<api::Status>("{" + members + "}");
+    status.sync.state = api::SyncStage::current;
+    std::vector<api::Finding> findings;
+    findings.reserve(status.health.sentences.size());
+    for (const std::string& text : status.health.sentences)
+        findings.push_back({"some_problem", "error", text, {}});
+    status.health.findings = findings;
+    const std::string reply = api::to_json(status);
     return R"("ok":true,)" + reply.substr(1, reply.size() - 2);
 }
 

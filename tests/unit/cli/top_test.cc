@@ -94,7 +94,8 @@ TEST_CASE("members --watch shows them again at every event") {
     const std::string members =
         R"("ok":true,"members":[{"id":"a","short":"a","name":"NAME","label":"NAME","self":true,)"
         R"("linked":false,"state":"alive","addresses":[],"tags":{},"version":"","epoch":1,)"
-        R"("age":1,"last_heard":0,"rtt":null,"clock_offset":null}])";
+        R"("age":1,"last_heard":0,"rtt":null,"clock_offset":null,"keeps_messages":true,)"
+        R"("leaf":false,"opens_sealed":true}],"complete":true)";
     const auto named = [&](const std::string& name) {
         std::string text = members;
         while (text.find("NAME") != std::string::npos) text.replace(text.find("NAME"), 4, name);

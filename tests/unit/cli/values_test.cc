@@ -36,9 +36,9 @@ Told tell(const std::string& arguments, const std::string& members = "",
     return told;
 }
 
-const std::string kTwoHosts = R"(,"values":[{)" + value_of("db4", "db/primary", R"("db4")") + ",{" +
-                              value_of("db3", "db/primary", R"("db3")") + ",{" +
-                              value_of("web1", "motd", R"("a b\n")") + "]";
+const std::string kTwoHosts =
+    R"(,"complete":true,"values":[{)" + value_of("db4", "db/primary", R"("db4")") + ",{" +
+    value_of("db3", "db/primary", R"("db3")") + ",{" + value_of("web1", "motd", R"("a b\n")") + "]";
 
 }  // namespace
 
@@ -104,11 +104,12 @@ TEST_CASE("values as JSON are one object a line") {
 }
 
 TEST_CASE("a key that nobody has set is an error, no keys at all are none") {
-    const Outcome missing = tell("get db/primary --json", R"(,"values":[])").outcome;
+    const Outcome missing =
+        tell("get db/primary --json", R"(,"complete":true,"values":[])").outcome;
     CHECK(missing.exit_code == 1);
     CHECK(missing.out.empty());
     CHECK(missing.err == "hearsay: no host has set db/primary\n");
-    CHECK(tell("get", R"(,"values":[])").outcome.exit_code == 0);
+    CHECK(tell("get", R"(,"complete":true,"values":[])").outcome.exit_code == 0);
 }
 
 TEST_CASE("values are watched until hearsayd ends") {
@@ -132,7 +133,7 @@ TEST_CASE("the last line of a raw watch is the newest value that stands, or empt
         const auto older = [](std::string value) {
             return value.replace(value.find("2026"), 4, "2025");
         };
-        connection.answer(connection.line(), R"("ok":true,"values":[{)" +
+        connection.answer(connection.line(), R"("ok":true,"complete":true,"values":[{)" +
                                                  value_of("db4", "k", R"("db4")") + ",{" +
                                                  older(value_of("db3", "k", R"("db3")")) + "]");
         for (const char* const host : {"db4", "db3"})

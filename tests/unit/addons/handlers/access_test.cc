@@ -73,7 +73,8 @@ TEST_CASE("a host that calls itself by the key of another is not taken for it") 
 
 TEST_CASE("a ban and a topic's ACL deny what `from` allows") {
     CHECK(kind_for(view_with(kCompared), key_of('x'), event_of('x')) == Kind::denied);
-    const AccessView view = view_with(R"("topics":[{"topic":"deploy*","roles":["ops"]},
+    const AccessView view =
+        view_with(R"("compared":true,"topics":[{"topic":"deploy*","roles":["ops"]},
         {"topic":"hearsay/files","roles":["db"]}])");
     CHECK(kind_for(view, "*", event_of('a')) == Kind::allowed);
     CHECK(kind_for(view, "*", event_of('b')) == Kind::denied);
@@ -93,7 +94,6 @@ TEST_CASE("what may only be late is unknown, and only where it matters") {
     CHECK(kind_for(view, "@ops", event_of('b', "")) == Kind::not_selected);
     CHECK(kind_for(view, "*", event_of('w')) == Kind::unknown_sender);
     CHECK(kind_for(AccessView::unavailable("gone"), "*", event_of('a')) == Kind::unavailable);
-    CHECK(kind_for(AccessView::without_rules(), "@ops", event_of('a')) == Kind::not_selected);
 }
 
 TEST_CASE("until decisions are compared only a host's own messages run, and not at once") {
@@ -125,18 +125,14 @@ TEST_CASE("a host's own order from before its start waits for a neighbour, howev
     CHECK(view.judge(handler, order).kind == Kind::allowed);
 }
 
-TEST_CASE("with an older daemon a role may follow a kept message for ten seconds") {
-    const AccessView older = view_with(R"("closed":false)");
+TEST_CASE("once decisions are compared, a durable message does not wait for a role") {
     Event event = event_of('b');
     event.lifetime_ms = 86'400'000;
-    CHECK(kind_for(older, "@ops", event) == Kind::unknown_sender);
     CHECK(kind_for(view_with(kCompared), "@ops", event) == Kind::not_selected);
-    event.arrived -= AccessView::kLateRole;
-    CHECK(kind_for(older, "@ops", event) == Kind::not_selected);
 }
 
 TEST_CASE("an untrusted network is refused with the daemon's sentence, but for keys") {
-    const AccessView view = view_with(R"("untrusted":"ann has changed it")");
+    const AccessView view = view_with(R"("compared":true,"untrusted":"ann has changed it")");
     config::Handler handler;
     handler.from = {"@ops", "*", "ci"};
     const Verdict verdict = view.judge(handler, event_of('s'));

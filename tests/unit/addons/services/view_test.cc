@@ -42,6 +42,7 @@ struct Network {
             list.push_back(fields.object());
         }
         NetworkState state;
+        state.take_completeness(members.at("s").age > 0);
         state.take_members(
             api::read_leniently<api::Members>(Fields().json("members", json_list(list)).object()));
         for (const auto& [place, text] : values)
