@@ -133,7 +133,7 @@ class Shop:
         (host.folder / "conf.d/group.toml").write_text(f'[api]\ngroup = "{GROUP}"\n')
 
     def configure(self, name):
-        """The routed topic and the local rights, which take 0.4.0."""
+        """The routed topic and the local rights."""
         (self.hosts[name].folder / "conf.d/shop.toml").write_text(SETTINGS)
 
     def hearsay(self, name, *words, input=""):

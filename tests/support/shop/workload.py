@@ -10,7 +10,7 @@ class Workload:
     price_time: float = 0  # seconds that a responder takes
     # The readers ask for order, and every host sets values and watches those of the others. Faults may break both.
     has_order_and_values: bool = False
-    has_transfers: bool = False  # through a keyed queue, which takes 0.6.0
+    has_transfers: bool = False  # through a keyed queue
 
     def times(self, factor):
         return dataclasses.replace(self, orders=factor * self.orders, lines=factor * self.lines)

@@ -7,8 +7,7 @@ const { connect } = require("hearsay");
 async function main() {
   const client = await connect();
   const responder = await client.answer("price", () => setTimeout(1000 * Number(process.argv[2]), "3.50"));
-  // The library of 0.3.0 cannot drain a responder.
-  process.once("SIGTERM", () => Promise.resolve(responder.drain?.()).then(() => client.close()));
+  process.once("SIGTERM", () => responder.drain().then(() => client.close()));
   console.log("ready");
 }
 

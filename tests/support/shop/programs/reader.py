@@ -27,4 +27,4 @@ with hearsay.follow(pattern, name="reader", ordered=order == "ordered") as messa
             note("gap")
         if message:
             note(message.headers.get("traceparent") or message.text().split()[0], repeat=message.repeat, id=message.id,
-                 ordered=order == "ordered", out_of_order=getattr(message, "out_of_order", False))  # new in 0.5.0
+                 ordered=order == "ordered", out_of_order=message.out_of_order)
