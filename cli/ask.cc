@@ -117,7 +117,7 @@ void wait_for_answer(Client& client) try { wait_for_daemon(client, -1); } catch 
 
 // Until all are accounted for. Returns how many have answered well.
 std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& options,
-                    const Reach& reach, Others& others) {
+                    std::size_t host_count, Others& others) {
     std::size_t answered = 0;
     while (true) {
         const auto item = visit.use([&](Client& client) {
@@ -138,8 +138,8 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
             others.away.push_back(json_text(label).value_or("") + " (left)");
         if (options.is_json) {
             Json end = object_of(*item);
-            end["hosts"] = reach.hosts;
-            end["too_old"] = reach.too_old;
+            end["hosts"] = host_count;
+            end["too_old"] = Json::array();  // a documented key
             print_json_line(end);
         }
         std::fflush(stdout);
@@ -187,10 +187,9 @@ void ask(const Globals& globals, const AskOptions& options) {
         if (error.name() == "no_responders" && options.to.empty()) throw nobody_answers(topic);
         throw visit.stop_for(error);
     }
-    const Reach reach = reach_of(visit.client());
+    const std::size_t host_count = client.reached();
     Others others;
-    const std::size_t answered = collect(visit, globals, options, reach, others);
-    tell_too_old(reach);
+    const std::size_t answered = collect(visit, globals, options, host_count, others);
     if (!others.away.empty())
         tell_hosts("offline, so not asked:", all_of(others.away) + "; to remove a retired host: " +
                                                  config::hint::sudo() + "hearsay forget HOST");
@@ -198,14 +197,11 @@ void ask(const Globals& globals, const AskOptions& options) {
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
     if (answered == 0 && is_complete) {
-        if (reach.hosts == 0)
-            throw Stop{kExitRefused,
-                       reach.too_old.empty() ? "no live host matches " + all_of(options.to) : ""};
+        if (host_count == 0) throw Stop{kExitRefused, "no live host matches " + all_of(options.to)};
         throw nobody_answers(topic);
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
-    const bool has_left_out = options.is_sealed && !reach.too_old.empty();
-    if (!is_complete || others.has_failed_away || has_left_out) throw Stop{kExitRefused, ""};
+    if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
 }
 
 }  // namespace

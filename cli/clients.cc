@@ -72,9 +72,7 @@ bool tell_of_hosts(const api::Clients& reply) {
     std::map<std::string, std::vector<std::string>> labels;
     bool lacks_hosts = false;
     for (const api::HostClients& host : reply.hosts) {
-        const char* const why = host.status == "too_old"   ? "Too old to list their programs"
-                                : host.status == "offline" ? "Offline"
-                                                           : "Did not answer";
+        const char* const why = host.status == "offline" ? "Offline" : "Did not answer";
         if (host.status != "ok") labels[why].push_back(host.label);
         lacks_hosts |= host.status != "ok";
         if (host.is_draining) labels["Draining"].push_back(host.label);

@@ -156,16 +156,12 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     const bool is_held = options.is_sealed ? std::ranges::count(to, own_key) == 0
                                            : !to.empty() && !arrival.is_meant(own_key);
 
-    // An operation of its own: an older service would ignore a flag, and store the copy open.
-    const Json begun = desk.ask({{"op", options.is_sealed ? "share.sealed" : "share"},
-                                 {"name", name},
-                                 {"room", original.room()},
-                                 {"held", is_held},
-                                 {"to", to},
-                                 {"ticket", desk_ticket(visit.client(), own_key)}});
-    if (!begun.empty())
-        throw Stop{kExitRefused,
-                   "this host's hearsay-files is too old for sealed files: upgrade and restart it"};
+    desk.ask({{"op", options.is_sealed ? "share.sealed" : "share"},
+              {"name", name},
+              {"room", original.room()},
+              {"held", is_held},
+              {"to", to},
+              {"ticket", desk_ticket(visit.client(), own_key)}});
     // Not before: the service may refuse to let a sealed name be sent in plain text.
     const std::vector<std::uint64_t> versions = arrival.ask_versions(name);
     const Json words = hand_over(desk, original, options.is_json);
@@ -214,11 +210,9 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                        published.message};
     if (!options.is_detached) {
         if (!await_arrival(visit, arrival, own_key, options.is_json)) throw Stop{kExitRefused, ""};
-        return;
+    } else if (options.is_json) {
+        print_json_line(arrival.json());
     }
-    if (options.is_json) print_json_line(arrival.json());
-    if (const auto too_old = arrival.too_old(); options.is_sealed && !too_old.empty())
-        throw Stop{kExitRefused, all_of(too_old) + ": " + kTooOldForSealed};
 }
 
 bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {

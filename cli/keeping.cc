@@ -5,7 +5,6 @@
 #include <set>
 
 #include "api/kept.h"
-#include "api/members.h"
 #include "api/rules.h"
 #include "api/run.h"
 #include "cli/shared/arguments.h"
@@ -83,11 +82,6 @@ void ban(const Globals& globals, const KeepingOptions& options) {
     const std::string recent = names_of(rules.hosts, is_recent);
     if (!recent.empty())
         std::fprintf(stderr, "Joined in the last 7 days and still admitted: %s\n", recent.c_str());
-    const std::string old = names_of(
-        rules.hosts, [](const api::ListedHost& host) { return host.is_too_old && host.is_online; });
-    if (!old.empty())
-        std::fprintf(stderr, "Too old to enforce bans until hearsay is upgraded there: %s\n",
-                     old.c_str());
 }
 
 void accept(const Globals& globals, const KeepingOptions& options) {
@@ -96,8 +90,7 @@ void accept(const Globals& globals, const KeepingOptions& options) {
     Visit(globals).ask("network.accept", request);
 }
 
-// Offline hosts judge them when they return, so a new role lets them run. One of release fa1f5ea
-// may still run them after the role is revoked.
+// Offline hosts judge them when they return, so a new role lets them run.
 void list_standing_orders(Visit& visit, const std::string& host, const std::string& key) {
     const auto orders = visit.ask<api::Kept>({{"topics", {api::kRunTopic}}});
     for (const api::KeptMessage& order : orders.messages)
@@ -112,7 +105,7 @@ void set_role(const Globals& globals, const KeepingOptions& options) {
     for (const std::string& host : options.hosts) {
         const Json request{{"name", options.role}, {"member", host}, {"on", !options.is_removed}};
         const Json reply = visit.ask("network.role", request);
-        if (reply.contains("member")) list_standing_orders(visit, host, reply["member"]);
+        if (!options.is_removed) list_standing_orders(visit, host, reply.at("member"));
     }
 }
 
@@ -120,19 +113,6 @@ void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
         throw Stop{kExitUsage, "give one or more roles that may publish there, or --everyone"};
     Visit(globals).ask("network.allow", {{"topic", options.topic}, {"roles", options.roles}});
-}
-
-void warn_of_hosts_without_limits(Visit& visit) {
-    const auto is_older = [](const std::string& version) {
-        const std::string number = version.substr(version.rfind(' ') + 1);
-        return number.starts_with("0.1.") || number.starts_with("0.2.") ||
-               number.starts_with("0.3.");
-    };
-    std::vector<std::string> older;
-    for (const api::Member& member : visit.ask<api::Members>().members)
-        if (is_older(member.version)) older.push_back(label_of(member));
-    if (!older.empty())
-        warn_once("these hosts do not enforce it until they are upgraded: " + some_of(older));
 }
 
 // The new limits come first, so that the role is never free in between.
@@ -157,7 +137,6 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
             visit.ask("network.allow", {{"topic", rule.topic}, {"roles", Json::array()}});
     }
     if (!was_restricted) advise("The role " + printable(options.role) + " was not restricted.\n");
-    if (!options.is_removed) warn_of_hosts_without_limits(visit);
 }
 
 void print_acls(const std::vector<api::TopicRule>& acls, const Painter& paint) {

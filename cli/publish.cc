@@ -129,13 +129,10 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
     }
     const bool is_kept = is_to_be_kept(options) && !is_job;
     if (options.to.empty() && !is_kept) return;
-    const Reach reach = reach_of(client);
-    sent["hosts"] = reach.hosts;
-    sent["too_old"] = reach.too_old;
-    tell_too_old(reach);
+    sent["hosts"] = client.reached();
+    sent["too_old"] = Json::array();  // a documented key
     if (is_kept) tell_away(client, sent);
-    if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty() &&
-        !options.is_sealed)
+    if (client.reached() == 0 && client.away().empty() && !options.to.empty() && !options.is_sealed)
         std::fprintf(
             stderr,
             "hearsay: no live host matches %s; hosts that return before it expires will get it\n",
@@ -158,18 +155,14 @@ std::string publish_alone(Client& client, const PublishOptions& options, const s
                : client.publish_to(options.to, topic, payload, publish_options(options));
 }
 
-// A recipient that cannot open a sealed message is a failure. tell_reach() has named it.
-void check_recipients_reached(const Client& client, const PublishOptions& options,
-                              const Recipients& recipients) {
-    if (!options.is_sealed) return;
+void warn_of_offline_recipients(const PublishOptions& options, const Recipients& recipients) {
+    if (is_to_be_kept(options)) return;
     std::vector<std::string> offline;
     for (const Recipient& host : recipients)
-        if (host.is_offline && !host.is_too_old && !is_to_be_kept(options))
-            offline.push_back(host.label);
+        if (host.is_offline) offline.push_back(host.label);
     if (!offline.empty())
         advise("hearsay: offline, and may miss it: " + some_of(offline) +
                "; --lifetime 7d keeps it for them\n");
-    if (!reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
 }
 
 // A slow host delays messages and must not cost any, so these are offered again.
@@ -210,7 +203,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     tell_slowed(visit.client().slowed());
     tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
-    check_recipients_reached(visit.client(), options, recipients);
+    warn_of_offline_recipients(options, recipients);
 }
 
 // What is wrong with a stream is told while it runs: it may have no end.
@@ -348,7 +341,7 @@ void publish_lines(const Globals& globals, PublishOptions options) {
         throw Stop{kExitRefused, std::to_string(refused) + " of " +
                                      std::to_string(published + refused) +
                                      " messages were refused: " + reason};
-    check_recipients_reached(visit.client(), options, recipients);
+    warn_of_offline_recipients(options, recipients);
 }
 
 void print_audience(const Globals& globals, const PublishOptions& options) {

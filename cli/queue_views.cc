@@ -105,9 +105,6 @@ void print_queue(const api::Queue& queue) {
                  holders_text(queue) + (queue.has_named_holders ? "; chosen by name" : ""));
     if (queue.counts) print_queue_counts(queue, *queue.counts);
     if (queue.is_full) print_detail("Problem", "it is full, so publishers are refused");
-    if (!queue.old_hosts.empty())
-        print_detail("Problem",
-                     "its settings need hearsay 0.6.0 or later on " + all_of(queue.old_hosts));
     for (const api::QueueHolder& holder : queue.holders)
         if (!holder.problem.empty())
             print_detail("Problem", printable(holder.label + ": " + holder.problem));

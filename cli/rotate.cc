@@ -57,10 +57,7 @@ std::string with_reasons(const ListedHosts& hosts) {
     for (const api::ListedHost& host : hosts) {
         text +=
             (text.empty() ? "" : ", ") + printable(host.name.empty() ? host.short_id : host.name);
-        if (!host.is_online)
-            text += " (away)";
-        else if (host.secret == "unknown")
-            text += " (older hearsay)";
+        if (!host.is_online) text += " (away)";
     }
     return text;
 }
@@ -104,11 +101,9 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
             "the old secret is still valid, because these hosts may not have the new one: " +
                 with_reasons(lacking) +
                 "\nIf one of them is online, `hearsay check` on it may name the cause."
-                "\nOffline hosts get it when they return; an older hearsay needs this token: " +
+                "\nOffline hosts get it when they return.\nFor a host that is gone for good: " +
                 config::hint::sudo() +
-                "hearsay network join\nFor a host that is gone for good: " + config::hint::sudo() +
-                "hearsay network ban HOST\nThen run this again. To finish without them, or with an "
-                "older hearsay: " +
+                "hearsay network ban HOST\nThen run this again. To finish without them: " +
                 config::hint::sudo() + "hearsay network rotate --force"};
     }
     ListedHosts behind;

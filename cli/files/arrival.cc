@@ -21,7 +21,6 @@ constexpr std::chrono::milliseconds kOwnCopyPause{50};
 
 std::string words_for_state(const std::string& state, const std::string& problem) {
     if (state == "no_service") return "takes no files: hearsay-files is not running there";
-    if (state == "too_old") return "its hearsay is too old to receive files: upgrade it";
     if (state == "replaced") return "a newer file has replaced it";
     if (state == "unheard") return "has not received the offer, or it was withdrawn";
     if (state == "silent") return "does not answer";
@@ -52,7 +51,7 @@ Arrival Arrival::of_selected(Visit& visit, const api::Selection& selected) {
     for (const api::SelectedHost& host : selected.hosts) {
         if (!is_gone(host.state))
             arrival.to_.push_back(host.id);
-        else if (!host.is_too_old)
+        else
             arrival.away_.push_back(host.label);
     }
     return arrival;
@@ -61,9 +60,7 @@ Arrival Arrival::of_selected(Visit& visit, const api::Selection& selected) {
 Arrival::Arrival(Visit& visit, const Recipients& recipients)
     : visit_(visit), is_listed_(true), is_sealed_(true) {
     for (const Recipient& host : recipients) {
-        if (host.is_too_old)
-            too_old_.push_back(host.label);
-        else if (host.is_offline)
+        if (host.is_offline)
             away_.push_back(host.label);
         else
             to_.push_back(host.id);
@@ -84,7 +81,6 @@ void Arrival::follow(const Json& offer, const PublishedOffer& published) {
     size_ = offer.value("size", std::uint64_t{0});
     is_removal_ = offer.value("remove", false);
     if (is_sealed_) return;
-    too_old_ = reach_of(visit_.client()).too_old;
     std::istringstream away(visit_.client().away());
     for (std::string label; std::getline(away >> std::ws, label, ',');)
         if (std::ranges::count(away_, label) == 0) away_.push_back(label);
@@ -200,7 +196,6 @@ void Arrival::note(const hearsay_item& answer) {
                 std::string(static_cast<const char*>(answer.payload), answer.payload_size),
                 [](int depth, Json::parse_event_t, Json&) { return depth <= 1; });
             state = said.at("state");
-            if (is_sealed_ && !said.value("sealed", false)) state = "too_old";
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
             host.lacks_grant = said.value("cause", "") == "not_in_senders";
@@ -212,12 +207,10 @@ void Arrival::note(const hearsay_item& answer) {
             state = "no_service";  // some other program answers there
         }
     }
-    if (!is_sealed_ && std::ranges::count(too_old_, host.label) != 0) state = "too_old";
     if (std::exchange(host.state, state) != state) host.since = Clock::now();
 }
 
 std::string Arrival::words_for(const Host& host) const {
-    if (is_sealed_ && host.state == "too_old") return kTooOldForSealed;
     if (host.state == "unheard" && !why_ended_.empty()) return why_ended_;
     return words_for_state(host.state, host.problem);
 }
@@ -236,10 +229,9 @@ Arrival::Verdict Arrival::verdict(const Host& host) const {
 std::vector<Arrival::Host> Arrival::all() const {
     std::vector<Host> hosts;
     for (const auto& [key, host] : hosts_) hosts.push_back(host);
-    for (const auto& [names, state] : {std::pair(&too_old_, "too_old"), std::pair(&away_, "off")})
-        for (const std::string& label : *names)
-            if (std::ranges::count(hosts, label, &Host::label) == 0)
-                hosts.push_back({label, state, 0, "", {}});
+    for (const std::string& label : away_)
+        if (std::ranges::count(hosts, label, &Host::label) == 0)
+            hosts.push_back({label, "off", 0, "", {}});
     std::ranges::sort(hosts, {}, &Host::label);
     return hosts;
 }
@@ -248,13 +240,6 @@ std::vector<std::string> Arrival::labels(Verdict wanted) const {
     std::vector<std::string> found;
     for (const Host& host : all())
         if (verdict(host) == wanted) found.push_back(host.label);
-    return found;
-}
-
-std::vector<std::string> Arrival::too_old() const {
-    std::vector<std::string> found;
-    for (const Host& host : all())
-        if (host.state == "too_old") found.push_back(host.label);
     return found;
 }
 

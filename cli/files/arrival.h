@@ -9,9 +9,6 @@
 
 namespace hearsay::client {
 
-inline constexpr const char* kTooOldForSealed =
-    "its hearsay is too old for sealed files: upgrade it, and restart hearsay-files";
-
 // How far the hosts are with an offer of `hearsay share` or `hearsay files --remove`.
 class Arrival {
 public:
@@ -31,9 +28,7 @@ public:
     std::string await_own_copy(const std::string& own_key, bool is_held) const;
 
     bool is_meant(const std::string& key) const { return hosts_.contains(key); }
-    bool is_for_nobody() const { return hosts_.empty() && too_old_.empty() && away_.empty(); }
-    // Their labels.
-    std::vector<std::string> too_old() const;
+    bool is_for_nobody() const { return hosts_.empty() && away_.empty(); }
     // Waiting will bring no more.
     bool is_over() const;
     // Every host that is alive has done it.
@@ -62,10 +57,10 @@ private:
         std::uint64_t bytes = 0;
         std::string problem;
         Clock::time_point since;     // of the state
-        bool found_nothing = false;  // to remove; released hosts do not say
-        bool is_unchanged = false;   // it had this content; likewise
-        bool lacks_grant = false;    // this host is not among its files.senders; likewise
-        bool is_swapped = false;     // likewise
+        bool found_nothing = false;  // to remove
+        bool is_unchanged = false;   // it had this content
+        bool lacks_grant = false;    // this host is not among its files.senders
+        bool is_swapped = false;
     };
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
@@ -89,7 +84,6 @@ private:
     std::string why_ended_;  // empty: the offer stands
     std::vector<std::uint64_t> versions_;
     std::map<std::string, Host> hosts_;  // by key
-    std::vector<std::string> too_old_;
     std::vector<std::string> away_;  // some of them for so long that they are no members
 };
 

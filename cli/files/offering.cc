@@ -87,10 +87,7 @@ PublishedOffer publish_offer(Visit& visit, Json offer, const std::vector<std::st
 }
 
 void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_message) {
-    Json ids = words.value("standing", Json::array());
-    // An older service names only the last.
-    if (!words.contains("standing") && !words.at("replaces").is_null())
-        ids.push_back(words.at("replaces").at("message"));
+    const Json& ids = words.at("standing");
     const auto fresh = ids.empty() ? std::nullopt : kept_offer(visit, new_message);
     if (!fresh) return;
     for (const Json& id : ids) {

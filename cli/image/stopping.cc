@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <string>
 
 #include "addons/files/local/line.h"
@@ -31,16 +30,6 @@ std::string systemctl(const std::vector<std::string>& arguments) {
 [[noreturn]] void refuse_running(const std::string& program) {
     throw Stop{kExitRefused, "nothing was deleted: " + program +
                                  " is still running; stop it, then run this again"};
-}
-
-// Releases before 0.2.0 hold no lock. The kernel cuts the name of a program at 15 bytes.
-bool is_handlers_running(const Installation& installation) {
-    std::ifstream file(installation.handlers_run() + "/status");
-    const Json status = Json::parse(file, nullptr, false);
-    if (!status.is_object()) return false;
-    std::string name;
-    std::ifstream("/proc/" + std::to_string(status.value("pid", 0)) + "/comm") >> name;
-    return name == "hearsay-handler";
 }
 
 bool is_services_running(const Installation& installation) {
@@ -83,10 +72,8 @@ std::vector<Directory> lock_out_programs(const Installation& installation,
         lock(path + "/" + files::kWorkFolder, "hearsay-files");
     lock(installation.handlers_state(), "hearsay-handlers");
     for (const Installation& each :
-         installation.is_of_user ? Installation::all_of_user() : std::vector{installation}) {
-        if (is_handlers_running(each)) refuse_running("hearsay-handlers");
+         installation.is_of_user ? Installation::all_of_user() : std::vector{installation})
         if (is_services_running(each)) refuse_running("hearsay-services");
-    }
     return locks;
 }
 

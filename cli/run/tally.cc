@@ -29,8 +29,6 @@ std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped
     if (is_result(report.status) ? report.exit_code >= 0 && report.why.size() > plain.size()
                                  : !report.why.empty() && report.cause != "not_running")
         notes.push_back(printable(report.why));
-    if (report.cause == "bad_order")
-        notes.emplace_back("its hearsay may be too old for an option such as --needs: upgrade it");
     if (report.capped_timeout_s != 0)
         notes.push_back("--timeout is capped at " + std::to_string(report.capped_timeout_s) +
                         " s, the `timeout` of its [[run]] table");
@@ -38,7 +36,7 @@ std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped
     return notes;
 }
 
-// Hosts without hearsay-handlers, and older ones, give no cause.
+// A host without hearsay-handlers may give no cause.
 bool lacks_grant(const RunReport& report) {
     return report.status == RunState::refused &&
            (report.cause == "not_in_from" || report.cause == "no_run_table" ||
@@ -118,7 +116,6 @@ std::string RunTally::text(const Painter& paint) const {
     name("not run", with({RunState::skipped, RunState::waiting}));
     name("does not allow it", refused(false));
     name("hearsay-handlers is not running", refused(true));
-    name("too old for it, upgrade hearsay", with({RunState::too_old}));
     name("silent", with({RunState::silent, RunState::asked}));
     name("off", with({RunState::off}));
     const auto queued = [&](bool waits_for_files) {

@@ -148,11 +148,6 @@ void judge_doubts(const Globals& globals, const CLI::App& verb,
     if (!warning.empty()) warn_once(warning);
 }
 
-std::string selected_state(const api::SelectedHost& host) {
-    if (host.is_too_old) return "too old";
-    return is_gone(host.state) ? "offline" : "online";
-}
-
 }  // namespace
 
 void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
@@ -284,16 +279,15 @@ void print_selection(Visit& visit, const std::vector<std::string>& words, bool i
     }
     if (is_json) return;
     Table table({"NAME", "STATE"});
-    std::map<std::string, std::size_t> counts;
+    std::size_t offline = 0;
     for (const api::SelectedHost& host : hosts) {
-        table.row({printable(host.label), selected_state(host)});
-        ++counts[selected_state(host)];
+        table.row({printable(host.label), is_gone(host.state) ? "offline" : "online"});
+        if (is_gone(host.state)) ++offline;
     }
     std::fputs(table.text({}).c_str(), stdout);
     std::fflush(stdout);
     std::string summary = "hearsay: dry run: " + std::to_string(hosts.size()) + " selected";
-    for (const char* const state : {"offline", "too old"})
-        if (counts[state] > 0) summary += ", " + std::to_string(counts[state]) + " " + state;
+    if (offline > 0) summary += ", " + std::to_string(offline) + " offline";
     advise(summary + "\n");
 }
 

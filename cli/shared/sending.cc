@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <sstream>
 
 #include "api/json/reader.h"
 #include "base/utf8.h"
@@ -97,22 +96,6 @@ void check_recipients(bool is_sealed, const std::vector<std::string>& to) {
         throw Stop{
             kExitUsage,
             "--sealed needs recipients: --to KEY, --to @ROLE, or --to NAME for a confirmed name"};
-}
-
-Reach reach_of(const Client& client) {
-    Reach reach;
-    std::string labels;
-    reach.hosts = client.reached(&labels);
-    std::istringstream text(labels);
-    for (std::string label; std::getline(text >> std::ws, label, ',');)
-        reach.too_old.push_back(label);
-    return reach;
-}
-
-void tell_too_old(const Reach& reach) {
-    if (reach.too_old.empty()) return;
-    std::fprintf(stderr, "hearsay: not sent to %s: hearsayd is too old there; upgrade it\n",
-                 all_of(reach.too_old).c_str());
 }
 
 std::string some_of(const std::vector<std::string>& names) {

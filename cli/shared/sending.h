@@ -32,15 +32,6 @@ void add_sealed_flag(CLI::App& verb, bool& is_sealed);
 // Stops with what to type if --sealed is given without --to.
 void check_recipients(bool is_sealed, const std::vector<std::string>& to);
 
-// Whom the last message or question was for.
-struct Reach {
-    std::size_t hosts = 0;             // alive
-    std::vector<std::string> too_old;  // labels of those that it cannot be given to
-};
-Reach reach_of(const Client& client);
-// Says on standard error who is too old.
-void tell_too_old(const Reach& reach);
-
 // "a, b, c", of many the first ten "and 7 more".
 std::string some_of(const std::vector<std::string>& names);
 std::string all_of(const std::vector<std::string>& names);

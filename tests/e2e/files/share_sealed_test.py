@@ -285,17 +285,6 @@ class Sealed(unittest.TestCase):
         self.assertEqual(modes(self.gamma.folder / self.name), {0o600})
         eventually(lambda: "gamma" in alive(self.alpha.daemon), "gamma to be back")
 
-    def test_a_service_that_does_not_know_sealing_is_named(self):
-        self.stop_service(self.gamma)
-        old = subprocess.Popen(self.gamma.daemon.command_line(
-            "answer", TOPIC, "--exec", "cat", self.original("answer", b'{"state":"unheard"}')))
-        self.addCleanup(old.wait)
-        self.addCleanup(old.kill)
-        eventually(self.gamma.answers, "the answers of an older service")
-        for more in ([], ["--no-wait"]):
-            self.assert_refused(self.seal(self.original(self.name), self.beta, self.gamma, more=more),
-                                "gamma: its hearsay is too old for sealed files")
-
     def test_recipients_must_be_proved(self):
         image = self.original(self.name)
         self.assert_refused(self.alpha.run("share", image, "--sealed"), "--sealed needs recipients", code=2)

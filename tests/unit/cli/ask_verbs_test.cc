@@ -32,15 +32,13 @@ struct Talk {
 };
 
 // `hearsay ARGUMENTS` at a daemon that knows of `hosts` and sends `events`.
-Talk ask_hosts(const std::string& arguments, const std::string& events, int hosts = 3,
-               const std::string& too_old = "") {
+Talk ask_hosts(const std::string& arguments, const std::string& events, int hosts = 3) {
     Talk talk;
     FakeDaemon daemon([&](FakeConnection& connection) {
         talk.request = connection.line();
         talk.payload = connection.bytes(Json::parse(talk.request)["size"].get<std::size_t>());
         connection.answer(talk.request, R"("ok":true,"question":"5f/1","hosts":)" +
-                                            std::to_string(hosts) + R"(,"too_old":[)" + too_old +
-                                            "]");
+                                            std::to_string(hosts) + R"(,"too_old":[])");
         connection.send(events);
         connection.line();
     });
@@ -103,12 +101,11 @@ TEST_CASE("who is missing is named, and the exit code says so") {
         answer_of("alpha", "ok", "0.7") + answer_of("beta", "error", "df: /x: no\n") +
             answer_of("gamma", "gone") + answer_of("delta", "nobody") + answer_of("eps", "silent") +
             answer_of("zeta", "silent") + asked(R"("beta","eps")"),
-        6, R"("web8","web9")");
+        6);
     CHECK(talk.outcome.exit_code == 1);
     CHECK(talk.outcome.out == "alpha: 0.7\n");
     CHECK(talk.outcome.err ==
           "hearsay: beta says error: df: /x: no\n"
-          "hearsay: not sent to web8, web9: hearsayd is too old there; upgrade it\n"
           "hearsay: failed or left before replying: gamma\n"
           "hearsay: silent for 2s: eps, zeta\n"
           "hearsay: nobody answers load on delta\n");
@@ -128,9 +125,6 @@ TEST_CASE("hosts where nobody answers do not matter unless that is all of them")
     const Outcome nowhere = ask_hosts("ask load --to role=web", asked(), 0).outcome;
     CHECK(nowhere.exit_code == 1);
     CHECK(nowhere.err == "hearsay: no live host matches role=web\n");
-    const Outcome old = ask_hosts("ask load --to web9", asked(), 0, R"("web9")").outcome;
-    CHECK(old.exit_code == 1);
-    CHECK(old.err == "hearsay: not sent to web9: hearsayd is too old there; upgrade it\n");
 }
 
 TEST_CASE("answers as JSON are one object a line, and the last line counts") {
@@ -150,6 +144,7 @@ TEST_CASE("answers as JSON are one object a line, and the last line counts") {
     CHECK(Json::parse(line)["event"] == "asked");
     CHECK(Json::parse(line)["ok"] == 1);
     CHECK(Json::parse(line)["hosts"] == 3);
+    CHECK(Json::parse(line)["too_old"] == Json::array());
     CHECK_FALSE(std::getline(lines, line));
 }
 
@@ -228,15 +223,14 @@ Outcome publish_to_web(const std::string& reach, Json& request) {
     return ask(daemon, "publish deploy v2 --to role=web --json");
 }
 
-TEST_CASE("a message to some hosts says whom it does not reach") {
+TEST_CASE("a message to some hosts says if it reaches none") {
     Json request;
-    const Outcome old = publish_to_web(R"("hosts":0,"too_old":["web9"])", request);
-    CHECK(old.exit_code == 0);
+    const Outcome none = publish_to_web(R"("hosts":0,"too_old":[])", request);
+    CHECK(none.exit_code == 0);
     CHECK(request["to"] == Json::parse(R"(["role=web"])"));
-    CHECK(Json::parse(old.out) ==
-          Json::parse(R"({"schema":1,"message":"ab/0","hosts":0,"too_old":["web9"]})"));
-    CHECK(old.err == "hearsay: not sent to web9: hearsayd is too old there; upgrade it\n");
-    CHECK(publish_to_web(R"("hosts":0,"too_old":[])", request).err ==
+    CHECK(Json::parse(none.out) ==
+          Json::parse(R"({"schema":1,"message":"ab/0","hosts":0,"too_old":[]})"));
+    CHECK(none.err ==
           "hearsay: no live host matches role=web; hosts that return before it expires will get "
           "it\n");
     CHECK(publish_to_web(R"("hosts":2,"too_old":[])", request).err.empty());

@@ -1,12 +1,11 @@
-// Sealing in the library and the command, with a scripted daemon for old hosts and odd replies.
+// Sealing in the library, with a scripted daemon for refusals and odd replies.
 #include "client/hearsay.hpp"
 #include "tests/catch.h"
-#include "tests/unit/cli/run_command.h"
 #include "tests/unit/client/fake_daemon.h"
 
 namespace hearsay::client {
 
-TEST_CASE("a daemon that cannot seal is named as too old, and is sent no plain message") {
+TEST_CASE("a daemon that cannot seal is sent no plain message") {
     std::string request;
     std::string next_request;
     FakeDaemon daemon([&](FakeConnection& connection) {
@@ -19,7 +18,7 @@ TEST_CASE("a daemon that cannot seal is named as too old, and is sent no plain m
         Client client;
         client.connect(daemon.path());
         CHECK_THROWS_AS(client.publish_sealed({"@db"}, "t", "secret"), Error);
-        CHECK(client.last_error().find("too old to seal") != std::string::npos);
+        CHECK(client.last_code() == "unknown_op");
     }
     daemon.finish();
     CHECK(request == R"({"id":1,"op":"publish.sealed","topic":"t","to":["@db"],"size":6})");
@@ -75,26 +74,6 @@ TEST_CASE("whether an item is sealed, and its user, are known however it arrives
         CHECK(client.is_sealed() == is_sealed);
         CHECK(client.user() == user);
         CHECK((line.find(R"("sealed":true)") != std::string::npos) == is_sealed);
-    }
-}
-
-TEST_CASE("a recipient that is too old to open a sealed message or question is a failure") {
-    for (const std::string verb : {"publish", "ask"}) {
-        const FakeDaemon daemon([&](FakeConnection& connection) {
-            if (verb == "publish")
-                connection.answer(connection.line(), R"("ok":true,"recipients":[])");
-            connection.answer(
-                connection.line(),
-                R"("ok":true,"message":"u/0","question":"u/0","hosts":1,"too_old":["db2"])");
-            connection.send(R"({"event":"answer","question":"u/0","status":"ok","size":0})"
-                            "\n"
-                            R"({"event":"asked","question":"u/0","ok":1,"missing":[]})"
-                            "\n");
-            connection.line();
-        });
-        const Outcome outcome = ask(daemon, verb + " t secret --sealed --to @db");
-        CHECK(outcome.exit_code == 1);
-        CHECK(outcome.err == "hearsay: not sent to db2: hearsayd is too old there; upgrade it\n");
     }
 }
 
