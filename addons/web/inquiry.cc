@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/json/reader.h"
+#include "client/requests.h"
 
 namespace hearsay::web {
 namespace {
@@ -62,7 +63,7 @@ std::optional<Inquiry::Replies> Inquiry::read(const client::Deadline& deadline) 
 
 std::optional<std::string> refusal_in(const std::string& reply) {
     if (flag_at(reply, "ok")) return std::nullopt;
-    return text_at(json_member(reply, "error"), "message");
+    return client::refusal_text(reply);
 }
 
 }  // namespace hearsay::web

@@ -150,16 +150,8 @@ Stop stop_for(const Error& error, const std::string& path) {
             return {kExitNotRunning, no_answer(path)};
         case HEARSAY_CLOSED:
             return {kExitNotRunning, error.what()};
-        case HEARSAY_REFUSED:
-            if (error.name() == "unknown_op" ||
-                std::string_view(error.what()).find("is not a key of a request") !=
-                    std::string_view::npos)
-                return {kExitRefused,
-                        "hearsayd is older than this command and cannot do that; after upgrading "
-                        "it, run: " +
-                            config::hint::restart_daemon()};
-            break;
         case HEARSAY_OK:
+        case HEARSAY_REFUSED:
         case HEARSAY_BAD_ARGUMENT:
         case HEARSAY_PROTOCOL:
         case HEARSAY_SYSTEM:

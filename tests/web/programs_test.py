@@ -211,7 +211,7 @@ class Programs(Console):
     def test_programs_that_are_not_known_are_not_well(self):
         a, = self.network_of("alpha")
         outcomes = {"have not answered": None,
-                    "no memory": {"ok": False, "error": {"code": "busy", "message": "it has no memory"}},
+                    "upgrade and restart it": {"ok": False, "error": {"code": "unknown_op", "message": "no such op"}},
                     "not caught up": {"ok": True, "hosts": [], "complete": False}}
         daemon = Recording(self, a)
         for words, outcome in outcomes.items():

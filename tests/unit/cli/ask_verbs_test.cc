@@ -161,14 +161,16 @@ TEST_CASE("what is typed wrong in a question is told with what to type") {
     CHECK(run("ask").exit_code == 2);
 }
 
-TEST_CASE("a daemon that knows no questions is told to be upgraded") {
+TEST_CASE("an operation that the daemon does not know gets the advice to upgrade it") {
     FakeDaemon daemon([](FakeConnection& connection) {
         connection.answer(connection.line(),
                           R"("ok":false,"error":{"code":"unknown_op","message":"no ask"})");
     });
     const Outcome outcome = ask(daemon, "ask load");
     CHECK(outcome.exit_code == 1);
-    CHECK_THAT(outcome.err, Catch::Contains("systemctl restart hearsay"));
+    CHECK(outcome.err ==
+          "hearsay: no ask; the local hearsayd is older than this program, so upgrade and restart "
+          "it\n");
 }
 
 TEST_CASE("the output of a command is the answer, and its input the question") {
