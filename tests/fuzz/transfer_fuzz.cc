@@ -23,7 +23,6 @@ struct Sample {
     std::vector<Bytes> pieces;
     Cable server;
     Cable client;
-    Cable client_without_delta{Tls(false), {}, {}, {}};
 };
 
 Bytes receive(Stream& stream, std::size_t size) {
@@ -53,15 +52,12 @@ Bytes blocks_of(const Bytes& piece, const BlockMap& map) {
 // Whether the request is valid; then its reply has been checked.
 bool check_request(const Sample& host, Stream& stream, Program& program) {
     const Piece piece = send_piece_number(stream, program);
-    Want want = Want::whole;
+    const auto want = static_cast<Want>(program.below(8) == 7 ? program.byte() : program.below(3));
+    stream.send(Bytes{static_cast<std::uint8_t>(want)});
     BlockMap map;
-    if (stream.has_delta()) {
-        want = static_cast<Want>(program.below(8) == 7 ? program.byte() : program.below(3));
-        stream.send(Bytes{static_cast<std::uint8_t>(want)});
-        map.bits.fill(program.byte());
-        std::ranges::copy(program.bytes(program.below(16)), map.bits.begin());
-        if (want == Want::blocks) stream.send(map.bits);
-    }
+    map.bits.fill(program.byte());
+    std::ranges::copy(program.bytes(program.below(16)), map.bits.begin());
+    if (want == Want::blocks) stream.send(map.bits);
     if (piece >= host.pieces.size() || want > Want::blocks) return false;
     const Bytes& bytes = host.pieces[piece];
     if (want == Want::chunks) {
@@ -84,7 +80,6 @@ void check_feeder(Sample& host, Cable& client, Program& program) {
     listener.introduce(host.server, client);
     Stream stream =
         Stream::dial(client.tls, client.peers, host.server.tls.key(), listener.address());
-    INSIST(stream.has_delta() == (&client == &host.client));
     const std::uint8_t manner = program.below(8) == 7 ? program.byte() : program.byte() & 3;
     Hash root = host.shape.root;
     if (program.below(8) == 7) root.bytes[program.below(Hash::kSize)] ^= 1;
@@ -130,7 +125,7 @@ Bytes chunk_list(const Sample& host, Piece piece, Program& program) {
 }
 
 Bytes next_reply(const Sample& host, Stream& stream, Program& program) {
-    const Bytes asked = receive(stream, stream.has_delta() ? 5 : 4);
+    const Bytes asked = receive(stream, 5);
     ByteReader reader(asked);
     const Piece piece = reader.u32();
     const auto want = static_cast<Want>(reader.u8());
@@ -201,11 +196,10 @@ void check_fetch(Sample& host, Cable& client, Program& program) {
 
 void check_transfer(Program program) {
     static Sample host;
-    Cable& client = program.below(4) == 3 ? host.client_without_delta : host.client;
     if (program.coin())
-        check_feeder(host, client, program);
+        check_feeder(host, host.client, program);
     else
-        check_fetch(host, client, program);
+        check_fetch(host, host.client, program);
 }
 
 }  // namespace

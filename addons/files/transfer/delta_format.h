@@ -5,7 +5,7 @@
 #include "addons/files/store/basis.h"
 #include "addons/files/transfer/stream.h"
 
-// How a client asks for less than a piece, on a Stream that has_delta(): PROTOCOL.md, "Files".
+// How a client asks for less than a piece: PROTOCOL.md, "Files".
 namespace hearsay::files {
 
 // Follows the piece's number in a request.

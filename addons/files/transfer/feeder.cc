@@ -22,7 +22,7 @@ struct PieceRequest {
 
 PieceRequest receive_request(Stream& stream) {
     std::array<std::uint8_t, 5> head{};
-    stream.receive(MutableBytes(head).first(stream.has_delta() ? 5 : 4));
+    stream.receive(head);
     ByteReader reader(head);
     PieceRequest request;
     request.piece = reader.u32();

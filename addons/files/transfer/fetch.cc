@@ -31,7 +31,7 @@ void Fetch::step() {
         look_after_ = kLookAfterMin;
         next_look_ = Clock::now() + look_after_;
     }
-    if (source_->stream.has_delta() && std::exchange(may_begin_delta_, false)) {
+    if (std::exchange(may_begin_delta_, false)) {
         begin_delta();
         // Indexing may outlast the source's patience, and then its hanging up is no fault.
         if (delta_) source_->has_given = true;
@@ -70,7 +70,7 @@ void Fetch::ask(Source& source) {
     // What comes in a tenth of a second: more than a round trip, and little to lose by leaving.
     auto window = static_cast<std::size_t>(std::clamp(rate_ / 10, 4.0, 64.0));
     Want want = Want::whole;
-    if (delta_ && source.stream.has_delta()) {
+    if (delta_) {
         want = delta_->wants_chunks() ? Want::chunks : Want::whole;
         window = want == Want::chunks ? delta_->window() : std::min(window, delta_->window());
     }
@@ -87,7 +87,7 @@ void Fetch::send_request(Source& source, Request request) {
     Bytes bytes;
     ByteWriter writer(bytes);
     writer.u32(request.piece);
-    if (source.stream.has_delta()) writer.u8(static_cast<std::uint8_t>(request.want));
+    writer.u8(static_cast<std::uint8_t>(request.want));
     if (request.want == Want::blocks)
         writer.bytes(
             BlockMap::outside(request.matches, pieces_.shape().size_of(request.piece)).bits);

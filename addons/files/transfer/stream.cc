@@ -21,7 +21,8 @@ constexpr int kPeerLookMs = 200;  // how often a stream that waits sees whether 
 // A piece with the overhead of its TLS records. OpenSSL by itself makes a system call for each
 // record of 16 KiB, which takes more CPU than encrypting it.
 constexpr long kBufferSize = kPieceSize + 1024;
-// An ALPN list (RFC 7301) of one name.
+// An ALPN list (RFC 7301) of one name. A service of 0.6.0 uses delta_format.h only if both sides
+// have agreed on that name.
 constexpr std::string_view kDeltaProtocol =
     "\x0f"
     "hearsay-files/2";
@@ -99,7 +100,7 @@ PeerKey key_in(const X509* certificate) {
 
 }  // namespace
 
-Tls::Tls(bool has_delta) : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
+Tls::Tls() : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
     const std::shared_ptr<EVP_PKEY> pair(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"),
                                          EVP_PKEY_free);
     const std::shared_ptr<X509> certificate(X509_new(), X509_free);
@@ -114,12 +115,10 @@ Tls::Tls(bool has_delta) : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
         SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) != 1)
         throw Trouble("OpenSSL cannot make an Ed25519 key for TLS 1.3 (" + openssl_reason() +
                       "): its policy in openssl.cnf has to allow both");
-    if (has_delta) {
-        SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
-        if (SSL_CTX_set_alpn_protos(context, bytes_of(kDeltaProtocol).data(),
-                                    static_cast<unsigned>(kDeltaProtocol.size())) != 0)
-            fail("cannot set up TLS", ENOMEM);
-    }
+    SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
+    if (SSL_CTX_set_alpn_protos(context, bytes_of(kDeltaProtocol).data(),
+                                static_cast<unsigned>(kDeltaProtocol.size())) != 0)
+        fail("cannot set up TLS", ENOMEM);
     // TLS proves that the other side has the key of its certificate; Stream judges whose that is.
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     SSL_CTX_set_cert_verify_callback(
@@ -146,13 +145,6 @@ Stream Stream::accept(const Tls& tls, const Peers& peers, FileDescriptor socket)
     Stream stream(tls, peers, std::move(socket));
     stream.shake_hands(SSL_accept);
     return stream;
-}
-
-bool Stream::has_delta() const {
-    const unsigned char* name = nullptr;
-    unsigned size = 0;
-    SSL_get0_alpn_selected(session_.get(), &name, &size);
-    return size != 0;  // OpenSSL accepts no other name than the one that was offered
 }
 
 void Stream::give_way() {

@@ -15,9 +15,7 @@ namespace hearsay::files {
 // there is no authority, no date and no file.
 class Tls {
 public:
-    // Without `has_delta` it speaks like a service that sends only whole pieces.
-    explicit Tls(bool has_delta);
-    Tls() : Tls(true) {}
+    Tls();
     const PeerKey& key() const { return key_; }
 
 private:
@@ -51,8 +49,6 @@ public:
     static Stream accept(const Tls& tls, const Peers& peers, FileDescriptor socket);
 
     const PeerKey& peer() const { return *peer_; }
-    // Whether both sides know delta_format.h; agreed by ALPN, which older services ignore.
-    bool has_delta() const;
     // From now on pieces are sent: each in one system call, and last in this host's queue and on
     // Wi-Fi (RFC 8325).
     void give_way();

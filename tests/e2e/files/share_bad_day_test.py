@@ -167,6 +167,7 @@ class BadDay(SharingCase):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         context.load_cert_chain(pem, f"{pem}.key")
+        context.set_alpn_protocols(["hearsay-files/2"])
         with alpha.daemon.api() as api:
             api.call("subscribe", topics=["hearsay/files"])
             alpha.run("share", self.original("a", b"for members"))
@@ -177,7 +178,8 @@ class BadDay(SharingCase):
             """As PROTOCOL.md has it: knock anyway, then ask."""
             with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), PATIENCE) as plain, \
                     context.wrap_socket(plain) as stream:
-                stream.sendall(b"\3" + root + struct.pack("<II", 0, piece))
+                stream.sendall(b"\3" + root + struct.pack("<IIB", 0, piece, 0))
+                self.assertEqual(stream.selected_alpn_protocol(), "hearsay-files/2")
                 return stream.recv(33)[:1] + stream.recv(100)
             return b""
         self.assertEqual(fetch(2), b"")

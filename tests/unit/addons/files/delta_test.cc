@@ -23,10 +23,9 @@ struct Update {
     explicit Update(const Files& before) : older(publisher.share(before)) {}
 
     // The bytes that travel.
-    std::uint64_t to(const Files& after, bool server_has_delta = true,
-                     bool client_has_delta = true) {
-        Cable server{Tls(server_has_delta), {}, {}, {}};
-        Cable client{Tls(client_has_delta), {}, {}, {}};
+    std::uint64_t to(const Files& after) {
+        Cable server;
+        Cable client;
         rig::Receiver receiver(publisher.share(after)->shape(), older);
         const std::uint64_t sent = receiver.fetch(publisher, server, client);
         CHECK(receiver.has(after));
@@ -68,13 +67,6 @@ TEST_CASE("a long listing is not sent again for one new file") {
 TEST_CASE("files too small to list as chunks are sent whole") {
     Update update(small_files("/a", kChunksMax + 1, 8));
     CHECK(update.to(small_files("/b", kChunksMax + 1, 8)) > 8 * kChunksMax);
-}
-
-TEST_CASE("a service without delta transfer sends and receives whole pieces") {
-    const std::string image = noise(300'000, 1);
-    Update update(Files{{"", image}});
-    CHECK(update.to({{"", "a" + image}}, false, true) > image.size());
-    CHECK(update.to({{"", "b" + image}}, true, false) > image.size());
 }
 
 TEST_CASE("a previous version that is changed, cut short or gone still gives the right bytes") {
