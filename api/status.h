@@ -381,7 +381,7 @@ struct Finding {
 };
 
 struct Health {
-    std::optional<std::vector<Finding>> findings;
+    std::vector<Finding> findings;
     Texts sentences;                               // of the findings by which monitoring warns
 
     static void fields(auto& field, auto& self) {
@@ -404,7 +404,7 @@ struct Status {
     Entries<std::uint64_t> counters;
     Tables tables;
     KeptUse kept;
-    std::optional<Waiting> waiting;
+    Waiting waiting;
     Sockets sockets;
     LocalUse local_use;
     Delivery delivery;

@@ -40,12 +40,12 @@ struct Values {
     bool is_clock_skewed = false;
     Texts warnings = {};
     std::vector<Value> values;  // by key, the newest first
-    std::optional<bool> is_complete = {};
+    bool is_complete = false;
 
     static void fields(auto& field, auto& self) {
         field.sparse("clock_skewed", self.is_clock_skewed);
         field.sparse("warnings", self.warnings);
-        field.sparse("complete", self.is_complete);
+        field.required("complete", self.is_complete);
         field.required("values", self.values);
     }
 };

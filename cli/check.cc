@@ -36,8 +36,8 @@ std::string sentence_of(const Stop& stop) { return stop.text.substr(0, stop.text
 // not count on a host that has never known another.
 api::Texts problems_of(const api::Status& status, int wanted) {
     api::Texts sentences = status.health.sentences;
-    if (wanted != 1 || !status.is_sole_member || !status.health.findings) return sentences;
-    for (const api::Finding& finding : *status.health.findings)
+    if (wanted != 1 || !status.is_sole_member) return sentences;
+    for (const api::Finding& finding : status.health.findings)
         if (finding.code == "alone" || finding.code == "no_way" || finding.code == "wrong_network")
             std::erase_if(sentences,
                           [&](const std::string& each) { return each.starts_with(finding.text); });
@@ -76,7 +76,7 @@ std::optional<Conclusion> judge_copies(const api::Status& status) {
 }
 
 std::optional<Conclusion> judge_programs(const api::Status& status) {
-    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
+    for (const api::Finding& finding : status.health.findings)
         if (api::is_about_programs(finding.code))
             return Conclusion{Verdict::warning, "programs fail or lose work"};
     return std::nullopt;
@@ -86,8 +86,7 @@ std::optional<Conclusion> judge_programs(const api::Status& status) {
 api::Texts advice_in(const api::Status* status) {
     api::Texts sentences;
     if (status == nullptr) return sentences;
-    for (const api::Finding& finding :
-         status->health.findings.value_or(std::vector<api::Finding>())) {
+    for (const api::Finding& finding : status->health.findings) {
         if (!finding.is_advice) continue;
         std::string& sentence = sentences.emplace_back(finding.text);
         for (const std::string& command : finding.commands)

@@ -29,10 +29,8 @@ std::string waiting_words(const api::KeptMessage& kept, std::size_t shown) {
     api::Texts names = kept.waiting;
     names.resize(std::min(names.size(), shown));
     const std::uint64_t more = kept.waiting_count - names.size();
-    const api::Texts& too_old = kept.too_old;
     return (names.empty() ? "nobody" : all_of(names)) +
-           (more == 0 ? "" : " and " + std::to_string(more) + " more") +
-           (too_old.empty() ? "" : "; too old: " + some_of(too_old));
+           (more == 0 ? "" : " and " + std::to_string(more) + " more");
 }
 
 void list_kept(const Globals& globals, const KeptOptions& options) {

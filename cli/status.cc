@@ -212,7 +212,7 @@ void print_status(Visit& visit, const Painter& paint) {
     if (counts_upkeep(status))
         print_field("", "including the upkeep of queues; `hearsay top` has each topic's own rate");
     print_routes(status.delivery.routes);
-    if (status.waiting) print_waiting(*status.waiting);
+    print_waiting(status.waiting);
     print_kept_use(status.kept);
     print_components(status.components);
     print_health(status, paint);

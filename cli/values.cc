@@ -225,11 +225,10 @@ void get(const Globals& globals, const GetOptions& options) {
             "see `hearsay status`\n",
             stderr);
     print_values(reply.values, globals, options);
-    const bool is_complete = reply.is_complete.value_or(false);
-    if (!is_complete && reply.values.empty() && !is_all)
+    if (!reply.is_complete && reply.values.empty() && !is_all)
         throw Stop{kExitRefused, all_of(keys) + ": not known yet, as " + kNotSynced};
-    if (!reply.values.empty()) return tell_if_incomplete(is_complete);
-    if (!is_complete)
+    if (!reply.values.empty()) return tell_if_incomplete(reply.is_complete);
+    if (!reply.is_complete)
         return advise(std::string("No values are known yet, as ") + kNotSynced + "\n");
     if (is_all) std::fputs("No values are set. To set one: hearsay set KEY VALUE\n", stderr);
     if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};

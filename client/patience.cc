@@ -20,9 +20,9 @@ void Patience::probe() {
         second.read(status, deadline_).code != HEARSAY_OK)
         return;
     const auto waiting = api::read_leniently<api::Status>(status.line).waiting;
-    if (!waiting || (!waiting->reason && waiting->topics.empty())) return;
+    if (!waiting.reason && waiting.topics.empty()) return;
     deadline_ = deadline_in(timeout_ms_);
-    if (on_held_) on_held_(waiting->slowed);
+    if (on_held_) on_held_(waiting.slowed);
 }
 
 }  // namespace hearsay::client

@@ -66,7 +66,7 @@ void DaemonWatcher::watch_values() {
         if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
         const auto listing = client::read_reply<api::Values>(reply);
         for (const api::Value& value : listing.values) state_.take_value(value);
-        are_values_complete_ = listing.is_complete.value_or(false);
+        are_values_complete_ = listing.is_complete;
         awaits_first_sync_ = !are_values_complete_;
         if (awaits_first_sync_) ask_who_is_expected();
         refresh();

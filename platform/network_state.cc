@@ -20,7 +20,7 @@ NetworkState NetworkState::ask(client::Client& client, const std::vector<std::st
     NetworkState state;
     const auto reply = client::ask_for<api::Values>(client, R"("keys":)" + json_list_of(keys));
     for (const api::Value& value : reply.values) state.take_value(value);
-    state.take_completeness(reply.is_complete.value_or(false));
+    state.take_completeness(reply.is_complete);
     if (state.values_.empty()) return state;
     state.ask_members(client);
     state.ask_rules(client);

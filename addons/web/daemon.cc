@@ -165,8 +165,7 @@ void add_values(client::Client& client, const char* keys, const char* part, Json
 
 Json findings_of(const api::Health& health) {
     Json findings = Json::array();
-    for (const api::Finding& one : health.findings.value_or(std::vector<api::Finding>()))
-        findings.push_back(document_of(one));
+    for (const api::Finding& one : health.findings) findings.push_back(document_of(one));
     return findings;
 }
 

@@ -8,7 +8,7 @@ namespace hearsay::client {
 
 std::vector<Finding> findings_in(const api::Health& health) {
     std::vector<Finding> findings;
-    for (const api::Finding& one : health.findings.value_or(std::vector<api::Finding>()))
+    for (const api::Finding& one : health.findings)
         findings.push_back({one.code, one.text, one.commands, one.severity == "notice"});
     return findings;
 }

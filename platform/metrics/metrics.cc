@@ -112,7 +112,7 @@ void write_self(Page& page, const api::Status& status) {
 
 void write_findings(Page& page, const api::Status& status) {
     std::map<std::pair<std::string, std::string>, int> counts;
-    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
+    for (const api::Finding& finding : status.health.findings)
         ++counts[{finding.severity, finding.code}];
     page.gauge(
         "findings",

@@ -192,9 +192,9 @@ api::Finding listed_finding(const Finding& finding) {
 }
 
 api::Health health_of(const std::vector<Finding>& findings) {
-    api::Health health{std::vector<api::Finding>(), {}};
+    api::Health health;
     for (const Finding& finding : findings) {
-        health.findings->push_back(listed_finding(finding));
+        health.findings.push_back(listed_finding(finding));
         if (finding.severity != Severity::warning && !finding.is_advice)
             health.sentences.push_back(sentence_of(finding));
     }

@@ -179,7 +179,8 @@ void Values::get(const GetRequest& request, Output& client) {
     for (const gossip::Value* value : values) found.values.push_back(listed_value(*value, names_));
     if (request.watch)
         watchers_[&client].watch(std::move(wanted), values,
-                                 request.sync ? found.is_complete : std::nullopt, client.memory());
+                                 request.sync ? std::optional(found.is_complete) : std::nullopt,
+                                 client.memory());
     // A duty waits for the event `isolated`.
     if (request.sync && node_.status().was_alone) isolation_due_ = {};
     std::string line;

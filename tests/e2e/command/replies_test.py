@@ -31,7 +31,6 @@ READERS = {
 AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"]
 # What a key that the daemon sends only when it applies stands for. All others are required.
 DEFAULTS = {
-    "get": {"complete": None},
     "links": {"links[].behind_nat": False},
     "network.rules": {"untrusted": ""},
     "kept": {"kept[].user": "", "kept[].payload_base64": None},

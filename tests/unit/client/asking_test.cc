@@ -195,7 +195,7 @@ TEST_CASE("a value is text or nothing") {
         for (const char* const text : {"1", "2"}) found.values.emplace_back().text = text;
         const std::string reply = api::to_json(found);
         connection.answer(connection.line(), R"("ok":true,)" + reply.substr(1, reply.size() - 2));
-        connection.answer(connection.line(), R"("ok":true,"values":[])");
+        connection.answer(connection.line(), R"("ok":true,"complete":true,"values":[])");
     });
     Client client;
     client.connect(daemon.path());
