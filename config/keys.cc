@@ -137,8 +137,8 @@ constexpr Key kKeys[] = {
      "patterns such as \"telemetry/*\". The topics of durable queues are always routed."},
     {"flood", "one_sequence", Kind::flag, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.flood.one_sequence; },
-     "Whether the routed and flooded messages of this host show one epoch and one seq. Otherwise "
-     "each route shows its own. Turning it off takes a restart."},
+     "Has no effect, and is accepted because stored files have it. The routed and flooded "
+     "messages of a host always show one epoch and one seq."},
     {"flood", "site_tag", Kind::text, {0, 32}, kFixed,
      [](Config& c) -> Field { return &c.flood.site_tag; },
      "The key in node.tags whose value names the site of a host, such as \"site\". Among hosts "

@@ -34,13 +34,15 @@ inline constexpr std::uint16_t kFlagQuiet = 1;
 // Of a message or letter: its body names a topic for each message
 // (docs/decisions/broadcast.md#mixed-batches). The topic in its header is that of the first.
 inline constexpr std::uint16_t kFlagMixed = 2;
-// Likewise: it repeats messages of a mixed batch for hosts that cannot read those.
+// Likewise: it repeats messages of a mixed batch, and is relayed but not delivered. Only hosts of
+// 0.6.0 sign such batches.
 inline constexpr std::uint16_t kFlagCopy = 4;
 // Likewise, the flags from this bit up say which batch of the publisher's other stream it follows:
 // messages and letters are numbered apart (docs/internals/PROTOCOL.md, "Order").
 inline constexpr unsigned kFollowsShift = 4;
-// Of a leave: its publisher reads mixed batches. The leave replaces the presence that has said so.
-inline constexpr std::uint16_t kFlagLeftReadingMixed = 2;
+// Of every leave. Hosts of 0.6.0 mix no topics and route nothing while they list a host that has
+// left without it.
+inline constexpr std::uint16_t kLeaveFlagsAlways = 2;
 
 constexpr bool is_record(Kind kind) {
     return kind == Kind::presence || kind == Kind::suspect || kind == Kind::leave;

@@ -101,7 +101,7 @@ struct AuthPayload {
     crypto::Signature signature;   // over crypto::handshake_signed_bytes
     std::uint64_t epoch = 0;
     std::uint16_t datagram_size = 0;  // largest datagram the sender of this takes
-    std::uint16_t flags = 0;          // kFlagAesGcm, kFlagReadsExtras; others: 0, ignored
+    std::uint16_t flags = 0;          // kFlagAesGcm, and those of wire/plaintext.h
     std::vector<CodecId> codecs;      // readable, most preferred first; 1 to kCodecsMax
 };
 

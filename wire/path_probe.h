@@ -8,7 +8,6 @@
 // A SEALED packet with the codec 0 holds no frames but one probe, which may travel on another path
 // than its session does (RFC 9000 section 8.2):
 //     is_response u8 | token u64 | received_us u64 | zeros
-// Only for neighbours that set kFlagProbesPaths.
 namespace hearsay::wire {
 
 inline constexpr CodecId kPathProbeCodec = 0;

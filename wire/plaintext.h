@@ -10,7 +10,7 @@
 namespace hearsay::wire {
 
 // Frames beside those of wire/frame.h: of one layout each, whatever the codec, so that what is
-// added later needs no new edition of codecs. Only for neighbours that set kFlagReadsExtras.
+// added later needs no new edition of codecs.
 enum class Extra : std::uint8_t {
     reads = 1,     // u64: bit i says that its sender reads the extra i
     digest = 2,    // of the decisions held (gossip::Keeping): keeper[32] | u64 | wants_answer u8
@@ -38,7 +38,7 @@ enum class Extra : std::uint8_t {
     kept_offers = 27,  // gossip::Courier
     kept_wants = 28,
     kept_piece = 29,
-    // For neighbours that set kFlagTracksStreams (daemon/gossip/messages/batch/delivery_frames.h):
+    // The delivery of messages (daemon/gossip/messages/batch/delivery_frames.h):
     heads = 32,
     inquiry = 33,
     listing = 34,
@@ -72,11 +72,12 @@ enum class Extra : std::uint8_t {
     catalog_page = 59,
     segment = 60,           // only on a direct link: wire/direct.h
     routed_segment = 61,    // the same, of a routed batch
-    unsigned_segment = 62,  // the same, of a batch without a signature: kFlagTakesUnsigned
+    unsigned_segment = 62,  // the same, of a batch without a signature
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
 }
+// Only the bit of short_paths is tested. Hosts of 0.6.0 send no extra whose bit is missing.
 inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::roll_wanted) | bit_of(Extra::reads) | bit_of(Extra::digest) |
     bit_of(Extra::hashes) | bit_of(Extra::decision) | bit_of(Extra::forget) |
@@ -93,21 +94,11 @@ inline constexpr std::uint8_t kHintAckMayWait = 1;
 inline constexpr std::uint8_t kHintFollowsProbe = 2;
 // Likewise: its sender has found that the path carries less than kDatagramSizeDefault.
 inline constexpr std::uint8_t kHintPathTooNarrow = 4;
-// In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
-// extras, and relays batches of kinds that it does not know whole.
-inline constexpr std::uint16_t kFlagReadsExtras = 2;
-// In the flags of a presence's header: its sender refuses whom the keeper has put out.
-inline constexpr std::uint16_t kFlagObeysKeeper = 4;
-// Likewise: it knows Kind::letter.
-inline constexpr std::uint16_t kFlagReadsLetters = 8;
-// Likewise: the upper byte is a mark of the secrets that it has (gossip::Secrets).
+// In the flags of a presence's header: the upper byte is a mark of the secrets that its sender has
+// (gossip::Secrets).
 inline constexpr unsigned kSecretsMarkShift = 8;
-// Likewise: it keeps messages that live for more than an hour.
-inline constexpr std::uint16_t kFlagKeepsMessages = 64;
 // In the flags of an AuthPayload and of a presence's header: its sender is a leaf.
 inline constexpr std::uint16_t kFlagLeaf = 16;
-// In both: it reads the extras from `heads` to `congestion`, so it can be a hub.
-inline constexpr std::uint16_t kFlagTracksStreams = 32;
 // In a presence's header: it routes by sites (gossip::Sites).
 inline constexpr std::uint16_t kFlagHasSite = 128;
 // In the AuthPayload of AUTH_R: its sender accepts direct links. In that of AUTH_I: this is one.
@@ -117,12 +108,15 @@ inline constexpr std::uint16_t kFlagDirect = 256;
 inline constexpr std::uint16_t kFlagTakesUnsigned = 512;
 // With that: and the questions of programs.
 inline constexpr std::uint16_t kFlagTakesUnsignedQuestions = 1024;
-// In the flags of an AuthPayload: its sender obeys Extra::window.
-inline constexpr std::uint16_t kFlagReadsWindow = 2048;
-// Likewise: its sender has a small receive buffer, and sends Extra::window to those who obey it.
+// In the flags of an AuthPayload: its sender has a small receive buffer, and sends Extra::window.
 inline constexpr std::uint16_t kFlagSmallBuffer = 4096;
-// Likewise: its sender reads the probes of wire/path_probe.h.
+// Likewise: its sender reads the probes of wire/path_probe.h. Releases before 0.6.0 lack this flag,
+// and are refused by it.
 inline constexpr std::uint16_t kFlagProbesPaths = 8192;
+// Hosts of 0.6.0 withhold features from a host that lacks the following bits, so every handshake
+// and every presence has them. PROTOCOL.md says what each one means.
+inline constexpr std::uint16_t kHandshakeFlagsAlways = 2 | 32 | 2048 | kFlagProbesPaths;
+inline constexpr std::uint16_t kPresenceFlagsAlways = 2 | 4 | 8 | 32 | 64;
 
 class PlaintextWriter {
 public:

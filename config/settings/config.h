@@ -96,7 +96,7 @@ struct Flood {
     std::vector<std::string> topics;              // patterns; see kLeafTopicsMax
     std::vector<std::string> routed;              // patterns that go only to their readers
     std::string site_tag;                         // the tag that names a host's site; empty: none
-    bool one_sequence = false;                    // routes show this host's `epoch` and `seq`
+    bool one_sequence = false;                    // accepted and ignored
     bool operator==(const Flood&) const = default;
 };
 

@@ -201,7 +201,6 @@ struct AnswerRequest : TypedRequest {
     Number limit = number("limit");
 };
 void answer_questions(ApiChannel& from, const AnswerRequest& request) {
-    // Releases up to 0.3.0 accepted any limit, and ignored it.
     std::optional<std::size_t> limit;
     if (request.limit) limit = std::clamp<std::uint64_t>(*request.limit, 1, Answering::kLimitMax);
     TopicPatterns topics;

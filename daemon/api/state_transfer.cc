@@ -282,9 +282,6 @@ std::optional<ApiError> StateTransfer::refuse(const Step& step) {
                                          step.queue + " --keyed`"};
     if (!node_.allows(self.id, GroupName{step.queue, true}.key()))
         return ApiError{"no_role", "this host may not hold the queue " + step.queue};
-    if (const std::string hosts = step.page.has_former ? queues_.old_hosts() : ""; !hosts.empty())
-        return ApiError{"old_hosts",
-                        "0.4.0 cannot verify the jobs of a former network; first upgrade " + hosts};
     return std::nullopt;
 }
 

@@ -24,7 +24,7 @@ public:
         : database_(database), last_place_(last_place) {}
 
     void open();
-    // Makes the table, after which releases before 0.6.0 leave the database unopened.
+    // Makes the table, which raises the version of the database to 2.
     void create();
     bool exist() const { return exist_; }
     // No open job has a higher stamp.

@@ -8,7 +8,8 @@
 namespace hearsay::host {
 namespace {
 
-// These are the tables of 0.4.0. Files are compared with this text, so even its spaces must stay.
+// These are the tables of version 1. Files are compared with this text, so even its spaces must
+// stay.
 //
 // A job has a `place` while it is due. Without one it is delayed until `due`, or has failed if that
 // is kNever. It has a `revision` once it has a state or a failure that other hosts have to learn.
@@ -35,7 +36,7 @@ constexpr const char* kTables = R"(
     PRAGMA user_version = 1;
 )";
 
-// An index also has the primary key of its table. 0.4.0 needs these names.
+// An index also has the primary key of its table. Stored databases have these names.
 constexpr const char* kCopies = R"(
     BEGIN;
     DROP INDEX jobs_by_revision;

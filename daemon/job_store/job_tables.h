@@ -8,8 +8,8 @@
 // The tables of a queue's database, and how damage in them is found (docs/decisions/queues.md).
 //
 // SQLite does not notice damage within a value. So a body has a checksum, and each row that can end
-// a job, here or on another host, has a second copy in an index. SQLite maintains those copies also
-// while 0.4.0 runs, which would not update a checksum.
+// a job, here or on another host, has a second copy in an index. SQLite maintains those copies with
+// every write, which it would not do for a checksum.
 namespace hearsay::host {
 
 // The database of a keyed queue has this version, and any other has 1: see JobLines.
@@ -60,7 +60,7 @@ public:
     // Compares all indexes with their tables, which takes about a second for 200,000 rows.
     void check_indexes();
 
-    // To be called once before rows are checked. A database of 0.4.0 has none.
+    // To be called once before rows are checked. A stored database may have no copies.
     bool find_copies();
     // Does nothing unless they fit into `free_bytes`.
     void add_copies(std::uint64_t free_bytes);

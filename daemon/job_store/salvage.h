@@ -45,7 +45,7 @@ private:
     };
 
     std::string path_;
-    // By path. A file that 0.4.0 has set aside has no mark, and is left to the operator.
+    // By path. A file that was set aside without a mark is left to the operator.
     std::map<std::string, std::optional<StoreMark>> files_;
     bool has_listed_ = false;
     std::optional<Run> run_;

@@ -20,7 +20,8 @@ constexpr const char* kSettings = R"(
     PRAGMA temp_store = MEMORY;
 )";
 
-// 0.4.0 leaves these columns alone, so they are valid only while `checked` equals `revision`.
+// A stored database may have stale values here, so they are valid only while `checked` equals
+// `revision`.
 constexpr const char* kFurtherTotals = R"(
     BEGIN;
     ALTER TABLE totals ADD open_bytes;

@@ -40,10 +40,7 @@ public:
     }
 
     // It takes effect with the next serve(). See docs/decisions/services.md#draining.
-    void set_draining(bool is_draining) {
-        dispatch_.is_draining = is_draining;
-        questions_.set_draining(is_draining);
-    }
+    void set_draining(bool is_draining) { dispatch_.is_draining = is_draining; }
 
     bool has_work() const {
         return questions_.has_work() || groups_.has_work() || queues_.has_work() ||

@@ -92,17 +92,6 @@ void find_losses(const gossip::Snapshot& snapshot, const config::Flood& flood,
          {"hearsay links   # slow, lossy or recently lost?", receive_less_command(flood)}});
 }
 
-void find_unreadable(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
-    const auto& [hosts, publishers] = snapshot.delivery.unreadable;
-    if (hosts.empty()) return;
-    findings.push_back({"messages_unreadable",
-                        Severity::notice,
-                        name_list(snapshot, hosts) + " cannot read some messages from " +
-                            name_list(snapshot, publishers) +
-                            ", published before it joined, and reports no gap: they need 0.3.0",
-                        {"hearsay members   # upgrade that host, then publish them again"}});
-}
-
 void find_slow_hosts(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
     const std::string make_leaf = edit_command("there: flood.leaf and flood.topics, then restart");
     if (const auto slow = describe_slow_hosts(snapshot, false, kLasting); !slow.empty()) {
@@ -135,9 +124,8 @@ void find_topology_problems(const gossip::Snapshot& snapshot, const config::Floo
             {"no_hub",
              Severity::notice,
              "this leaf has no hub, so it receives and relays all topics: the hosts that it "
-             "reaches are leaves, too old, or have no room for another leaf",
-             {"hearsay members",
-              config::hint::sudo() + "hearsay connect HOST   # an up-to-date full host"}});
+             "reaches are leaves, or have no room for another leaf",
+             {"hearsay members", config::hint::sudo() + "hearsay connect HOST   # a full host"}});
     if (!flood.site_tag.empty() && !snapshot.members.empty() &&
         std::ranges::count(snapshot.members.front().tags, flood.site_tag, &config::Tag::key) == 0)
         findings.push_back(
@@ -153,8 +141,7 @@ void find_hub_shortage(const gossip::Snapshot& snapshot, std::vector<Finding>& f
     std::size_t hubs = 0;
     for (const gossip::MemberSnapshot& member : snapshot.members) {
         if (member.state != gossip::MemberState::alive) continue;
-        leaves += member.is_leaf ? 1 : 0;
-        hubs += member.can_be_hub ? 1 : 0;
+        ++(member.is_leaf ? leaves : hubs);
     }
     // Each leaf wants two hubs. Without any, it has the finding no_hub.
     if (hubs == 0 || leaves * std::min<std::size_t>(hubs, 2) <= hubs * kEach) return;
@@ -217,7 +204,6 @@ void find_delivery_problems(const NodeFacts& facts, const config::Config& config
                             std::vector<Finding>& findings) {
     const gossip::Snapshot& snapshot = facts.snapshot;
     find_losses(snapshot, config.flood, findings);
-    find_unreadable(snapshot, findings);
     find_slow_hosts(snapshot, findings);
     if (snapshot.delivery.congested_for >= kLasting)
         findings.push_back(
@@ -263,15 +249,6 @@ std::optional<Finding> advice_on_sites(const gossip::Snapshot& snapshot,
 std::optional<Finding> advice_on_routes(const gossip::Snapshot& snapshot,
                                         const config::Flood& flood) {
     const gossip::RoutingSnapshot& routing = snapshot.routing;
-    if (!flood.routed.empty() && !routing.old_hosts.empty())
-        return Finding{"routes_blocked",
-                       Severity::notice,
-                       "flood.routed has no effect, and every host gets all messages, while these "
-                       "hosts are older than 0.4.0: " +
-                           name_list(snapshot, routing.old_hosts),
-                       {"hearsay members   # upgrade them",
-                        config::hint::sudo() + "hearsay forget HOST   # if one is gone for good"},
-                       true};
     if (!flood.routed.empty() && routing.is_short_of_routes)
         return Finding{"routes_used_up",
                        Severity::notice,

@@ -42,6 +42,7 @@ struct NodeFacts {
     gossip::Snapshot snapshot;
     gossip::DiscoverySnapshot discovery;
     gossip::KeepingSnapshot keeping;
+    std::map<crypto::NodeId, std::string> remembered_names;  // from the Roll
     // Those known since before an upgrade (see Roll), with whether they had been replaced by then.
     std::map<crypto::NodeId, bool> inherited_hosts;
     std::vector<gossip::Interface> interfaces;  // that are up, one for each address

@@ -57,6 +57,7 @@ public:
         if (facts_.status.network) {
             secrets();
             strangers();
+            find_too_old_hosts(facts_, findings_);
             clocks();
             beacons();
             seeds();
@@ -180,8 +181,10 @@ private:
     void beacons() {
         // They come in, but no handshake succeeds. Nobody need answer a banned host.
         const bool is_banned = facts_.keeping.own == gossip::Standing::out;
+        const auto& refused = facts_.snapshot.refused_hosts;
         for (const gossip::HeardSnapshot& heard : facts_.discovery.heard)
             if (!is_banned && !heard.is_linked && !heard.is_alive &&
+                std::ranges::count(refused, heard.id, &gossip::RefusedHost::id) == 0 &&
                 heard.span >= kHeardLongEnough && heard.age <= silence_max())
                 warn("port_blocked",
                      "beacons of " + config::to_text(heard.at) +

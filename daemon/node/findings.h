@@ -30,6 +30,9 @@ std::vector<Finding> find_problems(const NodeFacts& facts, const config::Config&
 // Those that are about single members.
 void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>& findings);
 
+// The one about hosts that run a release before 0.6.0.
+void find_too_old_hosts(const NodeFacts& facts, std::vector<Finding>& findings);
+
 // Those about names that no longer reach the host that a person would expect.
 void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings);
 

@@ -48,14 +48,6 @@ public:
             note("queue_broken_worker",
                  "a worker on this host fails every job, while other workers succeed",
                  {"hearsay queue show " + queue.name + " --state delayed"});
-        if (!queue.old_hosts.empty())
-            note("queue_old_hosts",
-                 "its settings need hearsay 0.6.0 or later, but an older release holds it or has "
-                 "workers on " +
-                     some_of(queue.old_hosts) +
-                     ". Those workers get no jobs; on a holder they may take them without any "
-                     "limit, and stop all other workers. Upgrade there",
-                 {"hearsay members", "hearsay queue show " + queue.name});
         if (queue.is_paused)
             advise("queue_paused", "it is paused", {"hearsay queue resume " + queue.name});
         if (!queue.withheld_here.empty())

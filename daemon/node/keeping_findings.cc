@@ -90,16 +90,6 @@ void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& finding
              hosts_text(waiting, "a host is waiting for approval",
                         "hosts are waiting for approval"),
              {config::hint::sudo() + "hearsay network accept HOST", "hearsay network rules"}});
-    const auto old =
-        names_of(keeping, [](const auto& host) { return host.is_too_old && host.is_here; });
-    if (keeping.is_closed && !old.empty())
-        findings.push_back(
-            {"too_old",
-             Severity::warning,
-             hosts_text(old,
-                        "a host is too old to enforce bans, so banned hosts can still reach it",
-                        "hosts are too old to enforce bans, so banned hosts can still reach them"),
-             {"sudo apt install hearsay   # there"}});
     if (!keeping.claims.empty()) {
         std::vector<std::string> keys;
         for (const auto& claim : keeping.claims) keys.push_back(crypto::short_text(claim.keeper));

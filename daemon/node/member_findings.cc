@@ -57,6 +57,29 @@ std::string sharers_text(const SharedName& shared, const gossip::Snapshot& snaps
 
 }  // namespace
 
+void find_too_old_hosts(const NodeFacts& facts, std::vector<Finding>& findings) {
+    Labels labels = labels_of(facts.snapshot);
+    Labels too_old;
+    for (const gossip::RefusedHost& host : facts.snapshot.refused_hosts) {
+        std::string& label = too_old[host.id] = labels[host.id];
+        if (label.empty() && facts.remembered_names.contains(host.id))
+            label = facts.remembered_names.at(host.id);
+        if (label.empty()) label = crypto::short_text(host.id) + " at " + config::to_text(host.at);
+    }
+    for (const gossip::MemberSnapshot& member : facts.snapshot.members)
+        if (!member.is_gone() && member.is_too_old()) too_old[member.id] = labels[member.id];
+    if (too_old.empty()) return;
+    std::vector<std::string> names;
+    for (const auto& [id, label] : too_old) names.push_back(label);
+    std::ranges::sort(names);
+    findings.push_back({"too_old",
+                        Severity::error,
+                        some_of(names) + (names.size() == 1 ? " runs" : " run") +
+                            " a release before 0.6.0, which this host refuses. Upgrade every "
+                            "host to 0.6.0 before any goes further",
+                        {"hearsay version   # there"}});
+}
+
 void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
     const Labels labels = labels_of(snapshot);
     const auto note = [&](const char* code, std::string text, std::vector<std::string> commands) {

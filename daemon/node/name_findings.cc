@@ -42,7 +42,7 @@ void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings) 
         const auto owner = owners.find(config::small_letters(host.name));
         const bool is_renamed = !host.listed_name.empty() && host.listed_name != host.name;
         if (owner == owners.end()) {
-            // Up to 0.2.0, to accept a host that the keeper had listed left no trace.
+            // The decisions beside an inherited roll may lack the acceptance of a listed host.
             if (host.listed_name == host.name && facts.inherited_hosts.contains(host.id))
                 unconfirmed.push_back(&host);
         } else if (host.is_here && !owner->second->is_here && !is_renamed) {
@@ -60,8 +60,8 @@ void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings) 
     if (!unconfirmed.empty())
         findings.push_back(acceptance_finding(
             "name_unconfirmed", unconfirmed,
-            "--sealed refuses the name until it is confirmed for the host's key. Releases up to "
-            "0.2.0 did not always record `network accept`",
+            "--sealed refuses the name until it is confirmed for the host's key. This host's "
+            "stored decisions may lack an earlier `network accept`",
             true));
 }
 

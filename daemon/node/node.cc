@@ -37,11 +37,6 @@ gossip::MemberSnapshot self_snapshot(const config::Config& config,
     self.name = node_name(config);
     self.tags = tags;
     self.software = software_name();
-    self.reads_letters = true;
-    self.keeps_messages = true;
-    self.opens_sealed = true;
-    self.reads_more_hosts = true;
-    self.reads_headers = true;
     return self;
 }
 
@@ -618,8 +613,10 @@ NodeFacts Node::facts() const {
     facts.snapshot = snapshot();
     facts.keeping = keeping();
     const std::vector<RememberedHost> roll = p.roll.all();
-    for (const RememberedHost& host : roll)
+    for (const RememberedHost& host : roll) {
+        facts.remembered_names.emplace(host.member.id, host.member.name);
         if (host.is_inherited) facts.inherited_hosts.emplace(host.member.id, host.is_replaced);
+    }
     facts.trust = p.trust;
     facts.interfaces = p.interfaces;
     facts.seeds = p.seeds.facts();

@@ -9,16 +9,15 @@
 
 // As bytes, each text with its size u8 in front:
 //   (id[32] | day u64 | flags u8 | name | tag_count u8 | (key | value)...)... | is_alone u8
-// The last byte is there only if it is 1. Releases before 0.5.0 skip it as an incomplete host.
+// The last byte is there only if it is 1.
 namespace hearsay::host {
 namespace {
 
-// The flags. Release fa1f5ea knows only the first, and takes any other for it.
-constexpr unsigned kRollKeepsMessages = 1;
-constexpr unsigned kRollOpensSealed = 2;
+// The flags. Hosts of 0.6.0 send no durable, sealed or widely addressed message to an offline host
+// that lacks the first three bits, so those are always written.
+constexpr unsigned kRollFlagsAlways = 1 | 2 | 16;
 constexpr unsigned kRollIsReplaced = 4;
 constexpr unsigned kRollHasLeft = 8;
-constexpr unsigned kRollReadsMoreHosts = 16;
 constexpr unsigned kRollHasRunBesideNamesake = 32;
 constexpr unsigned kRollIsSecondhand = 64;
 constexpr unsigned kRollIsNotInherited = 128;
@@ -43,11 +42,8 @@ Roll::Roll(ByteView saved) {
         Host host;
         host.day = reader.u64();
         const unsigned flags = reader.u8();
-        host.keeps_messages = (flags & kRollKeepsMessages) != 0;
-        host.opens_sealed = (flags & kRollOpensSealed) != 0;
         host.is_replaced = (flags & kRollIsReplaced) != 0;
         host.has_left = (flags & kRollHasLeft) != 0;
-        host.reads_more_hosts = (flags & kRollReadsMoreHosts) != 0;
         host.has_run_beside_namesake = (flags & kRollHasRunBesideNamesake) != 0;
         host.is_secondhand = (flags & kRollIsSecondhand) != 0;
         host.is_inherited = (flags & kRollIsNotInherited) == 0;
@@ -65,13 +61,12 @@ void Roll::write(Bytes& bytes, const crypto::NodeId& id, const Host& host) {
     };
     writer.bytes(id.view());
     writer.u64(host.day);
-    writer.u8(static_cast<std::uint8_t>(
-        (host.keeps_messages ? kRollKeepsMessages : 0) |
-        (host.opens_sealed ? kRollOpensSealed : 0) | (host.is_replaced ? kRollIsReplaced : 0) |
-        (host.has_left ? kRollHasLeft : 0) | (host.reads_more_hosts ? kRollReadsMoreHosts : 0) |
-        (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0) |
-        (host.is_secondhand ? kRollIsSecondhand : 0) |
-        (host.is_inherited ? 0 : kRollIsNotInherited)));
+    writer.u8(
+        static_cast<std::uint8_t>(kRollFlagsAlways | (host.is_replaced ? kRollIsReplaced : 0) |
+                                  (host.has_left ? kRollHasLeft : 0) |
+                                  (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0) |
+                                  (host.is_secondhand ? kRollIsSecondhand : 0) |
+                                  (host.is_inherited ? 0 : kRollIsNotInherited)));
     write_text(host.name);
     writer.u8(static_cast<std::uint8_t>(host.tags.size()));
     for (const config::Tag& tag : host.tags) {
@@ -211,9 +206,6 @@ void Roll::note_member(const gossip::MemberSnapshot& member, std::uint64_t today
     host.is_secondhand = false;
     host.name = member.name;
     host.tags = member.tags;
-    host.keeps_messages = member.keeps_messages;
-    host.opens_sealed = member.opens_sealed;
-    host.reads_more_hosts = member.reads_more_hosts;
 }
 
 bool Roll::evict_older(std::uint64_t day, bool is_only_secondhand) {
@@ -235,10 +227,6 @@ std::vector<RememberedHost> Roll::all() const {
         member.state = host.has_left ? gossip::MemberState::left : gossip::MemberState::failed;
         member.name = host.name;
         member.tags = host.tags;
-        member.keeps_messages = host.keeps_messages;
-        member.reads_letters = host.keeps_messages;  // which came later
-        member.opens_sealed = host.opens_sealed;
-        member.reads_more_hosts = host.reads_more_hosts;
         remembered.is_replaced = host.is_replaced;
         remembered.is_secondhand = host.is_secondhand;
         remembered.is_inherited = host.is_inherited;

@@ -66,12 +66,9 @@ private:
     struct Host {
         std::string name;
         std::vector<config::Tag> tags;
-        bool keeps_messages = false;
         std::uint64_t day = 0;  // since 1970, when it was last alive
-        bool opens_sealed = false;
         bool is_replaced = false;
         bool has_left = false;
-        bool reads_more_hosts = false;
         bool has_run_beside_namesake = false;
         bool is_secondhand = false;
         bool is_inherited = false;

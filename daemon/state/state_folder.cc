@@ -98,9 +98,8 @@ struct StartProblem {
     std::string remedy;
 };
 
-// Behind the user in `trust`. Release 0.2.0 takes it for a part of the name, which is safe.
+// Stored `trust` files have either of these two behind the user.
 constexpr std::string_view kNotPinned = " (before any grant)";
-// Releases up to 0.3.0 take it for a part of the name, and suspend all grants but those to keys.
 constexpr std::string_view kPinnedSince = " (before the first grant)";
 
 // The others say which network this is, or are of use only together.

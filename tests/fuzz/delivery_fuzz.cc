@@ -19,8 +19,8 @@ public:
     explicit Neighbours(ByteView bytes) : program_(bytes) {
         stage_.core.config.flood.leaf = program_.coin();
         stage_.add_member(4);
-        stage_.add_tracking_link(2).set_extras_read(wire::kExtrasRead);
-        stage_.add_tracking_link(3, true);
+        stage_.add_link(2).set_extras_read(wire::kExtrasRead);
+        stage_.add_link(3, after(0s), true);
         sync_.begin(
             {}, true, [](const crypto::NodeId&) { return false; }, kStart);
     }
@@ -151,7 +151,6 @@ private:
                                .origin = {node_of(1 + any_id()), kEpoch},
                                .age = 1ms * any_amount(),
                                .is_reply = program_.coin(),
-                               .has_met_older = program_.coin(),
                                .path = Bytes(program_.byte() % 66U, 0)};
         if (const auto read = decode_start_query(damaged(encode_start_query(query))))
             start_queries_.handle_query(from, *read, now);
@@ -200,11 +199,9 @@ private:
     Throttle throttle_{stage_.core};
     Congestion congestion_{stage_.core,    stage_.links, stage_.store,       stage_.tree,
                            stage_.filters, throttle_,    stage_.backpressure};
-    Mixing mixing_{stage_.core,    stage_.links,      stage_.store,
-                   stage_.streams, stage_.membership, stage_.keeping};
+    Mixing mixing_{stage_.core, stage_.links, stage_.membership, stage_.keeping};
     FailureReports reports_{stage_.core, stage_.links, stage_.membership};
-    MemberCatalog members_{stage_.core, stage_.records, stage_.membership, reports_,
-                           stage_.keeping};
+    MemberCatalog members_{stage_.core, stage_.records, stage_.membership, stage_.keeping};
     SyncState sync_{stage_.core,
                     stage_.links,
                     stage_.membership,

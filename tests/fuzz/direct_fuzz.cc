@@ -20,7 +20,7 @@ public:
         ground::SessionEnds ends = ground::make_session(ground_, 2, false);
         session_ = ends.near.our_session;
         far_.emplace(std::move(ends.far), now_);
-        ends.near.takes_unsigned = ends.near.takes_unsigned_questions = program_.coin();
+        ends.near.takes_unsigned_questions = program_.coin();
         links_.establish(std::move(ends.near), now_);
         links_.take_unsigned = [this](const Established&, ByteView body) {
             if (program_.below(8) == 0) return false;

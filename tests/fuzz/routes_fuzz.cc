@@ -59,10 +59,8 @@ const std::vector<Bytes>& genuine_batches() {
 class RouteMember {
 public:
     explicit RouteMember(ByteView bytes) : program_(bytes) {
-        Presence presence;
-        presence.features = kFeatureRoutes;
-        stage_.add_member(2, presence);
-        stage_.add_tracking_link(2);
+        stage_.add_member(2);
+        stage_.add_link(2);
         stage_.wants.set_readers({"t"}, kStart, true, kStart);
     }
 

@@ -3,15 +3,17 @@
 import json
 import time
 import unittest
+from unittest import mock
 
 from requirements import require
 
 require("nacl", "flatbuffers")
 
-from protocol import batch, headers, routes
+import vector_file
+from protocol import batch, flatbuffers_codec, handshake, headers, routes
+from protocol.frames import ASKED
 from protocol.names import Identity, Network, base32
 from protocol.peer import Peer
-from protocol.records import READS_MIXED
 from support.harness import Case
 from support.python_client import hearsay
 from support.routes import await_route
@@ -125,11 +127,11 @@ class Conversation(Case):
         self.assertLess(len(shared), len(payloads))
         self.assertEqual(peer.refused, [])
 
-    def test_mixed_batches_pass_both_ways_and_an_older_member_gets_copies(self):
+    def test_mixed_batches_pass_both_ways(self):
         daemon, network = self.started()
-        peer = self.peer(network, features=READS_MIXED)
+        peer = self.peer(network)
         self.joined(daemon, peer)
-        time.sleep(1)  # the daemon looks at what its members read only now and then
+        self.until(peer, lambda: daemon.call("status")["sync"]["values"] != "syncing", "the daemon to go on")
         sent = [(f"jobs/{number}", b"%3d" % number) for number in range(100)]
         with daemon.api() as api:
             api.sock.sendall(b"".join(json.dumps({"op": "publish", "topic": topic, "size": 3,
@@ -146,16 +148,11 @@ class Conversation(Case):
                          [(f"{made.uid.hex()}/0", "news/a", b"1"), (f"{made.uid.hex()}/2", "news/b", b"3")])
         self.assertEqual([head.get("headers") for head, _ in got], [{"a": "ü"}, None])
         self.assertEqual([headers.decoded(m.headers) for m in peer.messages], [{"of": m.topic} for m in peer.messages])
-        older = self.peer(network, name="older")
-        self.joined(daemon, older)
-        self.until(older, lambda: len(older.messages) >= len(sent), "the copies")
-        peer.run_until(lambda: False, 0.2)
-        self.assertCountEqual([(m.topic, m.payload) for m in older.messages], sent)
         self.assertCountEqual([(m.id, (m.topic, m.payload)) for m in peer.messages], zip(ids, sent))
 
     def test_the_daemon_shows_the_number_among_all_streams_only_if_it_is_well_formed(self):
         daemon, network = self.started()
-        peer = self.peer(network, features=READS_MIXED)
+        peer = self.peer(network)
         self.joined(daemon, peer)
         types = [batch.TOPIC_PART, routes.RUN_SEQ_PART, batch.PAYLOAD_PART]
         with daemon.api() as api:
@@ -169,19 +166,20 @@ class Conversation(Case):
                                  (f"{made.uid.hex()}/0", peer.epoch, number or made.header.seq))
 
     def test_it_reads_one_sequence_from_a_daemon_that_has_routed(self):
-        source, *_ = self.network_of("source", "b", "c", config='[flood]\nrouted = ["t"]\none_sequence = true\n')
+        source, *_ = self.network_of("source", "b", "c", config='[flood]\nrouted = ["t"]\n')
         with source.api() as api:
             await_route(api, "t")
             api.call("subscribe", topics=["*"])
             for topic in ("t", "flooded") * 3:
                 api.call("publish", b"x", topic=topic)
             heads = [api.next_event("message")[0] for _ in range(6)]
-        # It knows no routes, so their batches are flooded for it.
-        peer = self.peer(Network.from_token(source.call("network.token")["token"]), features=READS_MIXED)
+        self.assertEqual([(head["epoch"], head["seq"]) for head in heads],
+                         [(heads[0]["epoch"], heads[0]["seq"] + i) for i in range(6)])
+        peer = self.peer(Network.from_token(source.call("network.token")["token"]))
         self.joined(source, peer)
-        self.until(peer, lambda: sum(m.payload == b"x" for m in peer.messages) == 6, "all of them")
-        self.assertEqual({m.id: (m.epoch, m.seq) for m in peer.messages if m.payload},
-                         {head["id"]: (heads[0]["epoch"], heads[0]["seq"] + i) for i, head in enumerate(heads)})
+        self.until(peer, lambda: sum(m.topic == "flooded" for m in peer.messages) == 3, "the flooded ones")
+        self.assertEqual({m.id: (m.epoch, m.seq) for m in peer.messages if m.topic == "flooded"},
+                         {head["id"]: (head["epoch"], head["seq"]) for head in heads[1::2]})
 
     def test_what_was_published_before_it_came_is_repaired_both_ways(self):
         daemon, network = self.started()
@@ -223,6 +221,77 @@ class Conversation(Case):
             self.until(peer, lambda: at.closed is not None, "the link to be closed")
             self.assertEqual(at.closed, 4)  # misbehaved
             self.assertTrue(api.is_silent(0.2))
+
+    def test_the_daemon_announces_every_bit_that_0_6_0_reads(self):
+        golden = {name: int.from_bytes(bits, "little") for name, bits in vector_file.read("announced.txt").items()}
+        daemon, network = self.started()
+        peer = self.peer(network)
+        self.joined(daemon, peer)
+        link, = peer.links.values()
+        self.until(peer, lambda: 1 in link.extras, "the extra `reads`")
+        sent = {"handshake": link.side.peer.flags, "direct": link.side.peer.flags,
+                "presence": peer.records[link.peer_id][1].header.flags,
+                "features": peer.members()[link.peer_id].features, "reads": int.from_bytes(link.extras[1], "little")}
+        daemon.process.terminate()
+        self.until(peer, lambda: peer.records[link.peer_id][1].header.kind == batch.LEAVE, "its goodbye")
+        sent["leave"] = peer.records[link.peer_id][1].header.flags
+        self.assertEqual({name: bits & golden[name] for name, bits in sent.items()}, golden)
+
+    def too_old(self, daemon):
+        """The text of that finding, or None."""
+        return next((one["text"] for one in daemon.call("status")["findings"] if one["code"] == "too_old"), None)
+
+    def restarted(self, peer, **options):
+        time.sleep(0.002)  # an epoch is a time in milliseconds
+        self.peers.append(Peer(peer.identity, peer.network, name=peer.name, **options))
+        return self.peers[-1]
+
+    def refused(self, daemon, peer, is_dialled):
+        with mock.patch.object(handshake, "FLAGS", handshake.FLAGS & ~(1 << 13)):
+            if is_dialled:
+                daemon.call("connect", address="127.0.0.1:%d" % peer.address[1])
+            else:
+                peer.dial(("127.0.0.1", daemon.port()))
+            self.until(peer, lambda: any(link.closed == ASKED for link in peer.links.values()), "the refusal")
+        self.assertEqual(daemon.call("links")["links"], [])
+
+    def test_a_handshake_of_a_release_before_0_6_0_is_refused_until_its_upgrade(self):
+        for name, is_dialled in ("alpha", False), ("beta", True):
+            daemon, network = self.started(name)
+            peer = self.peer(network, name="pi")
+            self.refused(daemon, peer, is_dialled)
+            self.assertEqual(list(daemon.members()), [name])
+            checked = daemon.command("check")
+            self.assertEqual(checked.returncode, 1)
+            self.assertRegex(checked.stdout + checked.stderr, f"{base32(peer.identity.id)[:8]}\\w* at 127.0.0.1:"
+                             f"{peer.address[1]} runs a release before 0.6.0.*every host to 0.6.0")
+            self.joined(daemon, self.restarted(peer))
+            self.assertIsNone(self.too_old(daemon))
+
+    def test_a_neighbour_that_is_downgraded_is_refused_by_name_and_loses_its_link(self):
+        daemon, network = self.started()
+        peer = self.peer(network, name="pi")
+        self.joined(daemon, peer)
+        self.refused(daemon, self.restarted(peer), False)
+        self.assertRegex(self.too_old(daemon), "^pi runs a release before 0.6.0")
+        self.assertFalse(daemon.members()["pi"]["linked"])
+
+    def test_a_relayed_presence_of_0_5_0_fails_check_by_name_until_its_upgrade(self):
+        daemon, network = self.started()
+        relay = self.peer(network)
+        self.joined(daemon, relay)
+        link, = relay.links.values()
+
+        def pass_on(far):
+            link.chunks.append(flatbuffers_codec.encoded(far.records[far.identity.id][1]))
+            self.until(relay, lambda: daemon.members().get("pi", {}).get("version") == far.software, "its presence")
+        old = self.peer(network, name="pi", software="hearsay 0.5.0")
+        pass_on(old)
+        checked = daemon.command("check")
+        self.assertEqual(checked.returncode, 1)
+        self.assertIn("pi runs a release before 0.6.0", checked.stdout + checked.stderr)
+        pass_on(self.restarted(old, software="hearsay 0.6.0"))
+        self.assertIsNone(self.too_old(daemon))
 
     def test_it_says_goodbye(self):
         daemon, network = self.started()

@@ -473,9 +473,19 @@ class Frames(unittest.TestCase):
         self.assertEqual(sealed.frames_in(plaintext), (encoded, False))
         self.assertEqual(sealed.frames_in(plaintext + bytes(8)), (encoded, True))
         for broken in (b"", plaintext[:-1], plaintext + bytes(7), plaintext + b"\1" + bytes(7),
-                       b"\1\0\1" + bytes(13)):
+                       b"\1\0\0\1" + bytes(12)):
             with self.assertRaises(Refused):
                 sealed.frames_in(broken)
+
+
+class Announced(unittest.TestCase):
+    def test_the_golden_bits_are_those_that_the_document_lists(self):
+        listed = {"handshake": [1, 5, 11, 13], "direct": [8, 9], "presence": [1, 2, 3, 5, 6], "leave": [1],
+                  "features": [0, 1, 2, 3, 4, 6, 10, 11, 12],
+                  "reads": [*range(1, 14), 16, 17, 24, 40, 43, 44, 46, 47, 48, 49, 52, 57]}
+        vectors = vector_file.read("announced.txt")
+        for name, bits in listed.items():
+            self.assertEqual(int.from_bytes(vectors[name], "little"), sum(1 << bit for bit in bits), name)
 
 
 class Records(unittest.TestCase):

@@ -88,8 +88,7 @@ api::Rules rules_of(const KeepingSnapshot& keeping) {
                                .listed_name = host.listed_name,
                                .is_confirmed = host.is_confirmed,
                                .is_keeper = host.is_keeper,
-                               .is_online = host.is_here,
-                               .is_too_old = host.is_too_old});
+                               .is_online = host.is_here});
     for (const auto& rule : keeping.rules) rules.topics.push_back({rule.pattern, rule.roles});
     for (const auto& invitation : keeping.invitations)
         rules.invitations.push_back({invitation.roles, utc_text_if_set(invitation.since_ms),
@@ -213,9 +212,6 @@ void Answer::refuse(Refusal error) {
             if (host.is_keeper) names += (names.empty() ? "" : ", ") + host.name;
             is_any_here |= host.is_keeper && host.is_here;
         }
-    if (error == refusals::kTooManyForOlder)
-        for (const auto& host : target_.keeping().hosts)
-            if (host.has_little_room) names += (names.empty() ? "" : ", ") + host.name;
     if (!names.empty()) refusal.message += ": " + names;
     if (error == refusals::kNotKeeper && !is_any_here)
         refusal.message += ". If that host is lost: `" + config::hint::sudo() +

@@ -87,7 +87,7 @@ public:
     }
 
 private:
-    // As in release fa1f5ea, a message for a group does not wait for what may be a former key.
+    // A message for a group does not wait for what may be a former key.
     static bool namesake_has_got(const Host& host, const gossip::KeptMessage& message) {
         const Host* const other = host.online_namesake;
         const gossip::Letter& letter = message.letter;
@@ -120,10 +120,7 @@ void add_waiting(api::KeptMessage& entry, const gossip::KeptMessage& message, Ex
                  std::size_t listed_max) {
     for (const Expected::Host* host : expected.meant_by(message.letter)) {
         if (expected.has_got(*host, message)) continue;
-        if (!(message.letter.is_sealed ? host->member->opens_sealed
-                                       : host->member->keeps_messages)) {
-            if (entry.too_old.size() < listed_max) entry.too_old.push_back(host->label);
-        } else if (++entry.waiting_count <= listed_max) {
+        if (++entry.waiting_count <= listed_max) {
             entry.waiting.push_back(host->label);
             entry.waiting_ids.push_back(host->key);
         }
@@ -197,15 +194,13 @@ void add_payload(api::KeptMessage& entry, const ApiCall& to, const gossip::Liste
 
 void KeptReach::write(JsonWriter& json) const {
     json.key("hosts").number(living);
-    write_texts(json, "too_old", too_old);
+    write_texts(json, "too_old", {});  // the libraries of 0.6.0 need the key
     write_texts(json, "away", away);
     write_texts(json, "away_ids", away_ids);
 }
 
 void KeptReach::add(const MeantHost& host) {
-    if (!host.reads_letters) {
-        too_old.push_back(host.label);
-    } else if (host.is_away()) {
+    if (host.is_away()) {
         away.push_back(host.label);
         away_ids.push_back(crypto::to_text(host.id));
     } else {
@@ -222,12 +217,10 @@ std::optional<ApiError> address_kept(const NodeMessages& target, const Selection
     if (auto error = address_letter(known, KnownHosts::Use::kept, selection, letter, meant))
         return error;
     warnings = selection.warnings;
-    for (const MeantHost& host : meant)
-        if (!host.has_place) reach.add(host);
     Expected expected(target);
     for (const Expected::Host* host : expected.meant_by(letter)) {
         const gossip::MemberSnapshot& member = *host->member;
-        reach.add({member.id, member.name, host->label, member.keeps_messages,
+        reach.add({member.id, member.name, host->label,
                    host->is_admitted ? member.state : gossip::MemberState::failed});
     }
     return std::nullopt;

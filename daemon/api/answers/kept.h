@@ -9,8 +9,7 @@ namespace hearsay::host {
 // The hosts that a kept message is for.
 struct KeptReach {
     std::size_t living = 0;
-    std::vector<std::string> too_old;  // labels
-    std::vector<std::string> away;
+    std::vector<std::string> away;  // labels
     std::vector<std::string> away_ids;
 
     void add(const MeantHost& host);

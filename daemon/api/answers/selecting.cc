@@ -12,17 +12,16 @@ std::string label_or_key(const KnownHosts::Host& host) {
     return host.label.empty() ? crypto::short_text(host.member.id) : host.label;
 }
 
-api::SelectedHost selected_host(const KnownHosts::Host& host, bool is_too_old) {
+api::SelectedHost selected_host(const KnownHosts::Host& host) {
     const gossip::MemberSnapshot& member = host.member;
     const bool can_be_named = config::is_valid_node_name(member.name);
     return {.id = crypto::to_text(member.id),
             .label = label_or_key(host),
             .name = member.name,
             .state = state_of(member),
-            .is_too_old = is_too_old,
             .tags = entries_of(member.tags),
             .word = (can_be_named ? member.name + "#" : "") + crypto::short_text(member.id),
-            .takes_lists = member.reads_more_hosts,
+            .takes_lists = true,
             .is_secondhand = host.is_secondhand};
 }
 
@@ -63,9 +62,8 @@ void answer_select(const ApiCall& to, const SelectRequest& request) {
     const auto error = address_letter(known, use, selection, letter, meant);
     if (error && (selection.error || !selection.words.empty())) return to.refuse(*error);
     api::Selection reply{{}, selection.unmatched, {}, selection.warnings, selection.mistake};
-    for (std::size_t i = 0; i < selection.hosts.size(); ++i)
-        reply.hosts.push_back(
-            selected_host(*selection.hosts[i], !error && !meant[i].reads_letters));
+    for (const KnownHosts::Host* host : selection.hosts)
+        reply.hosts.push_back(selected_host(*host));
     for (const KnownHosts::Host* host : selection.replaced)
         reply.replaced.push_back(replaced_host(*host, known));
     to.send(reply);
@@ -80,18 +78,14 @@ void answer_recipients(const ApiCall& to, const SelectionRequest& request) {
         return to.refuse(*error);
     for (const MeantHost& host : recipients)
         reply.hosts.push_back(
-            {crypto::to_text(host.id), host.label, !host.reads_letters, host.is_away()});
+            {.id = crypto::to_text(host.id), .label = host.label, .is_offline = host.is_away()});
     to.send(reply);
 }
 
-void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline) {
-    const auto able = std::ranges::count_if(
-        hosts, [](const MeantHost& host) { return host.reads_letters && !host.is_away(); });
-    json.key("hosts").number(static_cast<std::uint64_t>(able));
-    json.key("too_old").begin_array();
-    for (const MeantHost& host : hosts)
-        if (!host.reads_letters && (names_offline || !host.is_away())) json.text(host.label);
-    json.end_array();
+void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts) {
+    const auto living = std::ranges::count(hosts, false, &MeantHost::is_away);
+    json.key("hosts").number(static_cast<std::uint64_t>(living));
+    write_texts(json, "too_old", {});  // the libraries of 0.6.0 need the key
 }
 
 }  // namespace hearsay::host

@@ -24,8 +24,7 @@ SelectionWords selection_words(const std::vector<std::string>& marked, Selection
 void answer_select(const ApiCall& to, const SelectRequest& request);
 void answer_recipients(const ApiCall& to, const SelectionRequest& request);
 
-// "hosts" and "too_old" of those who live, into an object that is open. `names_offline`: "too_old"
-// has offline hosts too.
-void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline);
+// Writes the number of living hosts into an object that is open.
+void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts);
 
 }  // namespace hearsay::host

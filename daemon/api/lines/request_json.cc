@@ -293,7 +293,7 @@ void RequestBuilder::choose_sealed_form() {
     if (form != operations_.end()) request_.op = &*form;
 }
 
-// The keys of other operations are mostly just a warning, as releases up to 0.3.0 accepted them.
+// The keys of other operations are just a warning, unless they would narrow what is affected.
 void RequestBuilder::drop_foreign_keys() {
     std::string names;
     for (const std::string& name : seen_) {

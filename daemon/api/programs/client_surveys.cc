@@ -99,8 +99,8 @@ void ClientSurveys::ask(const ClientsRequest& request, Output& output) {
         api::HostClients& listed = survey->found.hosts.emplace_back();
         if (member.is_self) {
             listed = table_.list({topic, false, request.errors ? &caller : nullptr});
-        } else if (member.is_gone() || predates_draining(member)) {
-            listed.status = member.is_gone() ? "offline" : "too_old";
+        } else if (member.is_gone()) {
+            listed.status = "offline";
         } else {
             listed.status = "silent";
             selection.hosts.push_back(host);
@@ -119,7 +119,7 @@ void ClientSurveys::ask(const ClientsRequest& request, Output& output) {
     asks_others ? surveys_.push_back(survey) : survey->finish();
 }
 
-// Each host is named, since an older one would give the request to a program that answers "*".
+// Each host is named, so that exactly the listed ones reply.
 std::optional<ApiError> ClientSurveys::send(const std::shared_ptr<Survey>& survey,
                                             const KnownHosts& known, Selection selection,
                                             const std::string& topic) {

@@ -37,7 +37,7 @@ Result<JobQuery, const char*> query_of(const std::optional<std::string>& state,
     return query;
 }
 
-// Programs of 0.4.0 expect this error for every job that is not there.
+// Every job that is not there gets this error, which says what has become of it.
 std::string end_reply(const std::string& request_id, const JobEnd& end) {
     constexpr std::array kOutcomes{"unknown", "ended", "done", "cancelled"};
     const auto how =
@@ -147,7 +147,7 @@ QueueOrder order_from(const QueueSettings& settings) {
 std::string unrecallable_warning(const std::string& where) {
     return "a worker on " + where +
            " cannot be recalled, so it will run on through any jobs that it has prefetched: a "
-           "recall needs a library and a daemon of 0.6.0 or later";
+           "recall needs a library of 0.6.0 or later";
 }
 
 api::Texts QueueOperations::warn_of_unrecallable(const std::string& queue,
@@ -165,14 +165,12 @@ void QueueOperations::list(const TypedRequest& request, Output& output) {
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
 void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output,
-                                       std::string ignored, api::Texts warnings) {
-    queues_.confirmations().add([id = request.id, send = output.defer(), why = std::move(ignored),
+                                       api::Texts warnings) {
+    queues_.confirmations().add([id = request.id, send = output.defer(),
                                  told = std::move(warnings)](const std::string& problem) {
         std::string line;
         if (!problem.empty())
             append_error(line, id, unsaved_error(problem));
-        else if (!why.empty())
-            append_error(line, id, {"old_hosts", why});
         else
             append_ok(line, id);
         for (const std::string& warning : told) add_warning(line, warning);
@@ -249,24 +247,13 @@ void QueueOperations::set(const SetQueueRequest& request, Output& output) {
             {"bad_request", R"(queue.set needs "topics", "attempts", "max_jobs", )"
                             R"("max_bytes", "max_running", "max_rate", "keyed" or "expires")"});
     if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
-    std::string ignored = order.attempts > 0U ? queues_.old_workers(order.name) : "";
-    if (!ignored.empty())
-        ignored.insert(
-            0, "that is set, but workers keep their own attempts on hosts that run 0.4.0: ");
-    reply_when_saved(request, output, std::move(ignored),
-                     output.caller().warn_of_missed(ApiRight::read, order.topics));
+    reply_when_saved(request, output, output.caller().warn_of_missed(ApiRight::read, order.topics));
 }
 
 void QueueOperations::pause(const QueueRequest& request, Output& output) {
     if (const auto error = queues_.set_paused(request.queue, true))
         return output.reply_error(request, *error);
-    const std::string old = queues_.old_workers(request.queue);
-    reply_when_saved(
-        request, output,
-        old.empty()
-            ? ""
-            : "the queue is paused, but workers go on working on hosts that run 0.4.0: " + old,
-        old.empty() ? warn_of_unrecallable(request.queue) : api::Texts());
+    reply_when_saved(request, output, warn_of_unrecallable(request.queue));
 }
 
 void QueueOperations::resume(const QueueRequest& request, Output& output) {
@@ -282,10 +269,7 @@ void QueueOperations::release(const ReleaseJobsRequest& request, Output& output)
         return output.reply_error(
             request, found.error.value_or(
                          ApiError{"no_such_member", "no host is called " + request.member}));
-    auto error = queues_.release(request.queue, found.host->member.id);
-    if (const std::string old = queues_.old_workers(request.queue); !error && !old.empty())
-        error = {"old_hosts",
-                 "the jobs are released, but they still fail on hosts that run 0.4.0: " + old};
+    const auto error = queues_.release(request.queue, found.host->member.id);
     error ? output.reply_error(request, *error)
           : output.reply_result(request, std::nullopt, warnings);
 }

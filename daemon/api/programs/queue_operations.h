@@ -90,9 +90,7 @@ private:
              Output& output, Describe describe);
     void change(const ApiRequest& request, const std::string& queue, JobCommand command,
                 const Result<JobQuery, const char*>& query, Output& output);
-    // `ignored`: a sentence about old hosts on which the change has no effect.
-    void reply_when_saved(const ApiRequest& request, Output& output, std::string ignored = "",
-                          api::Texts warnings = {});
+    void reply_when_saved(const ApiRequest& request, Output& output, api::Texts warnings = {});
     api::QueueJob describe(const ListedJob& job, const std::vector<RunningJob>& leases,
                            const Caller& caller) const;
     void add_payload(api::QueueJob& listed, const JobId& id, Bytes batch,

@@ -40,7 +40,7 @@ std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_q
     if (options.job_id && (options.job_id->empty() || options.job_id->size() > api::kJobIdSizeMax ||
                            request.sizes.size() > 1))
         return ApiError{"bad_request", R"("job_id" has 1 to 200 bytes, and is for one payload)"};
-    // Releases up to 0.3.0 ignored any delay, and so does a topic without a queue.
+    // A topic without a queue ignores any delay.
     if (has_queue && options.delay &&
         (*options.delay < Duration::zero() || *options.delay > QueueGroups::kJobTimeMax))
         return ApiError{"bad_request", R"("delay" is from 0 seconds to 30 days)"};

@@ -12,7 +12,7 @@ struct JobOptions : TypedRequest {
     Text job_id = text("job_id");
     Text job_key = text("job_key");
     Number copies = number("copies");
-    Text to_queue = text("to_queue");  // 0.4.0 would ignore "queue" here, and say ok
+    Text to_queue = text("to_queue");
 };
 
 // What is different about a publish request on the topic of a durable queue.

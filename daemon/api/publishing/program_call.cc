@@ -40,7 +40,7 @@ void ProgramCall::handle_sent(const gossip::MessageId& id, const MeantHost& host
     std::string line;
     ApiReply reply(line, asked_.id, true);
     reply.json().key("question").text(message_id_text(id));
-    write_meant(reply.json(), {host}, false);
+    write_meant(reply.json(), {host});
     if (asked_.is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
     write_warnings(reply.json(), warnings_);
     reply.end();

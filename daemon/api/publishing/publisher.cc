@@ -52,7 +52,7 @@ void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids
     json.key("accepted").number(publish.ids.size() - publish.refused);
     json.key("refused").number(publish.refused);
     if (publish.is_brief) return;
-    json.key("takes_brief").flag(true);  // an older daemon would refuse that key, or warn of it
+    json.key("takes_brief").flag(true);  // the libraries of 0.6.0 wait for this
     json.key("messages").begin_array();
     for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
     json.end_array();
@@ -462,8 +462,7 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
     if (publish.kept && publish.refused == 0)
         publish.kept->write(reply.json());
     else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
-        write_meant(reply.json(), publish.meant,
-                    publish.kind == Kind::message && !publish.recipients.empty());
+        write_meant(reply.json(), publish.meant);
     if (publish.kind != Kind::answer && !publish.recipients.empty()) {
         reply.json().key("recipients").begin_array();
         for (const crypto::NodeId& id : publish.recipients) reply.json().text(crypto::to_text(id));

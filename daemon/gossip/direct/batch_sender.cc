@@ -71,7 +71,7 @@ void BatchSender::write_letters(Batch& batch, Lane& lane, const Established& lin
     const std::size_t count = std::min(lane.letters.size(), kBatchSize / kEntrySize);
     batch.bytes.reserve(crypto::Signature::kSize + count * kEntrySize);
     batch.bytes.resize(crypto::Signature::kSize);
-    bool is_signed = !link.takes_unsigned;
+    bool is_signed = false;
     while (!lane.letters.empty() && !lane.letters.front().routed &&
            (batch.letters.empty() ||
             batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {

@@ -27,17 +27,9 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
                           [](const Endpoint& at) { return !at.is_link_local(); });
     result.tags = member.presence().tags;
     result.software = member.presence().software;
-    result.reads_letters =
-        member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagReadsLetters) != 0;
-    result.keeps_messages =
-        member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
-    result.opens_sealed = member.opens_sealed();
-    result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
-    result.reads_headers = member.has_feature(kFeatureReadsMixed);
-    result.knows_queues = member.has_feature(kFeatureQueues);
+    result.has_presence = member.spoken != nullptr;
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.is_auto_leaf = member.has_feature(kFeatureIsAutoLeaf);
-    result.can_be_hub = !result.is_leaf && member.has_flag(wire::kFlagTracksStreams);
     result.epoch = member.epoch;
     result.version = member.version;
     result.age = now - member.since;
@@ -106,7 +98,7 @@ Engine::Engine(EngineSetup setup, Now now) {
             remembered.emplace(member.id, false);
     parts_->sync.begin(std::move(remembered), expects_others,
                        std::bind_front(&Engine::is_unlisted, this), now.monotonic);
-    if (parts_->core.self.knows_routes) parts_->route_table.begin(now);
+    parts_->route_table.begin(now);
     parts_->route_fetcher.begin(now);
 }
 
@@ -406,7 +398,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.waiting = parts.gate.snapshot(now.monotonic);
     result.delivery.auto_leaf = parts.auto_leaf.snapshot(now.monotonic);
     result.delivery.losses = parts.gaps.losses(now.monotonic);
-    result.delivery.unreadable = parts.uncopied.snapshot(now.monotonic);
+    result.refused_hosts = parts.refused_hosts.running(now.monotonic);
     result.delivery.slow_hosts = parts.throttle.slow_hosts(now.monotonic);
     result.delivery.congested_for = parts.congestion.congested_for(now.monotonic);
     result.routing = parts.router.snapshot(now);
@@ -421,15 +413,8 @@ Snapshot Engine::snapshot(Now now) const {
     self.addresses = ways.to_self();
     self.tags = parts.membership.own().says().tags;
     self.software = parts.membership.own().says().software;
-    self.reads_letters = true;
-    self.keeps_messages = true;
-    self.opens_sealed = true;
-    self.reads_more_hosts = true;
-    self.reads_headers = true;
-    self.knows_queues = true;
     self.is_leaf = parts.core.is_leaf();
     self.is_auto_leaf = parts.core.is_auto_leaf;
-    self.can_be_hub = !self.is_leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
     self.age = now.monotonic - parts.membership.own().started();
@@ -441,7 +426,7 @@ Snapshot Engine::snapshot(Now now) const {
         return std::tie(a.name, a.id) < std::tie(b.name, b.id);
     });
     parts.links.for_each([&](const Link& link) {
-        if (parts.core.is_leaf() && link.can_be_hub()) result.delivery.hubs.push_back(link.id());
+        if (parts.core.is_leaf() && !link.is_leaf()) result.delivery.hubs.push_back(link.id());
         LinkSnapshot snapshot = link.snapshot(now.monotonic);
         snapshot.is_behind_nat = parts.overlay.is_behind_nat(link);
         if (const Interface* interface = parts.paths.interface_with(snapshot.local))

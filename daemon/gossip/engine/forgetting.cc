@@ -90,7 +90,6 @@ void Forgetting::handle_link_up(Link& link) const {
 }
 
 void Forgetting::tell_forgotten(Link& link, const crypto::NodeId& id, std::uint64_t epoch) {
-    if (!link.reads_extras()) return;
     Bytes said;
     ByteWriter(said).bytes(id.view());
     ByteWriter(said).u64(epoch);

@@ -4,8 +4,8 @@
 
 namespace hearsay::gossip {
 
-// A member that is gone for good leaves the lists at once, on every host that reads extras; its
-// record stays, as released hosts keep it too. It needs no signature: whoever is alive cannot be
+// A member that is gone for good leaves the lists at once, on every host. Its record
+// stays, or comparisons would fetch it back. It needs no signature: whoever is alive cannot be
 // hidden by it, and who comes back is listed again.
 //     forget: member[32] | epoch u64
 class Forgetting {

@@ -135,7 +135,7 @@ void Engine::Parts::handle_sealed(const NetworkPath& path, ByteView datagram, No
         return core.count(Counter::refused_unknown_session);
     }
     Channel& channel = *link->channel(packet->session);
-    const bool is_probe = packet->codec == wire::kPathProbeCodec && channel.facts().probes_paths;
+    const bool is_probe = packet->codec == wire::kPathProbeCodec;
     if (path.remote != channel.facts().at && !is_probe)
         return core.count(Counter::refused_unknown_session);
 
@@ -210,7 +210,6 @@ void Engine::Parts::handle_timeout(Now now) {
     inventory.handle_timeout(now.monotonic);
     gaps.handle_timeout(now.monotonic);
     start_queries.handle_timeout(now.monotonic);
-    uncopied.handle_timeout(now.monotonic);
     tree.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
@@ -240,8 +239,7 @@ void Engine::Parts::follow_mode(Now now) {
     handshakes.reset();  // they say the old mode
     membership.own().tell_mode(std::string(why), now.monotonic);
     gaps.hurry(now.monotonic);
-    overlay.handle_mode_changed(now);
-    handle_closed(now.monotonic);
+    overlay.handle_mode_changed(now.monotonic);
 }
 
 void Engine::Parts::run_commands(Now now) {
@@ -282,7 +280,9 @@ void Engine::Parts::run_commands(Now now) {
 // Carries from part to part what the last input caused, until nothing is left.
 void Engine::Parts::settle(Now now) {
     for (Established& established : handshakes.take_established())
-        if (established.is_direct)
+        if (established.is_too_old)
+            refuse_too_old(std::move(established), now);
+        else if (established.is_direct)
             open_direct_link(std::move(established), now.monotonic);
         else
             open_link(std::move(established), now);
@@ -331,7 +331,7 @@ void Engine::Parts::begin(Now now) {
     if (lateness > kLateness) {
         links.forgive(now.monotonic);
         direct_links.forgive(now.monotonic);
-        sweep.note_slept(lateness);
+        sweep.note_slept();
     }
     if (lateness > core.config.link.dead_after / 2)
         membership.note_slept(lateness, now.monotonic);
@@ -471,7 +471,6 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         if (frame) handle(*frame);
         return frame.has_value();
     };
-    if (!link.tracks_streams()) return false;
     if (extra == Extra::filter)  // also before it is admitted: it is told only once
         return pass(decode_filter(bytes), [&](auto& it) { handle_filter(link, it, now); });
     if (link.service() != Link::Service::all) return true;
@@ -509,7 +508,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
     if (extra != Extra::backlog || bytes.size() != 1) return false;
     congestion.handle_backlog(link, bytes[0] != 0, now);
     repair.handle_backlog(link, now);
-    auto_leaf.handle_backlog(link, now);
+    auto_leaf.abort_try(now);  // on a narrow link this comes sooner than Extra::too_slow
     return true;
 }
 
@@ -596,7 +595,6 @@ void Engine::Parts::take_route_letter(const crypto::NodeId& sender, ByteView pay
 }
 
 void Engine::Parts::run_routes(Now now) {
-    if (!core.self.knows_routes) return void(board.take_routing_news());
     route_table.handle_timeout(now);
     router.handle_timeout(now);
     route_carrier.handle_timeout(now.monotonic);
@@ -669,9 +667,7 @@ void Engine::Parts::open_link(Established established, Now now) {
     if (is_out) return is_new ? try_outcast(*link, now) : void();
     overlay.handle_link_up(id, at);
     deliverer.history().note_neighbour(now.monotonic);
-    if (is_new) return introduce(*link, now);
-    // After a long suspend every link may get new keys in place, so that none is new.
-    sweep.handle_link_up(now.monotonic);
+    if (is_new) introduce(*link, now);
 }
 
 void Engine::Parts::open_direct_link(Established established, Instant now) {
@@ -698,9 +694,8 @@ void Engine::Parts::introduce(Link& link, Now now) {
     tree.handle_link_up(link, now.monotonic);
     repair.handle_link_up(link, now.monotonic);
     spread.handle_link_up(link);
-    inventory.handle_link_up(link, now.monotonic);
+    inventory.handle_link_up(link);
     gaps.handle_link_up(now.monotonic);
-    sweep.handle_link_up(now.monotonic);
     forgetting.handle_link_up(link);
     sync.handle_link_up(now);
     Event event;
@@ -715,9 +710,19 @@ void Engine::Parts::refuse_link(Established established, Now now) {
     handle_closed(now.monotonic);
     bool is_new = false;
     Link* link = links.establish(std::move(established), now.monotonic, is_new);
-    if (link != nullptr)
-        links.close(*link, wire::CloseReason::asked, "an operator wants no link to it", now);
+    handle_closed(now.monotonic);  // the link to its former run, if it has restarted
+    if (link != nullptr) links.close(*link, wire::CloseReason::asked, "it was refused", now);
     links.take_closed();  // nobody has heard of it
+}
+
+// The reason `asked` keeps the host away for a minute.
+void Engine::Parts::refuse_too_old(Established established, Now now) {
+    const RefusedHost host{established.peer, established.at};
+    if (!keeping.is_out(host.id)) refused_hosts.note(host, established.peer_epoch, now.monotonic);
+    overlay.avoid_too_old(host.id, host.at, now.monotonic);
+    if (!established.is_direct) return refuse_link(std::move(established), now);
+    direct_links.establish(std::move(established), now.monotonic);
+    direct_links.close_if(&Established::is_too_old, wire::CloseReason::asked, now.monotonic);
 }
 
 bool Engine::Parts::is_linked_elsewhere(const Identity& answer, std::uint64_t epoch, Instant now) {
@@ -767,7 +772,7 @@ void Engine::Parts::watch_clock(Now now) {
     const bool is_skewed = gossip::is_clock_skewed(core, links);
     if (deliverer.follows_clock()) deliverer.note_clock_offset(links.clock_offset_ms(), now);
     if (const auto step_ms = clock_watch.look(now, is_skewed)) {
-        // Behind older releases, a presence with a wrong date is taken for one of the past.
+        // A presence with a wrong date may have been taken for one of the past.
         if (std::chrono::milliseconds(std::abs(*step_ms)) > core.config.flood.clock_skew_max)
             membership.own().assert_alive(now.monotonic);
         board.handle_clock_change(*step_ms, now);
@@ -808,15 +813,14 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
     if (bytes.size() != sizeof(std::uint64_t)) return core.count(Counter::refused_malformed_frames);
     ByteReader reader(bytes);
-    const bool read_letters = link.reads(wire::Extra::letters);
+    const bool was_negotiated = link.is_negotiated();
     link.set_extras_read(reader.u64());
-    if (read_letters || !link.reads(wire::Extra::letters)) return;
-    link.told = {};  // of those as well
+    if (was_negotiated || !link.is_negotiated()) return;
     board.handle_link_up(link, now);
     kept.handle_link_up(link, now);
     failure_reports.handle_link_up(link, now.monotonic);
     sync.hurry();
-    if (roll_since_day && link.reads(wire::Extra::roll_wanted)) {
+    if (roll_since_day) {
         Bytes day;
         ByteWriter(day).u64(*roll_since_day);
         link.queue_extra(wire::Extra::roll_wanted, std::move(day));

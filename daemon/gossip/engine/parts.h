@@ -10,7 +10,6 @@
 #include "daemon/gossip/messages/flow/queue_watch.h"
 #include "daemon/gossip/messages/publish/direct_letters.h"
 #include "daemon/gossip/messages/publish/publishing.h"
-#include "daemon/gossip/messages/publish/uncopied.h"
 #include "daemon/gossip/messages/repair/auto_leaf.h"
 #include "daemon/gossip/messages/repair/gaps.h"
 #include "daemon/gossip/messages/repair/inventory.h"
@@ -19,6 +18,7 @@
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
 #include "daemon/gossip/overlay/overlay.h"
+#include "daemon/gossip/overlay/refused_hosts.h"
 #include "daemon/gossip/overlay/scan.h"
 #include "daemon/gossip/overlay/sweep.h"
 #include "daemon/gossip/paths/announced_addresses.h"
@@ -86,6 +86,7 @@ struct Engine::Parts {
     void open_direct_link(Established established, Instant now);
     std::vector<Endpoint> direct_addresses(const Member& member, Instant now) const;
     void refuse_link(Established established, Now now);
+    void refuse_too_old(Established established, Now now);
     void introduce(Link& link, Now now);
     bool is_linked_elsewhere(const Identity& answer, std::uint64_t epoch, Instant now);
     void list_as_linked(Link& link, Instant now);
@@ -107,7 +108,7 @@ struct Engine::Parts {
     Secrets secrets;
     Board board;
     Kept kept;
-    MemberCatalog member_catalog{core, records, membership, failure_reports, keeping};
+    MemberCatalog member_catalog{core, records, membership, keeping};
     SyncState sync{core, links, membership, {&member_catalog, &keeping, &board, &kept}};
     Tree tree;
     Backpressure backpressure;
@@ -119,8 +120,7 @@ struct Engine::Parts {
     Forbidden forbidden{core, streams, keeping};
     Congestion congestion{core, links, store, tree, filters, throttle, backpressure};
     QueueWatch queue_watch{links, congestion};
-    Mixing mixing{core, links, store, streams, membership, keeping};
-    Uncopied uncopied{store, streams, membership, keeping};
+    Mixing mixing{core, links, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;
@@ -131,6 +131,7 @@ struct Engine::Parts {
     AutoLeaf auto_leaf{core, message_parts(), repair};
     Beacons beacons;
     Overlay overlay;
+    RefusedHosts refused_hosts{membership};
     Sweep sweep;
     Scan scan;
     AnnouncedAddresses announced;

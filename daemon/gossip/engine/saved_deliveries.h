@@ -11,20 +11,20 @@ namespace hearsay::gossip {
 //   | batch_count u32 | batch... | ordered_count u32 | place u32... | checksum[32]
 //   batch: uid[16] | message_count u32 | delivered_ms u64 | ends_ms u64 | publisher[32]
 //          | epoch u64 | seq u64 | order u8
-//   order: 1 if it is displaced, else 2 if it was read ahead; plus 4 if it was read again. Older
-//          releases take a value that they do not know for displaced, so a reader that resumes
+//   order: 1 if it is displaced, else 2 if it was read ahead; plus 4 if it was read again. An
+//          unknown value counts as displaced, so a reader that resumes
 //          there gets a gap and repeats, and skips nothing.
 // Damaged bytes, and those of another stop, are none at all.
 Bytes encode_deliveries(const PastDeliveries& past, ByteView state);
 std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state);
 
-// The topics of those batches have a file of their own, as older releases refuse more in the first:
+// The topics of those batches have a file of their own:
 //     magic | hash of that file[32] | for each batch: count u8 | patterns | routes | held
 //     | late | hash[32]
 //     pattern: size u8 | text | end u32
 //     routes: size u32 | see encode_route_topics()
 //     held: count u32 | for each: publisher[32] | epoch u64 | write_batch_place() | passed u64
-//     late: see LateBatches::save(). Releases before 0.5.0 ignore these three
+//     late: see LateBatches::save(). A stored file may end before these three
 Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries);
 // They stay unknown if it is damaged or of another stop.
 void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries& past);

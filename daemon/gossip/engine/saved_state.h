@@ -11,9 +11,9 @@ namespace hearsay::gossip {
 // What survives a restart. As bytes:
 //   "hearsay-state-2\n" | member_count u32 | member... | has_streams u8 | repeats_until_ms u64
 //   | stream_count u32 | stream... | checksum[32]
-//   has_streams: 2 if is_clock_unchecked, which releases before 0.6.0 read as 1
+//   has_streams: 2 if is_clock_unchecked
 //   member: id[32] | address_count u8 | (address[16] | port u16)...
-//           Among them, with port 0, which older releases skip: known_for_s u32 | zero[12]
+//           Among them, with port 0: known_for_s u32 | zero[12]
 //   stream: publisher[32] | epoch u64 | floor u64 | range_count u32 | (first u64 | last u64)...
 // with checksum = BLAKE2b-256 of all before it. Damaged or foreign bytes are no state at all.
 struct SavedState {

@@ -65,13 +65,10 @@ struct Established {
     wire::Codec* codec = nullptr;       // that we send
     std::vector<wire::CodecId> readable;  // codecs we said we read
     std::size_t datagram_size = wire::kDatagramSizeDefault;  // the smaller of both sides'
-    bool reads_extras = false;          // wire::kFlagReadsExtras
-    bool tracks_streams = false;        // wire::kFlagTracksStreams
+    bool is_too_old = false;            // it lacks wire::kFlagProbesPaths, and is refused
     bool is_leaf = false;               // wire::kFlagLeaf
     bool is_direct = false;             // wire::kFlagDirect: for DirectLinks, and no neighbour
-    bool takes_unsigned = false;        // wire::kFlagTakesUnsigned
     bool takes_unsigned_questions = false;  // wire::kFlagTakesUnsignedQuestions
-    bool probes_paths = false;              // wire::kFlagProbesPaths
     bool has_small_buffer = false;          // wire::kFlagSmallBuffer
     ReceiveBudget* receive_budget = nullptr;  // that grants the peer its window; null: it has none
     std::size_t secret_place = 0;       // which network secret it was made under

@@ -112,8 +112,7 @@ Bytes Handshakes::seal_auth(crypto::Role role, const crypto::Secret& key,
     payload.signature = core_.signer->sign(
         crypto::handshake_signed_bytes(role, core_.network.id, initiator, responder, transcript));
     payload.epoch = core_.epoch;
-    payload.flags = wire::kFlagReadsExtras | wire::kFlagTracksStreams | wire::kFlagReadsWindow |
-                    wire::kFlagProbesPaths;
+    payload.flags = wire::kHandshakeFlagsAlways;
     if (core_.receive_budget.is_small()) payload.flags |= wire::kFlagSmallBuffer;
     if (is_direct) payload.flags |= wire::kFlagDirect | wire::kFlagTakesUnsigned;
     if (is_direct && !core_.needs_signed_questions)
@@ -242,16 +241,11 @@ Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
     facts.datagram_size = std::clamp<std::size_t>(
         std::min<std::size_t>(peer.payload.datagram_size, core_.config.wire.datagram_size),
         wire::kDatagramSizeDefault, wire::kDatagramSizeMax);
-    facts.reads_extras = (peer.payload.flags & wire::kFlagReadsExtras) != 0;
-    facts.tracks_streams =
-        facts.reads_extras && (peer.payload.flags & wire::kFlagTracksStreams) != 0;
-    facts.is_leaf = facts.tracks_streams && (peer.payload.flags & wire::kFlagLeaf) != 0;
-    facts.takes_unsigned = (peer.payload.flags & wire::kFlagTakesUnsigned) != 0;
+    facts.is_too_old = (peer.payload.flags & wire::kFlagProbesPaths) == 0;
+    facts.is_leaf = (peer.payload.flags & wire::kFlagLeaf) != 0;
     facts.takes_unsigned_questions = (peer.payload.flags & wire::kFlagTakesUnsignedQuestions) != 0;
-    facts.probes_paths = (peer.payload.flags & wire::kFlagProbesPaths) != 0;
     facts.has_small_buffer = (peer.payload.flags & wire::kFlagSmallBuffer) != 0;
-    if (core_.receive_budget.is_small() && (peer.payload.flags & wire::kFlagReadsWindow) != 0)
-        facts.receive_budget = &core_.receive_budget;
+    if (core_.receive_budget.is_small()) facts.receive_budget = &core_.receive_budget;
     facts.secret_place = secret_place;
     facts.network_secret = core_.secret(secret_place).clone();
     return facts;

@@ -40,7 +40,6 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       id_(established.peer),
       peer_epoch_(established.peer_epoch),
       is_chosen_(established.is_initiator),
-      tracks_streams_(established.tracks_streams),
       is_leaf_(established.is_leaf),
       origin_(established.at),
       measured_at_(established.at),
@@ -134,7 +133,7 @@ void Link::tell_of_path(EventKind kind) {
 
 // Two handshakes that overlap, as over IPv4 and IPv6, can end in a different order on each side.
 // Each would then retire the session that the other sends in. The lower key gives way first; the
-// higher one does so too, in time, because released versions never do.
+// higher one does so too, in time, in case the other does not.
 void Link::follow_neighbour(const Channel& used, Instant now) {
     const Duration patience = core_.self_id < id_ ? kRetireAfter * 2 / 5 : kRetireAfter * 4 / 5;
     const Channel& own = current();
@@ -568,7 +567,7 @@ void Link::set_next_heartbeat(Instant now) {
 // knew.
 void Link::add_heartbeat(wire::PlaintextWriter& writer, Now now, bool wants_reply) {
     writer.add(*preferred().facts().codec, make_heartbeat(now, wants_reply));
-    if (!reads_extras() || echoed_at_ >= reading_since_) return;
+    if (echoed_at_ >= reading_since_) return;
     const std::uint64_t but = wants_whole_paths_ ? wire::bit_of(wire::Extra::short_paths) : 0;
     Bytes bits;
     ByteWriter(bits).u64(wire::kExtrasRead & ~but);
@@ -612,7 +611,7 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
     while (!controls_.empty() && writer.add_encoded(controls_.front())) controls_.pop_front();
 }
 
-// Hosts of every release acknowledge a packet with a chunk or padding, and those before it with it.
+// A neighbour acknowledges a packet with a chunk or padding, and those before it with it.
 void Link::elicit_ack(wire::PlaintextWriter& writer) {
     const bool has_room = writer.size() + wire::kFrameHeaderSize <= wire::kPlaintextSizeDefault;
     if (sending_bytes_ == 0 && has_room) writer.pad(wire::kFrameHeaderSize);
@@ -621,7 +620,7 @@ void Link::elicit_ack(wire::PlaintextWriter& writer) {
 }
 
 bool Link::add_hint(wire::PlaintextWriter& writer, std::uint8_t hint) const {
-    return reads(wire::Extra::hints) && writer.add_extra(wire::Extra::hints, {&hint, 1});
+    return is_negotiated() && writer.add_extra(wire::Extra::hints, {&hint, 1});
 }
 
 // Then it mostly rides on a packet that leaves anyway, and wakes neither host.
@@ -643,7 +642,7 @@ OutgoingBundle* Link::bundle_for(const SendQueue::Lane& lane, const StoredBatch&
                                  Instant now) {
     if (batch.chunks.size() == 1 || !batch.is_message()) return nullptr;
     if (OutgoingBundle* const begun = bundles_sent_.find(lane)) return begun;
-    if (!reads(wire::Extra::fragment) || preferred().recovery().is_lossy()) return nullptr;
+    if (!is_negotiated() || preferred().recovery().is_lossy()) return nullptr;
     if (drain_.is_narrow(now) && drain_.time_for(wire::kBundleChunksMax) > kBundleTimeMax)
         return nullptr;
     return bundles_sent_.open(chunks_, lane, batch, mask(), *preferred().facts().codec);

@@ -68,16 +68,13 @@ public:
     std::uint64_t peer_epoch() const { return peer_epoch_; }
     // We dialled it for ourselves; the others were accepted and may have to make room.
     bool is_chosen() const { return is_chosen_; }
-    // The neighbour sends and reads or skips extras; which of them it reads, once it has said so.
-    bool reads_extras() const { return current().facts().reads_extras; }
-    bool reads(wire::Extra extra) const { return (extras_read_ & wire::bit_of(extra)) != 0; }
+    // Whether the neighbour's Extra::reads has arrived, with which the comparisons begin.
+    bool is_negotiated() const { return extras_read_ != 0; }
     void set_extras_read(std::uint64_t bits);
-    bool tracks_streams() const { return tracks_streams_; }
     bool is_leaf() const { return is_leaf_; }
     void set_leaf(bool is_leaf) { is_leaf_ = is_leaf; }  // for Links
     // Whether publishers slow down for it.
     bool is_waited_for() const { return !is_leaf_ || is_awaited_leaf; }
-    bool can_be_hub() const { return tracks_streams_ && !is_leaf_; }
     std::uint64_t extras_lost() const { return extras_.given_up(); }
     // A piece of a large message came without the one that it leans on. Until the next session the
     // neighbour sends each with all of its path, also what it is asked for in the same datagram.
@@ -91,7 +88,6 @@ public:
     // On which packets leave now. That is the former path until a move is confirmed.
     NetworkPath path() const { return {preferred().local(), preferred().facts().at}; }
     std::uint64_t moves() const { return moves_; }
-    bool probes_paths() const { return current().facts().probes_paths; }
     // `size`: of the plaintext. The probe is dropped if the outbox is full.
     void send_path_probe(const NetworkPath& path, const wire::PathProbe& probe,
                          std::size_t size = wire::PathProbe::kSize);
@@ -147,7 +143,7 @@ public:
     // Small messages of one publisher alone. False: none waited.
     bool drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store);
     bool queue_control(const wire::Frame& frame);
-    // It is sent until it has arrived: see ExtraQueue. Precondition: reads_extras().
+    // It is sent until it has arrived: see ExtraQueue.
     bool queue_extra(wire::Extra extra, Bytes bytes);
     // Goes with the next ack, which is sent at once if that is urgent; at most wire::kCreditsMax,
     // one for each publisher.
@@ -279,6 +275,7 @@ private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
+    bool reads(wire::Extra extra) const { return (extras_read_ & wire::bit_of(extra)) != 0; }
     bool is_own(const StoredBatch& batch) const {
         return batch.first_from == 0 && batch.header.publisher == core_.self_id;
     }
@@ -335,7 +332,6 @@ private:
     crypto::NodeId id_;
     std::uint64_t peer_epoch_;
     bool is_chosen_;
-    bool tracks_streams_;
     bool is_leaf_;
     std::vector<std::unique_ptr<Channel>> channels_;  // the one we send in first
     Instant rekey_at_;

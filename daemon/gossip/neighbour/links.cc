@@ -79,7 +79,7 @@ Link* Links::establish(Established established, Instant now, bool& is_new) {
 void Links::set_leaf(Link& link, bool is_leaf) {
     link.set_leaf(is_leaf);
     leaves_ = (leaves_ & ~link.mask()) | (is_leaf ? link.mask() : 0);
-    hubs_ = (hubs_ & ~link.mask()) | (link.can_be_hub() ? link.mask() : 0);
+    hubs_ = (hubs_ & ~link.mask()) | (is_leaf ? 0 : link.mask());
 }
 
 Link* Links::random() {

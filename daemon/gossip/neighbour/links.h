@@ -50,10 +50,6 @@ public:
     LinkMask leaves() const { return leaves_; }
     // This host is a leaf and has a hub. Without one it does a full host's work.
     bool acts_as_leaf() const { return core_.is_leaf() && hubs_ != 0; }
-    // A host that has become a leaf by itself needs hubs that make publishers wait for it.
-    bool is_fit_hub(const Link& link) const {
-        return link.can_be_hub() && (!core_.is_auto_leaf || link.reads(wire::Extra::too_slow));
-    }
     LinkMask hubs() const { return hubs_; }
     void set_leaf(Link& link, bool is_leaf);
     bool is_full() const { return size() >= core_.config.limits.links; }
@@ -109,7 +105,7 @@ private:
     std::array<std::unique_ptr<Link>, kLinksMax> slots_;
     LinkMask used_ = 0;  // slots with a link: most of the 64 are empty
     LinkMask leaves_ = 0;
-    LinkMask hubs_ = 0;  // Link::can_be_hub()
+    LinkMask hubs_ = 0;  // the links to full hosts
     std::map<crypto::NodeId, std::size_t> by_id_;
     std::unordered_map<wire::SessionId, std::size_t> by_session_;  // numbers of our own choosing
     std::vector<ClosedLink> closed_;

@@ -271,6 +271,11 @@ void Overlay::avoid(const crypto::NodeId& id, bool is_refused, Instant now) {
     if (avoided_.size() < kAvoidedMax) avoided_[id] = {now + kAvoidTime, is_refused};
 }
 
+void Overlay::avoid_too_old(const crypto::NodeId& id, const Endpoint& at, Instant now) {
+    if (const auto found = candidates_.find(at); found != candidates_.end()) found->second.id = id;
+    avoid(id, false, now);
+}
+
 void Overlay::shun(const crypto::NodeId& id) {
     avoided_.erase(id);
     shunned_.insert(id);
@@ -488,7 +493,7 @@ void Overlay::tend(Now now) {
     find_dependents();
     rejoin_sides(now.monotonic);
     choose(now.monotonic);
-    choose_kin(now.monotonic);
+    if (core_.is_leaf()) search_hub(now.monotonic);
     trim(now);
 }
 
@@ -717,7 +722,7 @@ void Overlay::tend_hubs(Now now) {
     std::vector<Link*> hubs;
     std::vector<Link*> surplus;
     links_.for_each([&](Link& link) {
-        const bool is_hub = links_.is_fit_hub(link) && link.service() == Link::Service::all;
+        const bool is_hub = !link.is_leaf() && link.service() == Link::Service::all;
         (is_hub ? hubs : surplus).push_back(&link);
     });
     std::ranges::stable_sort(hubs, {}, [&](const Link* link) {
@@ -728,27 +733,33 @@ void Overlay::tend_hubs(Now now) {
     for (Link* const link : surplus) {
         if (hubs.empty() || now.monotonic - link->opened_at < kSurplusTime) continue;
         if (core_.is_auto_leaf && !link->has_detour) continue;
-        if (link->tracks_streams()) {
-            close_full(*link, now);
-        } else {  // it floods us, and only this reason keeps a released version away for long
-            avoid(link->id(), false, now.monotonic);
-            links_.close(*link, wire::CloseReason::asked, "a leaf keeps hubs only", now);
-        }
+        close_full(*link, now);
     }
-    if (hubs.size() == kHubs) return;
-    // Several at once: most may be out of reach, and the surplus is closed again.
-    for (const Member* member : draw_kin(wire::kFlagTracksStreams, kHubs, now.monotonic))
-        if (core_.outbox.has_room()) dial_member(*member, now.monotonic);
+    if (hubs.size() < kHubs) dial_hubs(now.monotonic);
 }
 
-// Hosts of 0.2.0 learn the mode from the handshake alone.
-void Overlay::handle_mode_changed(Now now) {
+// Rule 5. It waits until rule 2 has what it wants, which mostly brings a hub already.
+void Overlay::search_hub(Instant now) {
+    if (now < hub_search_at_ || wants_links(now)) return;
+    hub_search_at_ = now + kHubSearchPause;
+    dial_hubs(now);
+}
+
+// Several at once: most may be out of reach, and the surplus is closed again.
+void Overlay::dial_hubs(Instant now) {
+    const auto is_free_hub = [&](const Member& member) {
+        return member.state == MemberState::alive && !member.is_linked &&
+               !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
+               member.spoken != nullptr && !member.has_flag(wire::kFlagLeaf);
+    };
+    for (const Member* member : membership_.draw(kHubs, is_free_hub))
+        if (core_.outbox.has_room()) dial_member(*member, now);
+}
+
+void Overlay::handle_mode_changed(Instant now) {
     full_.clear();
-    tend_at_ = plan_at_ = now.monotonic;
-    links_.for_each([&](Link& link) {
-        if (link.tracks_streams() && !link.reads(wire::Extra::too_slow)) close_full(link, now);
-    });
-    for (const auto& [id, member] : membership_.all()) add_member(id, now.monotonic);
+    tend_at_ = plan_at_ = now;
+    for (const auto& [id, member] : membership_.all()) add_member(id, now);
 }
 
 std::size_t Overlay::leaf_count() const {
@@ -841,7 +852,8 @@ std::size_t Overlay::count_on_side(std::uint32_t side) const {
 }
 
 bool Overlay::is_needed(const Link& link) const {
-    return is_needed_kin(link) ||
+    const auto full_hosts = static_cast<std::size_t>(std::popcount(links_.hubs()));
+    return (!link.is_leaf() && full_hosts <= kRelaysMin) ||
            (has_several_sides() && count_on_side(side_of(link.origin())) <= kRelaysMin);
 }
 
@@ -857,60 +869,6 @@ void Overlay::rejoin_sides(Instant now) {
         };
         for (const Member* member : membership_.draw(kRelaysMin - count, fits))
             if (core_.outbox.has_room()) handshakes_.dial(member->reached_at, 4, now);
-    }
-}
-
-// ---- kin ----------------------------------------------------------------------------------------
-// Rule 5.
-
-namespace {
-
-// Who has one has the following too.
-constexpr std::array kKinships{wire::kFlagTracksStreams, wire::kFlagKeepsMessages,
-                               wire::kFlagReadsExtras};
-
-}  // namespace
-
-bool Overlay::is_kin(const Link& link, std::uint16_t flag) const {
-    if (link.is_leaf()) return false;
-    if (flag == wire::kFlagTracksStreams) return link.tracks_streams();
-    if (flag == wire::kFlagReadsExtras) return link.reads_extras();
-    const Member* const member = membership_.find(link.id());
-    return link.reads(wire::Extra::kept_digest) || (member != nullptr && member->has_flag(flag));
-}
-
-std::vector<const Member*> Overlay::draw_kin(std::uint16_t flag, std::size_t count,
-                                             Instant now) const {
-    return membership_.draw(count, [&](const Member& member) {
-        return member.state == MemberState::alive && !member.is_linked &&
-               !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
-               member.has_flag(flag) && !member.has_flag(wire::kFlagLeaf) &&
-               (!core_.is_auto_leaf || member.has_feature(kFeatureServesAutoLeaves));
-    });
-}
-
-std::size_t Overlay::kin_count(std::uint16_t flag) const {
-    std::size_t count = 0;
-    links_.for_each([&](const Link& link) { count += is_kin(link, flag) ? 1U : 0U; });
-    return count;
-}
-
-bool Overlay::is_needed_kin(const Link& link) const {
-    return std::ranges::any_of(kKinships, [&](std::uint16_t flag) {
-        return is_kin(link, flag) && kin_count(flag) <= kKin;
-    });
-}
-
-// Only once rule 2 has what it wants: where all are kin it has found them already.
-void Overlay::choose_kin(Instant now) {
-    if (now < kin_at_ || wants_links(now)) return;
-    for (const std::uint16_t flag : kKinships) {
-        if (kin_count(flag) >= kKin) return;
-        kin_at_ = now + kKinInterval;
-        const auto drawn = draw_kin(flag, kKin - kin_count(flag), now);
-        for (const Member* member : drawn)
-            if (core_.outbox.has_room()) dial_member(*member, now);
-        if (!drawn.empty()) return;
     }
 }
 

@@ -29,9 +29,8 @@ namespace hearsay::gossip {
 //      max(1 s, N / 20F s), without back-off; a seed that is none of the living is dialled for
 //      ever; and every kExploreInterval up to kExploreTogether nodes of the network dial a place
 //      that rules 1 and 2 do not ask for.
-//   5. Who reads extras (wire/plaintext.h) keeps links with kKin others that do, where there are
-//      any: what is for them alone has a way then. Likewise who keeps messages, and who can
-//      be a hub.
+//   5. A node does not close its last kRelaysMin links to full hosts. A leaf that has none draws
+//      hubs every kHubSearchPause, since rule 2 may find only other leaves.
 //   6. A leaf keeps kHubs hubs and, once it has one, no other link. No full host dials it. One
 //      that is a leaf by itself keeps each link until that neighbour has shown another way
 //      (Detours). A hub takes as many leaves as its table has room for. Beyond that it closes those
@@ -95,9 +94,8 @@ public:
     static constexpr Duration kPlanInterval = std::chrono::seconds(1);  // of Sites
     static constexpr Duration kPlanDelay = std::chrono::milliseconds(50);  // after news
     static constexpr Duration kPartnerInterval = std::chrono::seconds(2);
-    static constexpr std::size_t kKin = 2;
     // Where there are none all members are looked at for them: a millisecond for 50,000, a guess.
-    static constexpr Duration kKinInterval = std::chrono::seconds(5);
+    static constexpr Duration kHubSearchPause = std::chrono::seconds(5);
 
     // `beacons` knows the interfaces. Null: there is only one.
     Overlay(Core& core, Links& links, Membership& membership, Handshakes& handshakes, Instant now,
@@ -118,7 +116,7 @@ public:
     std::vector<Whereabouts> remembered() const;
     void restore(const Whereabouts& member, Instant now);
     // Core::is_auto_leaf has changed.
-    void handle_mode_changed(Now now);
+    void handle_mode_changed(Instant now);
     // Somebody at this address has answered a stateless HELLO.
     void handle_answer(const Endpoint& at, Instant now);
     void handle_routes(const Link& from, ByteView bytes, Instant now);
@@ -131,6 +129,8 @@ public:
     void handle_failed_dial(const FailedDial& failed, Instant now);
     // Not dialled for kAvoidTime, and if it `is_refused` not accepted either.
     void avoid(const crypto::NodeId& id, bool is_refused, Instant now);
+    // The host at this place was refused for its release. It is not dialled for kAvoidTime.
+    void avoid_too_old(const crypto::NodeId& id, const Endpoint& at, Instant now);
     // Not dialled until it is welcome: it was put out of the network.
     void shun(const crypto::NodeId& id);
     // Avoided no more, and dialled at once if it would be dialled at all.
@@ -219,12 +219,8 @@ private:
     void dial_due(Instant now);
     void tend(Now now);
     void choose(Instant now);
-    void choose_kin(Instant now);
-    // `flag`, of a presence, says in what.
-    bool is_kin(const Link& link, std::uint16_t flag) const;
-    std::vector<const Member*> draw_kin(std::uint16_t flag, std::size_t count, Instant now) const;
-    std::size_t kin_count(std::uint16_t flag) const;
-    bool is_needed_kin(const Link& link) const;
+    void search_hub(Instant now);
+    void dial_hubs(Instant now);
     // The index of the interface on whose network that is; 0: beyond a router.
     std::uint32_t side_of(const Endpoint& at) const;
     bool has_several_sides() const;
@@ -294,7 +290,7 @@ private:
     Instant plan_at_;
     Instant partners_at_;
     Instant tend_at_;
-    Instant kin_at_;
+    Instant hub_search_at_;
     Instant dial_failed_at_;
     Instant explore_at_;
 };

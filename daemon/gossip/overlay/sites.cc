@@ -137,7 +137,7 @@ void Sites::plan_routes(const std::vector<std::uint64_t>& sites) {
 
 void Sites::tell_routes(Link& trunk, std::vector<Route> routes) {
     Peer& peer = peers_[trunk.slot()];
-    if (!trunk.reads(wire::Extra::routes) || routes == peer.told) return;
+    if (routes == peer.told) return;
     Bytes frame;
     ByteWriter writer(frame);
     writer.u32(++version_);

@@ -1,13 +1,6 @@
 #include "daemon/gossip/overlay/sweep.h"
 
 namespace hearsay::gossip {
-namespace {
-
-bool knows_ring(const Member& member) {
-    return (member.presence().features & kFeatureSweepsRing) != 0;
-}
-
-}  // namespace
 
 void Sweep::handle_departure(Instant now) {
     const bool follows_another = departed_at_ && now - *departed_at_ < kWindow;
@@ -16,19 +9,14 @@ void Sweep::handle_departure(Instant now) {
     sweep_at_ = sweep_at_.value_or(now + kSweepDelay);
 }
 
-void Sweep::handle_link_up(Instant now) {
-    if (!std::exchange(has_met_, true)) settled_at_ = now + kSettle;
-}
-
 void Sweep::handle_link_down(const ClosedLink& closed, Instant now) {
     if (closed.is_silent || closed.has_other_links || watched_.size() >= kProbesMax) return;
     watched_[closed.id] = {now + kWatchDelay, closed.is_surplus ? now : now + kWatchTime};
     watched_due_ = earliest(now + kWatchDelay, watched_due_);
 }
 
-void Sweep::note_slept(Duration length) {
+void Sweep::note_slept() {
     for (auto& [id, probe] : probes_) probe.tries_left = kTries;
-    if (length >= Membership::kLongSleep) has_met_ = false;
 }
 
 void Sweep::handle_timeout(Instant now) {
@@ -51,7 +39,7 @@ void Sweep::handle_timeout(Instant now) {
 
 std::optional<Instant> Sweep::next_deadline() const {
     std::optional<Instant> next = earliest(probes_due_, watched_due_);
-    next = earliest(next, walk_ ? walk_->step_at : earliest(sweep_at_, settled_at_));
+    next = earliest(next, walk_ ? walk_->step_at : sweep_at_);
     return has_room() ? earliest(next, membership_.next_recheck()) : next;
 }
 
@@ -59,17 +47,6 @@ std::optional<Instant> Sweep::next_deadline() const {
 
 // A walk that is under way is finished first, or constant churn would keep it at its beginning.
 void Sweep::begin_due_walk(Instant now) {
-    if (!walk_ && settled_at_ && *settled_at_ <= now) {
-        settled_at_.reset();
-        bool is_told = false;
-        links_.for_each([&](const Link& link) {
-            is_told |= link.reads(wire::Extra::living_digest);
-        });
-        // Among hosts of older releases, that neighbour may be as new and know as little.
-        for (const auto& [id, member] : membership_.all())
-            is_told &= member.is_gone() || knows_ring(member);
-        if (!is_told) begin_walk(SIZE_MAX, now);
-    }
     if (!walk_ && sweep_at_ && *sweep_at_ <= now) {
         sweep_at_.reset();
         if (!links_.acts_as_leaf()) begin_walk(are_departures_many_ ? 2 : 1, now);
@@ -78,7 +55,7 @@ void Sweep::begin_due_walk(Instant now) {
 
 void Sweep::begin_walk(std::size_t wanted, Instant now) {
     for (auto& [id, probe] : probes_) probe.is_of_walk = false;
-    walk_ = {core_.self_id, wanted, std::min(wanted, kStepMax), now};
+    walk_ = {core_.self_id, wanted, wanted, now};
 }
 
 void Sweep::step(Ways& ways, Instant now) {
@@ -113,7 +90,7 @@ std::vector<const Member*> Sweep::next_in_ring(const crypto::NodeId& after,
 }
 
 void Sweep::note_living(const Member& member) {
-    const bool sweeps = knows_ring(member) && !member.has_flag(wire::kFlagLeaf);
+    const bool sweeps = member.spoken != nullptr && !member.has_flag(wire::kFlagLeaf);
     if (walk_ && sweeps && --walk_->wanted == 0) walk_.reset();
 }
 

@@ -23,11 +23,9 @@ namespace hearsay::gossip {
 //      After several departures they walk to the second such member, because two accusers are
 //      believed sooner than one. Each step of the walk probes twice as many as the one before.
 //      A leaf with a hub does not sweep: behind NAT it would accuse every other leaf.
-//   2. all of them, kSettle after the first link or a long sleep, unless all are of a release that
-//      reports failures (FailureReports).
-//   3. kWatchDelay after their link was closed in order, if it may have been their last. An
+//   2. kWatchDelay after their link was closed in order, if it may have been their last. An
 //      operator can keep them from new links, so that is repeated for kWatchTime.
-//   4. when they are due for a recheck (Accusations, rule 3; Membership::kProbedWithin).
+//   3. when they are due for a recheck (Accusations, rule 3; Membership::kProbedWithin).
 //
 // Bounds: kProbesMax probes at a time, and as many watched members.
 class Sweep {
@@ -42,7 +40,6 @@ public:
     static constexpr unsigned kTries = 6;
     static constexpr Duration kTryPause = std::chrono::milliseconds(250);
     static constexpr std::size_t kProbesMax = 256;
-    static constexpr Duration kSettle = std::chrono::seconds(2);
     static constexpr Duration kWatchDelay = std::chrono::seconds(2);
     static constexpr Duration kWatchPause = std::chrono::seconds(10);
     // A little longer than Overlay::kAvoidTime.
@@ -52,13 +49,12 @@ public:
         : core_(core), links_(links), membership_(membership), handshakes_(handshakes) {}
 
     void handle_departure(Instant now);
-    void handle_link_up(Instant now);
     void handle_link_down(const ClosedLink& closed, Instant now);
     // Somebody at this address has answered a HELLO.
     void handle_answer(const Endpoint& at, Instant now);
     void handle_identity(const Identity& identity, Instant now);
     // This node was not running, so answers may have come too late.
-    void note_slept(Duration length);
+    void note_slept();
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -104,8 +100,6 @@ private:
     std::optional<Instant> sweep_at_;
     std::optional<Instant> departed_at_;
     bool are_departures_many_ = false;
-    bool has_met_ = false;
-    std::optional<Instant> settled_at_;
     std::map<crypto::NodeId, Watch> watched_;
     std::optional<Instant> watched_due_;
 };

@@ -135,7 +135,7 @@ std::optional<Instant> PathSelector::next_deadline() const {
 void PathSelector::review(Instant now) {
     review_at_ = now + kReviewInterval;
     links_.for_each([&](Link& link) {
-        if (!link.probes_paths() || link.service() == Link::Service::nothing) return;
+        if (link.service() == Link::Service::nothing) return;
         Neighbour& neighbour = neighbours_[link.id()];
         follow(neighbour, link, now);
         if (!comparison_ && may_compare(neighbour, link, now)) challenge_due(neighbour, link, now);

@@ -51,7 +51,6 @@ DirectLetters::Way RouteCarrier::way_to(const crypto::NodeId& host, Instant now)
 
 bool RouteCarrier::send(StoredBatch& batch, const crypto::NodeId& host, Purpose purpose,
                         Instant now) {
-    holds_routed_ |= batch.is_routed;
     if (purpose <= Purpose::holder) {
         busy_.note(batch.topic, batch.header.body_size, now);
         unacked_.try_emplace(stream_of(batch.header), batch.header.seq);
@@ -216,11 +215,6 @@ void RouteCarrier::hand_over(Instant now) {
     }
 }
 
-void RouteCarrier::flood_all(Instant now) {
-    for (const auto& [key, stream] : parts_.streams.all())
-        if (wire::route_of(key.epoch) != 0) intake_.flood(key, {1, Progress::kNumberMax}, now);
-}
-
 // ---- backpressure -------------------------------------------------------------------------------
 
 bool RouteCarrier::is_shunned(const crypto::NodeId& holder, Instant now) const {
@@ -340,7 +334,6 @@ void RouteCarrier::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     unchecked_bytes_ -= batch.byte_count;
     core_.count(is_valid ? Counter::batches_verified : Counter::refused_bad_signature);
     if (!is_valid) return;
-    holds_routed_ = true;
     intake_.accept_routed(batch, published_at, now);
 }
 
@@ -360,7 +353,6 @@ void RouteCarrier::handle_timeout(Instant now) {
             if (const auto left = copy_unacked(key, first, now)) unacked_[key] = *left;
     }
     look_at_ = now + DirectLetters::kRoomPause;
-    if (!table_.old_hosts().empty() && std::exchange(holds_routed_, false)) flood_all(now);
 }
 
 std::optional<Instant> RouteCarrier::next_deadline() const {

@@ -7,8 +7,7 @@
 namespace hearsay::gossip {
 
 // Takes batches of routes to single hosts on direct links, and receives them. Where there is no
-// link, or it breaks, the batch is put on the flood, and so is all that lives when a host of an
-// older release appears.
+// link, or it breaks, the batch is put on the flood.
 //
 // A copy counts once it is acknowledged. While the links to all members of a route stall, another
 // host gets what none of them has acknowledged. Readers find it there if the publisher crashes.
@@ -127,7 +126,6 @@ private:
     void judge_rate(const crypto::NodeId& host, Member& member, const DirectLink& link,
                     Instant now);
     void send_waiting(Instant now);
-    void flood_all(Instant now);
 
     Core& core_;
     MessageParts parts_;
@@ -145,7 +143,6 @@ private:
     std::map<std::uint64_t, Unchecked> unchecked_;
     std::size_t unchecked_bytes_ = 0;
     std::uint64_t last_check_ = 0;
-    bool holds_routed_ = false;
     bool has_handed_over_ = false;
     bool is_leaving_ = false;
 };

@@ -17,8 +17,7 @@ bool matches_one_of(const std::vector<std::string>& patterns, std::string_view t
 }
 
 bool has_new_messages(const Draft& draft) {
-    return !draft.is_copy &&
-           (draft.letter.empty() || Letter::Kind{draft.letter[0]} == Letter::Kind::message);
+    return draft.letter.empty() || Letter::Kind{draft.letter[0]} == Letter::Kind::message;
 }
 
 // Such batches are never mixed with others.
@@ -265,7 +264,7 @@ void Router::choose_way(Draft& draft, Now now) {
 // Readers wait for a batch for no longer than PublisherOrder::kPatience. Older ones are ordered by
 // their times, unless the clock has been set back since.
 void Router::name_followed(Draft& draft, Now now) {
-    if (routes_.empty() || !mixing_.is_on(now.monotonic)) return;
+    if (routes_.empty()) return;
     const std::uint64_t own =
         epoch_ | draft.route << wire::kRouteShift | (draft.letter.empty() ? 0 : wire::kLetterEpoch);
     for (const auto& [epoch, last] : last_)
@@ -275,11 +274,10 @@ void Router::name_followed(Draft& draft, Now now) {
             append_followed({epoch, last.seq}, draft.follows);
 }
 
-// Hosts before 0.3.0 need a copy of such a batch, which only a running publisher can sign. So the
-// numbering is an option. Once begun it goes on, also beside those hosts, or `seq` would step back.
+// Once begun the numbering goes on, also for flooded batches, or `seq` would step back.
 void Router::give_run_seq(Draft& draft) {
     sequence_ = &sequences_.at(draft.letter.empty() ? 0 : 1);
-    sequence_->spans_streams |= draft.route != 0 && core_.config.flood.one_sequence;
+    sequence_->spans_streams |= draft.route != 0;
     if (sequence_->spans_streams) draft.run_seq = ++sequence_->last;
 }
 
@@ -301,7 +299,6 @@ void Router::plan(Draft& draft, Now now) {
         name_followed(draft, now);
     }
     give_run_seq(draft);
-    if (!draft.follows.empty() || draft.run_seq != 0) mixing_.note_mixed(draft);
 }
 
 void Router::send(StoredBatch& batch, Instant now) {
@@ -351,13 +348,9 @@ void Router::handle_timeout(Now now) {
 }
 
 RoutingSnapshot Router::snapshot(Now now) const {
-    RoutingSnapshot result{{},
-                           advisor_.advice(now.monotonic),
-                           table_.old_hosts(),
-                           table_.topics_of_others(now.monotonic)};
+    RoutingSnapshot result{
+        {}, advisor_.advice(now.monotonic), table_.topics_of_others(now.monotonic)};
     result.is_short_of_routes = has_few_routes_left(now);
-    for (const crypto::NodeId& id : mixing_.older_members())
-        if (!std::ranges::binary_search(table_.old_hosts(), id)) result.old_hosts.push_back(id);
     for (const auto& [number, route] : routes_)
         if (now.wall.ms < route.used_until_ms)
             result.routes.push_back({route.says.topics, route.readers, route.holders});

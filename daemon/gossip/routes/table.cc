@@ -46,31 +46,27 @@ void RouteTable::look_at_hosts(bool has_new_interest, Instant now) {
     hosts_version_ += has_new_hosts ? 1 : 0;
     ++version_;
     hosts_.clear();
-    old_hosts_.clear();
-    do_all_know_routes_ = true;
+    has_all_presences_ = true;
     for (const auto& [id, member] : membership_.all()) {
         if (!lives(member)) continue;
-        const bool is_old = member.spoken != nullptr && !member.has_feature(kFeatureRoutes);
-        if (is_old) old_hosts_.push_back(id);
-        do_all_know_routes_ &= member.has_feature(kFeatureRoutes);
-        const auto interest = is_old ? interests_.end() : interests_.find(id);
+        has_all_presences_ &= member.spoken != nullptr;
+        const auto interest = interests_.find(id);
         const bool is_leaf = member.has_flag(wire::kFlagLeaf);
         hosts_.push_back({id, member.epoch, is_leaf,
                           !is_leaf || member.has_feature(kFeatureIsAutoLeaf),
                           interest == interests_.end() ? nullptr : &interest->second});
     }
     std::ranges::sort(hosts_, {}, &Host::id);
-    std::ranges::sort(old_hosts_);
     have_all_answered_ = std::ranges::count(hosts_, nullptr, &Host::interest) == 0;
     is_asked_ = std::ranges::any_of(
         hosts_, [](const Host& host) { return host.interest != nullptr && host.interest->asks; });
 }
 
 void RouteTable::await_answers(Instant now) {
-    const bool is_asking = asks(now) && old_hosts_.empty() && !hosts_.empty();
+    const bool is_asking = asks(now) && !hosts_.empty();
     const Instant due = have_all_answered_ ? now : now + kAnswerWait;
     answers_due_ = is_asking ? std::min(answers_due_, due) : Instant::max();
-    knows_readers_ = have_all_answered_ || (do_all_know_routes_ && now >= answers_due_);
+    knows_readers_ = have_all_answered_ || (has_all_presences_ && now >= answers_due_);
 }
 
 // They depend on the publisher alone, so that its routes share links. A host without an interest
@@ -229,13 +225,11 @@ Interest RouteTable::own_interest(Now now) const {
     return interest;
 }
 
-// Hosts of older releases would show the value to their programs, and nothing is routed beside
-// them.
 void RouteTable::announce(Now now) {
-    if ((is_asked_ || asks(now.monotonic)) && old_hosts_.empty() && !hosts_.empty())
+    if ((is_asked_ || asks(now.monotonic)) && !hosts_.empty())
         answers_until_ = now.monotonic + kAnswerFor;
     const Value* const said = board_.find(core_.self_id, interest_key());
-    if (now.monotonic >= answers_until_ || !old_hosts_.empty()) {
+    if (now.monotonic >= answers_until_) {
         if (said != nullptr) board_.unset(interest_key(), now);
         return;
     }

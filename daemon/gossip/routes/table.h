@@ -64,11 +64,9 @@ public:
     // By id. The pointers in them are good until the next handle_timeout().
     const std::vector<Host>& hosts() const { return hosts_; }
     const Host* find(const crypto::NodeId& id) const;
-    // All hosts know of routes, and have said what they read or have had the time for it. One that
-    // joins after that is not waited for.
+    // All hosts have said what they read, or have had the time for it. One that joins after that is
+    // not waited for.
     bool knows_readers() const { return knows_readers_; }
-    // Living ones that know nothing of routes.
-    const std::vector<crypto::NodeId>& old_hosts() const { return old_hosts_; }
     // The first rises when hosts come or go, and the second also when their interest changes.
     std::uint64_t hosts_version() const { return hosts_version_; }
     std::uint64_t version() const { return version_; }
@@ -108,8 +106,7 @@ private:
 
     std::map<crypto::NodeId, Interest> interests_;
     std::vector<Host> hosts_;
-    std::vector<crypto::NodeId> old_hosts_;
-    bool do_all_know_routes_ = false;
+    bool has_all_presences_ = false;
     bool have_all_answered_ = false;
     Instant answers_due_ = Instant::max();
     bool knows_readers_ = false;

@@ -28,7 +28,7 @@ enum CatalogIndex : std::uint8_t { kMemberCatalog, kAccessCatalog, kValueCatalog
 class Catalog {
 public:
     // Hosts with the same digest hold the same statements.
-    virtual std::uint64_t digest(const Link& link) const = 0;
+    virtual std::uint64_t digest() const = 0;
     // The statements that a neighbour would get from this host, and would accept.
     virtual std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const = 0;
     // The statements that this host does not wait for, as it holds them or has refused them.
@@ -37,10 +37,6 @@ public:
     }
     // Whether this host takes no statements from that neighbour, whatever it lists.
     virtual bool ignores(const Link& /*link*/) const { return false; }
-
-    // Releases before 0.5.0 list nothing, so these two ask the anti-entropy instead.
-    virtual bool is_compared_with(const Link& link) const = 0;
-    virtual bool agrees_with(const Link& link) const = 0;
 
 protected:
     ~Catalog() = default;

@@ -46,10 +46,9 @@ std::optional<CatalogPage> CatalogPage::decode(ByteView bytes) {
     return page;
 }
 
-CatalogPage page_for(const CatalogRequest& request, const Catalog& catalog, const Link& link,
-                     Now now) {
+CatalogPage page_for(const CatalogRequest& request, const Catalog& catalog, Now now) {
     CatalogPage page{request.catalog, request.number};
-    if (request.digest == catalog.digest(link)) return page;
+    if (request.digest == catalog.digest()) return page;
     for (auto bucket = CatalogEntry::bucket_of(request.first_key); bucket < kSumCount; ++bucket) {
         std::vector<CatalogEntry> entries = catalog.offered(bucket, now);
         std::ranges::sort(entries);
@@ -97,7 +96,7 @@ CatalogReader::Step CatalogReader::step(const Catalog& catalog, Link& link, Now 
         if (missing_->empty()) turn_to(*next_key_);
     }
     if (now.monotonic < ask_at_) return result;
-    request_.digest = catalog.digest(link);
+    request_.digest = catalog.digest();
     if (link.queue_extra(wire::Extra::catalog_request, request_.encode())) {
         ask_at_ = now.monotonic + ask_pause_;
         ask_pause_ = std::min(2 * ask_pause_, kAskPauseMax);

@@ -34,8 +34,7 @@ struct CatalogPage {
     static std::optional<CatalogPage> decode(ByteView bytes);
 };
 
-CatalogPage page_for(const CatalogRequest& request, const Catalog& catalog, const Link& link,
-                     Now now);
+CatalogPage page_for(const CatalogRequest& request, const Catalog& catalog, Now now);
 
 // Reads one catalog of one neighbour, as often as it is begun. It holds one page.
 class CatalogReader {

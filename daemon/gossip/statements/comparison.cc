@@ -1,7 +1,6 @@
 #include "daemon/gossip/statements/comparison.h"
 
 #include "base/byte_io.h"
-#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -67,7 +66,7 @@ void Comparison::tell_if_due(Link& link, Instant now) {
 
 void Comparison::tell(Link& link) {
     if (statements_.tell_digest(link, !agrees_with(link)))
-        talks_[link.slot()].told = statements_.digest(link);
+        talks_[link.slot()].told = statements_.digest();
 }
 
 bool Comparison::may_answer(Instant& not_before, Instant now) const {
@@ -76,10 +75,9 @@ bool Comparison::may_answer(Instant& not_before, Instant now) const {
     return true;
 }
 
-// A difference that outlasts an answer is mostly what one side holds and the other refuses. Older
-// hosts do not repeat a lost answer, so beside them it is no evidence of that.
+// A difference that outlasts an answer is mostly what one side holds and the other refuses.
 bool Comparison::may_ask_about(std::uint64_t difference, const Link& link, Instant now) {
-    if (!terms_.remembers_differences || older_hosts::is_older(link)) return true;
+    if (!terms_.remembers_differences) return true;
     if (core_.sync.values != SyncStage::current) return true;  // catching up has a deadline
     auto& known = talks_[link.slot()].differences;
     if (known.size() >= kDifferencesMax && !known.contains(difference))
@@ -111,7 +109,7 @@ bool Comparison::handle_digest(Link& from, std::uint64_t theirs, std::optional<b
     if (agrees_with(from) && is_asked) tell(from);
     tell_if_due(from, now);
     if (!agrees_with(from) && may_answer(talk.answer_digest_at, now))
-        from.queue_extra(terms_.buckets, with_sums({}, statements_.bucket_sums(from)));
+        from.queue_extra(terms_.buckets, with_sums({}, statements_.bucket_sums()));
     return has_changed;
 }
 
@@ -119,7 +117,7 @@ void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
     if (bytes.size() != sizeof(Sums)) return core_.count(Counter::refused_malformed_frames);
     Instant& answer_at = talks_[from.slot()].answer_buckets_at;
     if (!may_answer(answer_at, now)) return;
-    const Sums ours = statements_.bucket_sums(from);
+    const Sums ours = statements_.bucket_sums();
     const std::uint64_t differing = differing_sums(bytes, ours);
     if (!terms_.parts) return statements_.send_differing(from, 0, differing);
     // Beginning anywhere, so that no bucket waits for all before it.

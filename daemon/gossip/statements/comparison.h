@@ -11,9 +11,8 @@ namespace hearsay::gossip {
 class Compared {
 public:
     virtual bool is_compared_with(const Link& link) const = 0;
-    // Each is told the link: a neighbour of an older version may know only some of them.
-    virtual std::uint64_t digest(const Link& link) const = 0;
-    virtual Sums bucket_sums(const Link& link) const = 0;
+    virtual std::uint64_t digest() const = 0;
+    virtual Sums bucket_sums() const = 0;
     virtual Sums part_sums(std::size_t /*bucket*/) const { return {}; }
     // In the frame of this kind. False: the link has no room.
     virtual bool tell_digest(Link& link, bool wants_answer) = 0;
@@ -33,7 +32,7 @@ protected:
 // A round that is cut off anywhere leaves digests that differ.
 class Comparison {
 public:
-    // A round is up to four datagrams in a row, which released hosts send once. With 30% loss one
+    // A round is up to four datagrams in a row, which may each be lost. With 30% loss one
     // in four gets through, and all of so many fail once in a hundred times. Who still differs then
     // will for long, as it is not let in or has no room, and the pauses double.
     static constexpr unsigned kQuickRounds = 16;
@@ -67,7 +66,7 @@ public:
     }
     // The neighbour has said that it holds what is held here.
     bool agrees_with(const Link& link) const {
-        return talks_[link.slot()].theirs == statements_.digest(link);
+        return talks_[link.slot()].theirs == statements_.digest();
     }
 
     // `wants_answer`: nullopt if the frame can't say so. True: not the digest it told before.

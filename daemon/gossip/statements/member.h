@@ -45,7 +45,6 @@ struct Member {
     bool is_linked = false;
     bool was_linked = false;               // ever: such members are kept before others
     bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
-    bool reads_mixed = false;              // as its newest record says; unknown counts as no
     bool is_secondhand = false;            // it had gone before this node heard of it
     bool was_steady = false;               // see has_been_steady()
     std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
@@ -65,10 +64,6 @@ struct Member {
         return spoken != nullptr && (spoken->header.flags & flag) != 0;
     }
     bool has_feature(std::uint64_t feature) const { return (presence().features & feature) != 0; }
-    // True while it is not known, as of a member that has only been seen to leave.
-    bool opens_sealed() const {
-        return spoken == nullptr || (presence().features & kFeatureOpensSealed) != 0;
-    }
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     bool is_probed() const { return !is_gone() || (is_secondhand && state == MemberState::failed); }

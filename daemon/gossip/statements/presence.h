@@ -15,7 +15,7 @@
 //             | (key_size u8 | key | value_size u8 | value) x count
 //   suspect:  target[32] | epoch u64 | version u64
 //   leave:    nothing
-// The flags of the header are all taken, and released hosts refuse any other layout. But they skip
+// The flags of the header are all taken, and hosts refuse any other layout. But they skip
 // an address with port 0, so one of those carries more bits: features u64 | zero[8] | port 0.
 namespace hearsay::gossip {
 
@@ -25,16 +25,10 @@ inline constexpr std::size_t kAddressesMax = 8;
 inline constexpr std::size_t kTagsMax = 16;
 // A host tells one less: its features take the place of an address.
 inline constexpr std::size_t kOwnAddressesMax = kAddressesMax - 1;
-inline constexpr std::uint64_t kFeatureOpensSealed = 1;
-inline constexpr std::uint64_t kFeatureReadsMoreHosts = 2;  // Letter::more_hosts
-inline constexpr std::uint64_t kFeatureReadsSummaries = 4;  // of withdrawals of kept messages
-inline constexpr std::uint64_t kFeatureSweepsRing = 8;      // see Sweep
-inline constexpr std::uint64_t kFeatureServesAutoLeaves = 16;  // see AutoLeaf
 inline constexpr std::uint64_t kFeatureIsAutoLeaf = 32;
-inline constexpr std::uint64_t kFeatureReadsMixed = 64;  // wire::kFlagMixed, kFlagCopy, headers
-inline constexpr std::uint64_t kFeatureDirectLinks = 1024;  // see DirectLinks
-inline constexpr std::uint64_t kFeatureQueues = 2048;       // durable ones
-inline constexpr std::uint64_t kFeatureRoutes = 4096;       // see RouteTable
+// Bits 0 to 4, 6 and 10 to 12 (PROTOCOL.md, "Records"). Hosts of 0.6.0 take a host without them for
+// one that lacks sealing, routes, queues and more. They are sent, and never tested.
+inline constexpr std::uint64_t kFeaturesAlways = 0b1'1100'0101'1111;
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

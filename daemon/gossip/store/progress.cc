@@ -198,16 +198,6 @@ std::uint64_t Progress::undated_to(const StreamKey& key) const {
     return is_arriving ? early : std::max(early, hole->last);
 }
 
-bool Progress::excuse_probably_old() {
-    bool has_excused = false;
-    for (const StreamKey& key : with_holes_) {
-        Entry& entry = entries_.at(key);
-        has_excused |= entry.is_owed(entry.probably_old_to);
-        mark_old(entry, std::exchange(entry.probably_old_to, 0), true);
-    }
-    return has_excused;
-}
-
 void Progress::set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at) {
     if (entry.head > 0 && head > entry.head && entry.grown_at <= greeted_at_ &&
         grown_at > greeted_at_) {

@@ -80,7 +80,7 @@ public:
         // The head as it was at each of the last calls of note_greeting(), ascending.
         std::vector<Milestone> greeted_heads{};
         // The numbers up to here were heard of within kJoinTime. That is a reason to ask for their
-        // date at once. It excuses them only beside older hosts: see older_hosts.h.
+        // date at once, but does not excuse them.
         std::uint64_t probably_old_to = 0;
 
         // The loss of a number that is owed is a gap.
@@ -152,8 +152,6 @@ public:
     void note_before_join(const StreamKey& key, std::uint64_t last);
     // Holes up to here are owed so far, but may be older than the join. 0: there are none.
     std::uint64_t undated_to(const StreamKey& key) const;
-    // Returns whether fewer numbers are owed than before.
-    bool excuse_probably_old();
     // A neighbour has told all heads that it knows. If it `is_informed`, a stream that it left out
     // is younger.
     void note_all_heads(bool is_informed) {

@@ -47,9 +47,8 @@ enum class LearntFrom : std::uint8_t { seed, operator_, beacon, remembered, pres
 struct Self {
     std::string name;
     std::vector<config::Tag> tags;
-    std::string software;    // "hearsay 0.1.0"
+    std::string software;    // "hearsay 0.7.0"
     std::uint16_t port = 0;  // the UDP port it is bound to
-    bool knows_routes = true;  // false: it stands in for a release before 0.4.0 in the simulator
 };
 
 // Further payloads for the same topic and options. As many as fit the batch of the first one are

@@ -39,7 +39,7 @@ enum class DecidedBy : std::uint8_t {
 
 // Whether a host has the secret that is on offer; if none is, the one that this host uses.
 enum class HasSecret : std::uint8_t {
-    unknown,  // it is of a release that does not tell, or has been gone for long
+    unknown,  // its presence is unknown, as after a long absence
     no,
     yes,
     same,  // and all others of this host, in the same order
@@ -56,8 +56,6 @@ struct KeepingSnapshot {
         bool is_keeper = false;        // it has the keeper key, and decides
         bool is_here = false;          // a living member
         bool is_passing = false;       // it came with an invitation for passing hosts
-        bool is_too_old = false;       // its version refuses nobody
-        bool has_little_room = false;  // its version drops rules in force when its table is full
         HasSecret secret{};
         std::string listed_name = {};  // as the keeper key has signed it; empty: it has not
         bool is_confirmed =

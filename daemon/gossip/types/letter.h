@@ -23,7 +23,7 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //             | reminder: uid[16] | index u32 | count u8 | count x (first 8 bytes of a key)
 //                         | 1 u8, if it is a cancellation
 //
-// Then, if any of it is needed, what 25bfaef and fa1f5ea ignore:
+// Then, if any of it is needed, the tail:
 //
 //     flags u8 | user_size u8 | user | bit 0, sealed: count u16 | count x recipient u64
 //                                    | bit 1: count u16 | count x more_hosts u64
@@ -34,11 +34,10 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //                                    | bit 7: host u64 | session u64 | batch u32 | nonce u64
 //     bit 4: is_for_one of a question, is_unstarted of an answer; bit 5: is_again of a question
 //
-// The tail can only add recipients to those of the words, so a host that ignores it is never
-// selected by mistake.
+// The tail can only add recipients to those of the words.
 //
-// The one word of a sealed message or question is "!sealed". It fits no host, so those releases
-// relay and keep it and never deliver it. What follows is of a later version and ignored.
+// The one word of a sealed message or question is "!sealed". It fits no host.
+// What follows the tail is of a later version and ignored.
 struct Letter {
     static constexpr std::size_t kWordsMax = 16;
     static constexpr std::size_t kWordSizeMax = 255;

@@ -76,7 +76,7 @@ struct Delivery {
     // batches across its streams. 0: it has not.
     std::uint64_t run_seq = 0;
 
-    // What programs see. A route of 0.4.0 has no such numbers, and needs its own epoch.
+    // What programs see. A route of 0.6.0 may have no such numbers, and then needs its own epoch.
     std::uint64_t shown_epoch() const {
         return run_seq != 0 ? wire::run_of(epoch) : epoch & ~wire::kLetterEpoch;
     }

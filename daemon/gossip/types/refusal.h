@@ -174,10 +174,6 @@ inline constexpr Refusal kTooManyRules{"too_many_rules",
 inline constexpr Refusal kListFull{"too_many_hosts",
                                    "the list of hosts that were ever admitted, banned or given a "
                                    "role is full, so nothing was changed: create a new network"};
-inline constexpr Refusal kTooManyForOlder{
-    "too_many_rules",
-    "a host with an older hearsay cannot store more ACLs or invitations (ended ones count), and "
-    "would drop an active one: upgrade it first"};
 inline constexpr Refusal kJoinToRecover{
     "no_network",
     "this host is in no network yet: run `{sudo}hearsay network join` first, with the token that "

@@ -41,21 +41,24 @@ struct MemberSnapshot {
     std::uint64_t version = 0;
     Duration age{};                    // since its state last changed
     Duration last_heard{};             // since its newest record or packet
-    bool reads_headers = false;        // 0.3.0 or later
-    bool reads_letters = false;        // wire::Kind::letter; else it is of an older version
+    bool has_presence = true;          // false: only its link or its goodbye is known so far
     std::optional<Duration> presence_age;         // since its newest presence came
     std::uint8_t presence_hops = 0;               // links that crossed; a hint
     std::optional<Duration> rtt;       // linked members
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
-    bool keeps_messages = false;                  // that live for more than an hour
     bool is_leaf = false;                         // by flood.leaf, or by itself
-    bool can_be_hub = false;                      // a full host of 0.2.0 or later
-    bool opens_sealed = false;
-    bool reads_more_hosts = false;  // Letter::more_hosts
     bool is_auto_leaf = false;
-    bool knows_queues = false;  // 0.4.0 or later
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
+    // Whether `software` names a release before 0.6.0. Such a host is linked only to hosts of
+    // 0.6.0, which relay its presence.
+    bool is_too_old() const;
+};
+
+// A host whose handshake was refused, as it runs a release before 0.6.0.
+struct RefusedHost {
+    crypto::NodeId id;
+    Endpoint at;
 };
 
 struct LinkSnapshot {
@@ -156,19 +159,12 @@ struct DeliverySnapshot {
         std::vector<std::string> topics;
     };
 
-    // Hosts before 0.3.0 have joined while mixed batches lived of which there are no copies.
-    struct Unreadable {
-        std::set<crypto::NodeId> hosts;
-        std::set<crypto::NodeId> publishers;
-    };
-
     std::vector<Loss> losses;
     std::vector<SlowHost> slow_hosts;
     // For how long neighbours have had more for this host than its link carries; zero: not now.
     Duration congested_for{};
     std::vector<crypto::NodeId> hubs;  // of a leaf; without one it acts as a full host
     std::optional<AutoLeaf> auto_leaf{};
-    Unreadable unreadable{};
 };
 
 // How this host's own messages are routed (docs/use/ROUTING.md).
@@ -194,9 +190,6 @@ struct RoutingSnapshot {
 
     std::vector<Route> routes;  // those that have living messages
     std::vector<Advice> advice;
-    // Living hosts of releases before 0.4.0, and listed ones that may not read mixed batches. While
-    // there is one, everything is flooded.
-    std::vector<crypto::NodeId> old_hosts;
     std::vector<Topic> topics_of_others{};  // the latest first
     bool is_short_of_routes = false;        // so further topics reach more hosts than read them
 };
@@ -207,6 +200,7 @@ struct Snapshot {
     std::vector<MemberSnapshot> members;  // self first, then by name and id
     std::vector<LinkSnapshot> links;
     std::vector<CandidateSnapshot> candidates;
+    std::vector<RefusedHost> refused_hosts;
     ScanSnapshot scan;
     Counters counters;
     std::size_t batches_stored = 0;

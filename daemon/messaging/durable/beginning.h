@@ -5,7 +5,7 @@
 
 // Where a name has begun, as a number in each stream. After a crash that tells what is newer than
 // the name, whatever the clocks say. The numbers stand in its record as streams of epochs that no
-// host uses, which older releases ignore, until all earlier messages have expired.
+// host uses, until all earlier messages have expired.
 namespace hearsay::host {
 
 void record_beginning(NamedReader::Saved& saved, const NodePort& node,
@@ -17,7 +17,7 @@ bool marks_beginning(const NamedReader::StreamName& stream);
 // Returns whether the date has changed. `hosts` is filled when it is first needed.
 bool redate_beginning(NamedReader& reader, const NodePort& node,
                       std::optional<gossip::Snapshot>& hosts, Now now);
-// nullopt: unknown. That is so for a name of an older release, and above the numbers of one of
+// nullopt: unknown. That is so for a name stored without numbers, and above the numbers of one of
 // this process, whose host may have been fetching history when it began.
 std::optional<bool> follows_beginning(const NamedReader::Saved& saved, const NodePort& node,
                                       const gossip::Delivery& message);

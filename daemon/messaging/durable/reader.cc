@@ -12,12 +12,12 @@ namespace {
 constexpr std::uint64_t kExpiredMs = 600'000;
 
 // The last confirmed batch of a stream is stored as a stream whose epoch has these bits too, and
-// which ends a longest lifetime after that batch was made. Older releases ignore it. The higher bit
+// which ends a longest lifetime after that batch was made. The higher bit
 // is that of marks_beginning(), since it is no record of finished batches either.
 constexpr std::uint64_t kConfirmedEpoch = std::uint64_t{3} << 61;
 
 // The finished messages of a batch that has more are stored as a stream of their indexes, with
-// epoch 0. No host has this key, so older releases ignore it and go by `begun`.
+// epoch 0. No host has this key. A stored reader without such a stream goes by `begun`.
 NamedReader::StreamName stream_within(const crypto::Uid& batch) {
     NamedReader::StreamName name;
     std::ranges::copy(batch.view(), name.publisher.bytes.begin());

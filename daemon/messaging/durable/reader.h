@@ -121,7 +121,7 @@ public:
     const Saved& saved() const { return saved_; }
     void forget_expired(WallTime now);
 
-    std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
+    std::vector<std::string> patterns{"*"};  // as last read; a stored place may lack them
     std::optional<Now> began_at;             // by both clocks; see redate_beginning()
     bool is_older_than_process = false;      // then its monotonic time is only an upper bound
 

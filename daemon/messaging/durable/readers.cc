@@ -18,8 +18,8 @@ namespace {
 
 constexpr std::uint64_t kTimeToComeBackMs = 60'000;
 
-// A loss is stored as the place of a user that cannot exist: it outlasts restarts, expires with the
-// last place that it stands for, and older releases still read the file.
+// A loss is stored as the place of a user that cannot exist: it outlasts restarts, and expires with
+// the last place that it stands for.
 std::pair<uid_t, std::string> key_of_loss() { return {static_cast<uid_t>(-1), "lost"}; }
 
 using MaybeId = std::optional<gossip::MessageId>;

@@ -54,7 +54,7 @@ public:
 
     // Those of all places that are still kept.
     std::set<std::string> patterns(WallTime now);
-    // They have a file of their own, as older releases refuse more in the first.
+    // They have a file of their own.
     Bytes encode_patterns() const;
     // After decode(). What is damaged or missing stays unknown.
     void decode_patterns(ByteView content);

@@ -22,9 +22,6 @@ public:
     void set(std::uint64_t max_running, api::JobRate max_rate);
     bool has_limit() const { return max_running_ > 0 || interval_ > Duration{}; }
 
-    // These hosts get no job, and none is asked of them: they would not keep the queue's promises.
-    std::set<crypto::NodeId> excluded;
-
     // How many jobs may be granted now, while `running` jobs are held or parked.
     std::uint64_t room(std::uint64_t running, Instant now) const;
     // When the rate allows the next grant; nullopt: it does so now.

@@ -115,7 +115,7 @@ bool Group::follow_view(Now now) {
     is_snapshot_due_ |= change.has_new_hosts;
     if (change.has_new_hosts && view_.members().size() > 1) jobs_.reopen_provisional(now);
     cut_off_.follow(view_, change, now);
-    // Every member does this before its marker, as a coordinator of 0.4.0 would free these jobs.
+    // Every member does this before its marker, so the coordinator learns of them in time.
     if (!change.failed.empty() && view_.contains(view_.self()))
         for (auto& [id, job] : jobs_.open())
             if (job.lease && job.lease->grace_ms > 0 && job.state.status == JobStatus::held &&
@@ -230,7 +230,7 @@ void Group::answer_claims(std::uint64_t last_turn, Now now) {
     for (const auto& [turn, member] : turns) {
         const PendingClaims& pending = pending_.at(member);
         if (const Instant until = pending.since + kClaimHeldMax;
-            now.monotonic < until && room_for(member, now) == 0) {
+            now.monotonic < until && room_to_grant(now) == 0) {
             wake_at(until);
             continue;
         }
@@ -240,20 +240,15 @@ void Group::answer_claims(std::uint64_t last_turn, Now now) {
     }
 }
 
-std::uint64_t Group::room_for(MemberId member, Now now) const {
-    if (is_excluded(member)) return 0;
+std::uint64_t Group::room_to_grant(Now now) const {
     if (!limits_.has_limit()) return UINT64_MAX;
     return limits_.room(jobs_.held_count() + jobs_.parked_count(), now.monotonic);
-}
-
-bool Group::is_excluded(MemberId member) const {
-    return !limits_.excluded.empty() && limits_.excluded.contains(view_.host_of(member));
 }
 
 // The first claim could take all the room each time, so the claims of one member take turns too.
 void Group::grant_claims(const std::vector<JobClaim>& claims, MemberId member, Now now) {
     const std::uint64_t first = limits_.turn_of(member).count;
-    const std::uint64_t room = room_for(member, now);
+    const std::uint64_t room = room_to_grant(now);
     std::uint64_t count = 0;
     for (std::size_t i = 0; i < claims.size() && count < room; ++i) {
         const JobClaim& claim = claims[static_cast<std::size_t>((first + i) % claims.size())];
@@ -317,8 +312,7 @@ std::uint32_t Group::grant(const JobClaim& claim, std::uint64_t wanted, MemberId
 
 void Group::claim_jobs(Now now) {
     if (view_.coordinator() == view_.self()) {
-        if (!view_.may_grant() || !jobs_.granted.empty() || room_for(view_.self(), now) == 0)
-            return;
+        if (!view_.may_grant() || !jobs_.granted.empty() || room_to_grant(now) == 0) return;
         const std::vector<JobClaim> claims = make_claims(0, now);
         if (awaits_echo(!claims.empty(), now)) return;
         grant_claims(claims, view_.self(), now);
@@ -326,7 +320,6 @@ void Group::claim_jobs(Now now) {
         if (!jobs_.granted.empty()) wake_at(now.monotonic);
         return workers_.hand_out(doubt_until_, now);
     }
-    if (is_excluded(view_.coordinator())) return unanswered_since_.reset();
     if (now.monotonic >= claim_at_ && jobs_.granted.empty()) {
         next_.claims = make_claims(spare_, now);
         if (next_.claims.empty()) return unanswered_since_.reset();

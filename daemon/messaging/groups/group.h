@@ -120,8 +120,7 @@ private:
     void take_from_failed_host(Job& job, Now now);
     void free_orphans(Now now);
     void answer_claims(std::uint64_t last_turn, Now now);
-    std::uint64_t room_for(MemberId member, Now now) const;
-    bool is_excluded(MemberId member) const;
+    std::uint64_t room_to_grant(Now now) const;
     void grant_claims(const std::vector<JobClaim>& claims, MemberId member, Now now);
     std::uint32_t grant(const JobClaim& claim, std::uint64_t wanted, MemberId member, Now now);
     void retell(const JobClaim& claim);

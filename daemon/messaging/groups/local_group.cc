@@ -9,7 +9,6 @@
 namespace hearsay::host {
 namespace {
 
-// Releases before 0.5.0 read either bit as `restarted`.
 constexpr unsigned kSavedGapRestarted = 1;
 constexpr unsigned kSavedGapNeverCame = 2;
 // Neighbours' clocks are compared with each heartbeat, so several times within this.
@@ -354,7 +353,7 @@ Bytes LocalGroup::save_cut(Instant now) const {
     return cut.encode(now);
 }
 
-// An older release may have run meanwhile, and begun the group anew.
+// The two files are stored apart, so the cut may be that of an earlier beginning of the group.
 void LocalGroup::restore_cut(ByteView bytes, Instant now) {
     if (auto cut = GroupCut::decode(bytes, now); cut && cut->began == began_)
         reader_.cut() = std::move(*cut);

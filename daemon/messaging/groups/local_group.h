@@ -68,7 +68,7 @@ public:
 
     void save(ByteWriter& writer) const;
     bool restore(ByteReader& reader, Now now);
-    // The cut has a file of its own, which older releases leave alone.
+    // The cut has a file of its own.
     Bytes save_cut(Instant now) const;
     void restore_cut(ByteView bytes, Instant now);
     // True once after the cut has changed.

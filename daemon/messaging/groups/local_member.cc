@@ -18,12 +18,10 @@ LocalMember::LocalMember(NodePort& node, GroupName name, JobBudget& budget, std:
       group_([this](const auto& to, ByteView update) { return send(to, update); }, budget,
              name_.is_queue) {}
 
-bool LocalMember::follow(const Rosters& rosters, Others others, Now now,
-                         const std::set<crypto::NodeId>& left_out) {
+bool LocalMember::follow(const Rosters& rosters, Others others, Now now) {
     epoch_ = rosters.snapshot.epoch;
     self_ = member_id(rosters.snapshot.self, epoch_, left_);
     members_ = rosters.of(name_).members;
-    std::erase_if(members_, [&](const GroupMember& one) { return left_out.contains(one.host); });
     const bool is_listed = std::ranges::count(members_, self_, &GroupMember::id) > 0;
     if (!is_listed) {
         // This host has no network or no role, or somebody has unset its value.

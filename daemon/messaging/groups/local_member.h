@@ -39,10 +39,8 @@ public:
     std::uint64_t epoch() const { return epoch_; }
     std::uint64_t left() const { return left_; }
 
-    // Returns whether this host's own value is in the roster. The hosts in `left_out` count as no
-    // members.
-    bool follow(const Rosters& rosters, Others others, Now now,
-                const std::set<crypto::NodeId>& left_out = {});
+    // Returns whether this host's own value is in the roster.
+    bool follow(const Rosters& rosters, Others others, Now now);
     const std::vector<GroupMember>& members() const { return members_; }
     // Fills in how many jobs each of them holds.
     void count_held(std::vector<api::GroupHost>& hosts) const;

@@ -50,14 +50,14 @@ struct JobState {
     // Unlike JobStatus::failed this is not final: a later version or a success replaces it.
     bool is_set_aside() const { return status == JobStatus::waiting && due_ms == kNever; }
     bool is_untaken() const { return status == JobStatus::waiting && due_ms != kNever; }
-    // A worker is believed to have it, and may resume it until it is due. To 0.4.0 it is delayed.
+    // A worker is believed to have it, and may resume it until it is due.
     bool is_parked() const { return was_parked && is_untaken() && due_ms != 0; }
     // Both have the same version.
     JobState parked(std::uint64_t until_ms) const;
     JobState held_by(MemberId member) const;
     // What other hosts are told, which differs if the state is provisional.
     JobState as_told() const;
-    // The booleans and `crashes`, in the byte in which 0.3.0 has only `is_repeat`.
+    // The booleans and `crashes`, in one byte.
     std::uint8_t flags() const;
     void set_flags(std::uint8_t flags);
     // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
@@ -112,7 +112,7 @@ struct JobRange {
     // More than the largest batch holds.
     static constexpr std::uint32_t kIndexEnd = 1 << 19;
     // The jobs of a queue never end, so `line` travels in the place of `ends_ms`. No hash is below
-    // this, so releases that know no keys read it as a time that never comes.
+    // this, so as a time it never comes.
     static constexpr std::uint64_t kLineMin = std::uint64_t{1} << 62;
 
     JobId first;
@@ -164,14 +164,14 @@ struct GroupUpdate {
     JobRanges jobs;
     JobFailures failures;
 
-    // 0.4.0 ignores the rest.
+    // An update may end here.
     bool answers_echoes = false;
     bool has_only_suspects = false;     // each of its workers fails job after job
     std::vector<MemberId> echo_from{};  // these are to send an Answer to this update
     std::vector<ToldLease> leases{};
     JobRanges stopped{};  // they are cancelled, and their workers are to end them
 
-    // 0.5.0 ignores the rest.
+    // An update may also end here.
     Bytes cut{};  // a GroupCut, in a snapshot or a farewell
     std::optional<std::uint32_t> granted_ago_ms{};  // see GrantLimits::since_last_grant()
 

@@ -6,22 +6,15 @@
 namespace hearsay::host {
 namespace {
 
-MeantHost meant_host(const KnownHosts::Host& host, bool can_read) {
-    return {host.member.id, host.member.name, host.label, can_read, host.member.state};
+MeantHost meant_host(const KnownHosts::Host& host) {
+    return {host.member.id, host.member.name, host.label, host.member.state};
 }
 
-// A word that no host matches, on any release: a letter without words would be for everybody.
+// A word that no host matches: a letter without words would be for everybody.
 constexpr const char* kWordForNobody = "!listed";
 
-// Who needs one of the words most: the lowest.
-int word_priority(const KnownHosts::Host* host) {
-    if (host == nullptr || host->source == KnownHosts::Host::Source::listed) return 2;
-    if (!host->member.reads_more_hosts) return host->member.is_gone() ? 1 : 0;
-    return host->member.is_leaf ? 3 : 4;  // its hub may be too old to see that it is meant
-}
-
 // For more words than a letter has: tags and roles stay words, and keys overflow into the tail.
-void spread_words(const KnownHosts& known, const Selection& selection, gossip::Letter& letter) {
+void spread_words(const Selection& selection, gossip::Letter& letter) {
     std::vector<std::string> groups;
     std::set<crypto::NodeId> keys;
     for (const std::string& word : selection.words) {
@@ -33,19 +26,11 @@ void spread_words(const KnownHosts& known, const Selection& selection, gossip::L
         for (const KnownHosts::Host* host : selection.hosts)
             if (!host->is_secondhand) keys.insert(host->member.id);
     }
-    std::vector<std::pair<std::pair<bool, int>, crypto::NodeId>> ranked;
-    for (const crypto::NodeId& id : keys) {
-        const KnownHosts::Host* const host = known.with_key(id);
-        const bool is_in_group = host != nullptr && !groups.empty() &&
-                                 gossip::is_meant({id, host->member.tags, host->roles}, groups);
-        ranked.push_back({{is_in_group, word_priority(host)}, id});
-    }
-    std::ranges::sort(ranked);
     letter.to = std::move(groups);
-    for (const auto& [rank, id] : ranked) {
+    for (const crypto::NodeId& id : keys) {
         if (letter.to.size() < gossip::Letter::kWordsMax)
             letter.to.push_back(crypto::to_text(id));
-        else if (rank.second >= word_priority(nullptr))
+        else
             letter.more_hosts.push_back(gossip::first_bytes_of(id));
     }
     std::ranges::sort(letter.more_hosts);
@@ -71,18 +56,19 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
     if (selection.error) return selection.error;
     if (selection.words.empty() && !selection.is_everybody) return nobody_selected(selection);
     const bool fits = selection.words.size() <= gossip::Letter::kWordsMax;
-    fits ? void(letter.to = selection.words) : spread_words(known, selection, letter);
+    fits ? void(letter.to = selection.words) : spread_words(selection, letter);
     if (letter.more_hosts.size() > gossip::Letter::kMoreHostsMax)
         return ApiError{"bad_request", "more than 4096 hosts are selected: give them a tag"};
     const bool is_kept = use == KnownHosts::Use::kept;
     if (is_kept) add_names(known, selection, letter);
     for (const KnownHosts::Host* host : selection.hosts) {
         const gossip::MemberSnapshot& member = host->member;
-        const bool can_read = is_kept ? member.keeps_messages : member.reads_letters;
-        const bool has_place =
-            fits || gossip::is_for({member.id, member.tags, host->roles}, letter);
-        meant.push_back(meant_host(*host, can_read && has_place));
-        meant.back().has_place = has_place;
+        // Its tags are another host's claim, so its key cannot stand in for them.
+        if (is_kept && !fits && !gossip::is_for({member.id, member.tags, host->roles}, letter))
+            return ApiError{"bad_request",
+                            "with more than 16 tags and roles, the message would not wait for " +
+                                host->label + ", which this host has never met: give fewer"};
+        meant.push_back(meant_host(*host));
     }
     return std::nullopt;
 }
@@ -117,10 +103,7 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
     warnings = std::move(selection.warnings);
     if (mistake != nullptr) *mistake = selection.mistake;
     for (const KnownHosts::Host* host : selection.hosts) {
-        // Nothing says that a host is too old if only the keeper knows it.
-        const bool is_unseen = host->source == KnownHosts::Host::Source::listed;
-        MeantHost& meant =
-            recipients.emplace_back(meant_host(*host, host->member.opens_sealed || is_unseen));
+        MeantHost& meant = recipients.emplace_back(meant_host(*host));
         if (meant.label.empty()) meant.label = crypto::short_text(meant.id);
     }
     return std::nullopt;

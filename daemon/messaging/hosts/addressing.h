@@ -10,8 +10,7 @@
 
 namespace hearsay::host {
 
-// Writes the selection into `letter`, and its hosts into `meant`. A host that ignores the letter's
-// tail needs one of the words; those for which none is left count as too old.
+// Writes the selection into `letter`, and its hosts into `meant`.
 std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use use,
                                        const Selection& selection, gossip::Letter& letter,
                                        std::vector<MeantHost>& meant);
@@ -20,7 +19,7 @@ std::optional<ApiError> address_live(const NodePort& target, const SelectionWord
                                      gossip::Letter& letter, std::vector<MeantHost>& meant,
                                      std::vector<std::string>& warnings);
 
-// Those for whom a message is sealed; never none. `reads_letters` says whether one can open it.
+// Those for whom a message is sealed; never none.
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
                                         std::vector<std::string>& warnings,

@@ -18,9 +18,4 @@ inline bool can_take_over(const gossip::MemberSnapshot& host) {
            !has_draining_tag(host.tags);
 }
 
-// Releases before 0.5.0 have no table of programs, and take that tag for any other.
-inline bool predates_draining(const gossip::MemberSnapshot& host) {
-    return !host.knows_queues || host.software.starts_with("hearsay 0.4.");
-}
-
 }  // namespace hearsay::host

@@ -178,10 +178,7 @@ KnownHosts::Host& KnownHosts::add(const gossip::MemberSnapshot& member, Host::So
     Host& host = hosts_[found->second];
     if (host.member.name.empty()) {  // only its goodbye is known
         host.member.name = member.name;
-        if (source == Host::Source::listed) return host;
-        host.member.tags = member.tags;
-        host.member.opens_sealed = member.opens_sealed;
-        host.member.reads_more_hosts = member.reads_more_hosts;
+        if (source != Host::Source::listed) host.member.tags = member.tags;
     }
     return host;
 }
@@ -348,8 +345,7 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
                 ". Give that key if `hearsay key show` prints it there, or confirm the name on a "
                 "keeper: " +
                 config::hint::sudo() + "hearsay network accept " +
-                crypto::short_text(called.front()->member.id) +
-                " (a keeper before 0.3.0 confirms it by giving it a role)"}};
+                crypto::short_text(called.front()->member.id)}};
 }
 
 }  // namespace hearsay::host

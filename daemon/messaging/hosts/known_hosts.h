@@ -37,7 +37,7 @@ public:
         std::vector<std::string> roles = {};
         bool is_decided = false;   // the keeper key has admitted or banned it
         bool is_replaced = false;  // offline, and another host has taken its name since
-        // Replaced under a release up to 0.2.0, in which a reinstall took even a confirmed name.
+        // Replaced in an inherited roll, in which a reinstall took even a confirmed name.
         bool has_lost_name = false;
         // Its tags, and its name unless the keeper lists one, are a neighbour's claim: see Roll.
         // It counts as an offline host of a group, and nothing is addressed to its key for that.

@@ -34,7 +34,7 @@ struct RememberedHost {
     gossip::MemberSnapshot member;  // as failed or left
     bool is_replaced = false;       // another host has taken its name while it was offline
     bool is_secondhand = false;     // only a neighbour has seen it
-    bool is_inherited = false;      // from the roll of a release up to 0.3.0
+    bool is_inherited = false;      // from a stored roll that knew no confirmed names
     std::uint64_t last_day = 0;     // since 1970, when it was last alive
 };
 

@@ -15,8 +15,7 @@ public:
     virtual bool decode(ByteView content) = 0;
     // There was a file, and it could not be read.
     virtual void note_loss() {}
-    // The patterns of readers and the cuts of groups have a second file, as older releases refuse
-    // more in the first.
+    // The patterns of readers and the cuts of groups have a second file.
     virtual void decode_second_file(ByteView /*content*/) {}
 
     // nullopt: there is nothing to write.

@@ -14,10 +14,8 @@ namespace hearsay::host {
 struct MeantHost {
     crypto::NodeId id;
     std::string name;
-    std::string label;          // labels.h
-    bool reads_letters = true;  // else its hearsayd is too old to be spoken to
+    std::string label;  // labels.h
     gossip::MemberState state = gossip::MemberState::alive;
-    bool has_place = true;  // else the letter had no room for it in a form that it reads
 
     bool is_away() const {
         return state == gossip::MemberState::failed || state == gossip::MemberState::left;

@@ -5,13 +5,7 @@
 namespace hearsay::host {
 
 const Holders::Holder* Arbitration::find_arbiter() const {
-    // An older holder keeps the oldest twin, and would run it beside the one that was chosen.
-    const auto is_older = [](const Holders::Holder& one) {
-        return one.is_alive && !one.can_arbitrate;
-    };
-    if (!holders_.has_self || holders_.all.size() == 1 ||
-        std::ranges::any_of(holders_.all, is_older))
-        return nullptr;
+    if (!holders_.has_self || holders_.all.size() == 1) return nullptr;
     return &*std::ranges::min_element(holders_.all, {}, [](const Holders::Holder& one) {
         return std::tuple(!one.is_alive, !one.is_able(), one.epoch, one.id);
     });

@@ -161,8 +161,7 @@ bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
     if (!asked.best || result.end.how > asked.best->end.how) asked.best = result;
     asked.answered.insert(asked.holder);
     const auto next = std::ranges::find_if(holders_.all, [&](const Holders::Holder& one) {
-        return one.is_able() && (finds ? one.can_find : !one.is_old) &&
-               !asked.answered.contains(one.id);
+        return one.is_able() && !asked.answered.contains(one.id);
     });
     if (asked.best->end.how > JobEnd::How::ended || next == holders_.all.end()) return false;
     asked.holder = next->id;

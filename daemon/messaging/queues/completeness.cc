@@ -13,7 +13,7 @@ void Completeness::follow(const Rosters& rosters, Instant now) {
     std::map<crypto::NodeId, Peer> before = std::exchange(peers_, {});
     if (has_changed) before.clear();
     for (const Holders::Holder& holder : holders_.all) {
-        if (!holder.is_other() || holder.is_excluded) continue;
+        if (!holder.is_other()) continue;
         const auto known = before.extract(holder.id);
         const bool is_new = known.empty() || known.mapped().epoch != holder.epoch;
         Peer& peer = peers_[holder.id] = is_new ? Peer{holder.epoch} : known.mapped();

@@ -198,18 +198,16 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     // The record was dated by another clock.
     const gossip::ReplayStart from{.since = age + node_.config().flood.clock_skew_max,
                                    .takes_late = true};
-    for (const auto& topic : topics_)
-        if (was_holder_) node_.look_back({&topic.first, 1}, from);
+    for (const auto& topic : topics_) node_.look_back({&topic.first, 1}, from);
     const gossip::Cursor start = node_.begin_replay(from);
     cursor_ ? cursor_->rewind(start) : void(cursor_ = start);
 }
 
-gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, WallTime now) {
+void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
     // Batches and messages of one turn, which then takes about a millisecond.
     constexpr std::size_t kFloodLooksPerTurn = 1024;
-    if (std::exchange(was_holder_, is_holder) != is_holder) stop();
     follow_topics(record, now);
-    if (!has_more()) return {};
+    if (!has_more()) return;
     const auto is_job = [&](const gossip::Delivery& message) {
         return message.created.ms >= jobs_since(record, message.topic).value_or(UINT64_MAX);
     };
@@ -220,18 +218,13 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
                 return globs_overlap(topic.first, pattern);
             });
         }};
-    gossip::Gap gap;
     std::vector<JobBatch> batches;
     std::vector<bool> are_awaited;
     for (std::size_t looks = kFloodLooksPerTurn; looks > 0 && has_more();) {
         const gossip::ReplayStep step = node_.replay(*cursor_, filter, looks);
-        gap.add(step.gap);
         if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
         const gossip::Delivery& first = step.messages.front();
         const auto publisher = publishers.find(first.publisher);
-        if (!is_holder &&
-            (publisher != publishers.end() || first.letter == nullptr || first.letter->to.empty()))
-            continue;
         const bool is_awaited =
             publisher != publishers.end() && publisher->second == wire::run_of(first.epoch);
         const auto opened =
@@ -249,7 +242,6 @@ gossip::Gap FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Wa
         batches.push_back(std::move(*batch));
     }
     if (!batches.empty()) store(std::move(batches), std::move(are_awaited));
-    return gap;
 }
 
 void FloodedJobs::store(std::vector<JobBatch> batches, std::vector<bool> are_awaited) {

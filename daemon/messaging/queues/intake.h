@@ -92,8 +92,7 @@ private:
 };
 
 // A holder takes the jobs from its message store, as the flood brings them. That is the quickest
-// way, and the only one for a publisher that does not know the queue. What such a publisher
-// addresses to a worker's host reaches no holder, so that host takes it, and hands it over.
+// way, and the only one for a publisher that does not know the queue.
 class FloodedJobs {
 public:
     FloodedJobs(NodePort& node, std::string queue, QueueDatabase& database, Replicator& replicator,
@@ -104,13 +103,12 @@ public:
           replicator_(replicator),
           own_(own) {}
 
-    // The publishers that know queues. With an epoch, that run waits for this host's word.
+    // The other living hosts, each with the epoch of the run that waits for this host's word.
     std::map<crypto::NodeId, std::uint64_t> publishers;
 
     void stop() { cursor_.reset(); }
     bool has_more() const;
-    // Returns what was missing from the store.
-    gossip::Gap read(const api::QueueRecord& record, bool is_holder, WallTime now);
+    void read(const api::QueueRecord& record, WallTime now);
 
 private:
     void follow_topics(const api::QueueRecord& record, WallTime now);
@@ -124,7 +122,6 @@ private:
     std::optional<gossip::Cursor> cursor_;
     api::Entries<std::uint64_t> topics_;  // that it has read so far
     std::uint64_t resets_ = 0;
-    bool was_holder_ = false;
     bool has_failed_ = false;  // to store some, which it has to read again
 };
 

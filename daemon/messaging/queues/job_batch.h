@@ -13,7 +13,7 @@ std::uint64_t job_stream_of(const crypto::NodeId& publisher, std::uint64_t epoch
                             std::string_view topic);
 
 // The value of the header api::kJobStampHeader. It names the publisher, so a stamp that a program
-// on an older host passes on with other headers means nothing. It also names the queues to whose
+// passes on with other headers means nothing. It also names the queues to whose
 // holders the publisher brings the job itself.
 std::string stamp_text(std::uint64_t stamp, const crypto::NodeId& publisher,
                        const api::Texts& queues);

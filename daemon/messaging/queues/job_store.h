@@ -232,7 +232,7 @@ public:
     // The first call of each piece of work.
     virtual void set_time(WallTime now) = 0;
     virtual void set_twin_role(TwinRole role) = 0;
-    // From now on releases that know no keys leave the database unopened.
+    // This raises the version of the database, and cannot be undone.
     virtual void make_keyed() = 0;
 
     // Leaves out the jobs that are here or done, and those whose key has been used.

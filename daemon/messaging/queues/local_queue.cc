@@ -74,15 +74,10 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     replicator_.follow(rosters);
     releases_ = releases_in(rosters, name_);
     imports_ = imports_in(rosters, name_);
-    excluded_ = excluded_hosts(record_, rosters);
 
-    has_old_hosts_ = false;
     flooded_jobs_.publishers.clear();
-    for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
-        if (host.knows_queues && !(host.is_self && holders_.has_self))
-            flooded_jobs_.publishers[host.id] = host.is_gone() ? 0 : host.epoch;
-        has_old_hosts_ |= !host.knows_queues && !host.is_gone();
-    }
+    for (const gossip::MemberSnapshot& host : rosters.snapshot.members)
+        if (!host.is_self && !host.is_gone()) flooded_jobs_.publishers[host.id] = host.epoch;
     // A stranded host needs one to say that it has no jobs.
     if (holders_.has_self || is_stranded(record_, rosters.snapshot.self)) database_.create();
     if (holders_.has_self) {
@@ -113,16 +108,9 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
                     choice_.next_deadline(now.monotonic));
 }
 
-// An excluded host gets no jobs from the others, so it can be left out of the view, and cannot stop
-// the queue by coordinating it. But an excluded holder has jobs, and would run them a second time.
 void LocalQueue::follow_members(const Rosters& rosters, Others others, Now now) {
     Group& group = seat_->member.group();
-    const bool has_old_holder = std::ranges::any_of(
-        holders_.all, [](const Holders::Holder& one) { return one.is_alive && one.is_excluded; });
-    if (!seat_->member.follow(rosters, others, now,
-                              has_old_holder ? std::set<crypto::NodeId>() : excluded_))
-        state_value_.forget();
-    group.limits().excluded = excluded_;
+    if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
     group.expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
     if (services_.node.sync().values == gossip::SyncStage::current)
         free_jobs_of_forgotten_hosts(group, services_.node, rosters, now);
@@ -251,7 +239,7 @@ void LocalQueue::stop_withholding() {
 
 // This host if it can, and otherwise the holder that is fittest. Hosts spread over those that are
 // equal. With no holder alive, a publisher's workers get what it has not handed over.
-std::optional<crypto::NodeId> LocalQueue::choose_source(bool needs_leases) const {
+std::optional<crypto::NodeId> LocalQueue::choose_source() const {
     const crypto::NodeId self = services_.node.identity().id;
     const auto waiting_at = [&](const Holders::Holder& holder) {
         if (holder.is_self) return database_.status().counts.waiting;
@@ -266,9 +254,8 @@ std::optional<crypto::NodeId> LocalQueue::choose_source(bool needs_leases) const
             holder.is_self ? is_disk_stalled_ || database_.has_failed()
                            : holder.state && (holder.state->is_stalled || holder.state->is_broken);
         // Holders with full disks have stopped at different jobs.
-        return std::tuple(holder.is_excluded, is_unreadable, needs_leases && holder.is_old,
-                          is_failing, is_failing ? ~waiting_at(holder) : 0, is_filling,
-                          !holder.is_self,
+        return std::tuple(is_unreadable, is_failing, is_failing ? ~waiting_at(holder) : 0,
+                          is_filling, !holder.is_self,
                           gossip::first_bytes_of(holder.id) ^ gossip::first_bytes_of(self));
     };
     const Holders::Holder* best = nullptr;
@@ -354,22 +341,9 @@ std::optional<ApiError> LocalQueue::refuse_key() const {
 }
 
 std::optional<ApiError> LocalQueue::ask(JobCommand command, JobCommands::OnResult on_result) {
-    auto source = choose_source(true);
+    const auto source = choose_source();
     if (!source)
         return ApiError{"no_holder", "no holder of the " + name_.text() + " can be reached"};
-    const auto holder = std::ranges::find(holders_.all, source, &Holders::Holder::id);
-    if ((command.is_now || command.stops) && holder != holders_.all.end() && holder->is_old)
-        return ApiError{"old_hosts",
-                        "the holders of the " + name_.text() + " run 0.4.0, which cannot do that"};
-    if (command.verb == JobCommand::Verb::find && holder != holders_.all.end() &&
-        !holder->can_find) {
-        const auto other = std::ranges::find_if(
-            holders_.all, [](const Holders::Holder& one) { return one.is_able() && one.can_find; });
-        if (other == holders_.all.end())
-            return ApiError{"old_hosts", "no living holder of the " + name_.text() +
-                                             " runs 0.6.0 or later, so none finds a job by its id"};
-        source = other->id;
-    }
     commands_.ask(*source, std::move(command), std::move(on_result), services_.now());
     return std::nullopt;
 }
@@ -384,15 +358,6 @@ std::uint64_t LocalQueue::count_only_here() const {
 std::uint64_t LocalQueue::count_to_hand_over() const {
     if (replicator_.has_handed_over()) return 0;
     return std::max<std::uint64_t>(database_.status().counts.jobs(), 1);
-}
-
-bool LocalQueue::misses_topics() const {
-    const auto& flood = services_.node.config().flood;
-    return flood.leaf && std::ranges::any_of(record_.topics, [&](const auto& topic) {
-               return std::ranges::none_of(flood.topics, [&](const std::string& pattern) {
-                   return config::glob_covers(pattern, topic.first);
-               });
-           });
 }
 
 LocalQueue::Running LocalQueue::count_running() const {
@@ -431,10 +396,6 @@ api::HolderState LocalQueue::own_state(const Running& running) const {
     state.counts.delayed -= parked;
     state.counts.waiting += parked;
     state.counts.stalled = running.stalled;
-    if (state.problem.empty() && has_old_hosts_ && misses_topics())
-        state.problem =
-            "it is a leaf whose flood.topics lack the queue's, so it gets no job from a host "
-            "before 0.4.0";
     if (state.problem.empty()) state.problem = order_problem();
     if (blocked_ && state.counts.failed > 0)
         state.counts.blocked = {
@@ -459,7 +420,6 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
     listed.max_running = record_.max_running;
     listed.max_rate = record_.max_rate;
     listed.is_keyed = record_.is_keyed;
-    listed.old_hosts = old_hosts_in(name_, record_, rosters);
     listed.is_paused = record_.is_paused();
     listed.cancelled = record_.cancelled;
     listed.done_total = done_.total();
@@ -531,9 +491,9 @@ void LocalQueue::count_copies(api::Queue& listed, const Rosters& rosters) const 
         listed.copies = std::min<std::uint64_t>(listed.copies, 1);
     if (!record_.stranded.empty() && holders_.is_single) listed.copies = 0;
     // Hosts count even if an ACL keeps them from holding the queue.
-    const auto hosts = std::ranges::count_if(
-        rosters.snapshot.members,
-        [](const gossip::MemberSnapshot& host) { return host.knows_queues && !host.is_gone(); });
+    const auto hosts =
+        std::ranges::count_if(rosters.snapshot.members,
+                              [](const gossip::MemberSnapshot& host) { return !host.is_gone(); });
     listed.copies_wanted = record_.is_named
                                ? holders_.all.size()
                                : std::clamp<std::size_t>(holders_.all.size(), hosts > 1 ? 2 : 1,
@@ -553,8 +513,7 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
         if (sender == choose_source()) load_ = {ack->jobs, ack->bytes};
         replicator_.handle_ack(sender, *ack);
     }
-    if (auto* const read = std::get_if<JobRead>(&body);
-        read != nullptr && may_work() && !excluded_.contains(sender))
+    if (auto* const read = std::get_if<JobRead>(&body); read != nullptr && may_work())
         server_.handle_read(sender, std::move(*read), now.monotonic);
     if (auto* const page = std::get_if<JobPage>(&body); page != nullptr && seat_)
         seat_->window.handle_page(sender, std::move(*page), now);
@@ -583,19 +542,7 @@ bool LocalQueue::serve(Alarm& alarm) {
     // The counts here may lag behind those of the host that has refused the job.
     if (refused_size_ > 0 && now.monotonic >= refused_at_ + kStatePause && !is_full(refused_size_))
         refused_size_ = 0;
-    // A host chooses no holders while it catches up. An old publisher keeps no copy, so its jobs
-    // would expire meanwhile.
-    const bool stores_all =
-        holders_.has_self || (has_old_hosts_ && holders_.all.empty() && !holders_.are_known);
-    if (!stores_all && !(seat_ && has_old_hosts_)) {
-        flooded_jobs_.stop();
-    } else {
-        const gossip::Gap gap = flooded_jobs_.read(record_, stores_all, now.wall);
-        if (gap && gap.reason != gossip::ReplayGap::restarted && has_old_hosts_ && stores_all)
-            warn(
-                "messages did not reach this holder. If a host before 0.4.0 has published jobs "
-                "among them, they are kept only if another holder got them");
-    }
+    holders_.has_self ? flooded_jobs_.read(record_, now.wall) : flooded_jobs_.stop();
     serve_seat(now, alarm);
     replicator_.serve(alarm);
     if (!has_stopped_) arbitration_.serve(boot_ ? boot_->wall : WallTime{}, now.monotonic, alarm);
@@ -664,11 +611,8 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
     if (group.workers().count() > 0) unused_since_.reset();
     watch_absent_workers(now, alarm);
     group.serve(now);
-    if (group.view().contains(group.view().self()) && !services_.seems_stopped) {
-        const auto source = choose_source();
-        seat_->window.serve(source && excluded_.contains(*source) ? std::nullopt : source, now,
-                            alarm);
-    }
+    if (group.view().contains(group.view().self()) && !services_.seems_stopped)
+        seat_->window.serve(choose_source(), now, alarm);
     save_changes();
     if (!group.jobs().failed.empty())
         services_.dispatch.workers.on_report(name_, "job_failed",

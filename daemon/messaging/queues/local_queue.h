@@ -132,8 +132,7 @@ private:
     SendToHost sender();
     void follow_members(const Rosters& rosters, Others others, Now now);
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
-    // `needs_leases`: it is for a command that 0.4.0 does not know.
-    std::optional<crypto::NodeId> choose_source(bool needs_leases = false) const;
+    std::optional<crypto::NodeId> choose_source() const;
     std::optional<api::HolderState> source_state() const;
     void count_done();
     void list_holders(api::Queue& listed, const Rosters& rosters) const;
@@ -156,7 +155,6 @@ private:
     bool has_database() const { return database_.exists() || holders_.has_self; }
     void give_up_seat(Now now);
     void survey(Instant now, Alarm& alarm);
-    bool misses_topics() const;
     api::HolderState own_state(const Running& running) const;
     void warn(const std::string& sentence) const;
     void warn_of_loss(const std::string& sentence) const;
@@ -167,8 +165,6 @@ private:
     HolderChoice choice_{name_};
     Holders holders_;
     bool has_company_ = false;
-    bool has_old_hosts_ = false;
-    std::set<crypto::NodeId> excluded_;  // see old_hosts.h
 
     QueueDatabase database_;
     Replicator replicator_;

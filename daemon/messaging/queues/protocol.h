@@ -5,8 +5,8 @@
 #include "daemon/messaging/queues/job_store.h"
 
 // What hosts tell each other about the databases of a queue (PROTOCOL.md, "Durable queues").
-// Each struct is written as its fields() in order. Those in appended() end a message: 0.4.0 ignores
-// them, and they keep their defaults if a message lacks them. Handing jobs out is in
+// Each struct is written as its fields() in order. Those in appended() end a message, and
+// keep their defaults if a message lacks them. Handing jobs out is in
 // groups/update.h. A tail() comes after those, and takes no byte unless it is there.
 namespace hearsay::host {
 
@@ -101,7 +101,7 @@ struct JobPage {
 
 // What an operator wants of a holder.
 struct JobCommand {
-    // With `find`, each uid in `query.ids` is a StoredJob::key. Holders before 0.6.0 ignore it.
+    // With `find`, each uid in `query.ids` is a StoredJob::key.
     enum class Verb : std::uint8_t { list, retry, cancel, find };
 
     std::uint64_t serial = 0;

@@ -25,13 +25,6 @@ ApiError too_many_topics() {
             "the patterns of a queue take about 400 bytes at most: use a wildcard"};
 }
 
-ApiError old_hosts_error(const std::string& queue, const api::Texts& hosts) {
-    return {"old_hosts", "the settings of the queue " + queue +
-                             " need hearsay 0.6.0 or later on its holders and on the hosts of its "
-                             "workers, so nothing was changed: first upgrade " +
-                             some_of(hosts)};
-}
-
 // A pattern counts from `since_ms` on, unless the queue has had its topics before.
 std::optional<ApiError> change_topics(api::QueueRecord& record, const QueueOrder& order,
                                       std::uint64_t since_ms) {
@@ -66,10 +59,8 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
     for (const crypto::NodeId& host : hosts) {
         const gossip::MemberSnapshot* const member = rosters.member(host);
         const std::string label = member == nullptr ? crypto::short_text(host) : member->name;
-        if (member != nullptr && !member->is_gone() && !member->knows_queues)
-            return ApiError{"bad_request", label + " has a hearsay before 0.4.0, without queues"};
-        if (excluded_hosts(record, rosters).contains(host))
-            return old_hosts_error(queue.name, {label});
+        if (member != nullptr && member->is_too_old())
+            return ApiError{"bad_request", label + " runs a release before 0.6.0: upgrade it"};
         if (rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue))
             return ApiError{"no_role", label + " is retired, or has no role for " + queue.key()};
         if (std::ranges::count(names, holder_name(host)) == 0) names.push_back(holder_name(host));
@@ -122,9 +113,7 @@ std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& r
     const GroupName queue{order.name, true};
     if (order.holders)
         if (auto error = name_holders(record, queue, *order.holders, rosters)) return error;
-    if (!order.excludes_old_hosts()) return std::nullopt;
-    if (const api::Texts hosts = old_hosts_in(queue, record, rosters); !hosts.empty())
-        return old_hosts_error(order.name, hosts);
+    if (!order.sets_limit_or_keys()) return std::nullopt;
     // The settings share a value with the patterns, of which former ones are left out if need be.
     api::QueueRecord shown = record;
     shown.former_topics.clear();

@@ -21,8 +21,7 @@ struct QueueOrder {
     std::optional<api::JobRate> max_rate{};      // likewise
     std::optional<bool> is_keyed{};
 
-    // See QueueRecord::excludes_old_hosts().
-    bool excludes_old_hosts() const {
+    bool sets_limit_or_keys() const {
         return max_running > 0U || max_rate > api::JobRate{} || is_keyed == true;
     }
 };

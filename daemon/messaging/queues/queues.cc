@@ -111,16 +111,15 @@ void DurableQueues::update_record(const std::string& name, Entry& entry) {
     change_record(name, record);
 }
 
-// An older release has dropped the setting, or the queue has taken keyed jobs from the flood.
+// A stored record may lack the setting, or the queue has taken keyed jobs from the flood.
 void DurableQueues::restore_keyed() {
     for (Entry* const entry : living_) {
         if (entry->record.is_keyed || !entry->queue->database().status().is_keyed) continue;
         api::QueueRecord record = entry->record;
         record.is_keyed = true;
         change_record(entry->queue->name(), record);
-        services_.dispatch.workers.warn(
-            "queue " + entry->queue->name() +
-            " has jobs with keys, so it is now keyed and closed to hosts before 0.6.0");
+        services_.dispatch.workers.warn("queue " + entry->queue->name() +
+                                        " has jobs with keys, so it is now keyed");
     }
 }
 
@@ -463,12 +462,7 @@ std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
         return ApiError{
             "too_many_queues",
             "a network has at most 64 queues, and root may make 8 more: delete one first"};
-    const api::Texts before = topics_of(order.name);
     if (auto error = apply_order(order, record, rosters, now().wall)) return error;
-    for (const std::string& pattern : before)
-        if (!covers_pattern(record, pattern) && !old_hosts().empty())
-            return ApiError{"old_hosts", "hosts that run 0.4.0 would keep the pattern " + pattern +
-                                             ": first upgrade or forget " + old_hosts()};
     change_record(order.name, record);
     return std::nullopt;
 }
@@ -569,17 +563,11 @@ bool DurableQueues::takes(std::string_view topic) {
         living_, [&](const Entry* entry) { return jobs_since(entry->record, topic).has_value(); });
 }
 
-// A holder of 0.4.0 acknowledges a whole batch even if it knows only some of its topics as those of
-// jobs. So for such a holder each topic is a group of its own.
 std::uint64_t DurableQueues::job_group_of(std::string_view topic) const {
     const std::hash<std::string_view> hash;
     std::uint64_t group = 0;
-    for (const Entry* const entry : living_) {
-        if (!jobs_since(entry->record, topic)) continue;
-        group += hash(entry->queue->name());
-        if (std::ranges::any_of(entry->queue->holders().all, &Holders::Holder::is_old))
-            group += hash(topic);
-    }
+    for (const Entry* const entry : living_)
+        if (jobs_since(entry->record, topic)) group += hash(entry->queue->name());
     return group;
 }
 
@@ -712,23 +700,6 @@ std::optional<ApiError> DurableQueues::allow_import(const std::string& name,
                                                     const crypto::NetworkId& former) {
     is_stale_ = true;
     return announce_import(former, {name, true}, services_.node, now().wall);
-}
-
-std::string DurableQueues::old_hosts() {
-    api::Texts labels;
-    for (const gossip::MemberSnapshot& host : services_.node.snapshot().members)
-        if (runs_first_queues(host)) labels.push_back(services_.names.of(host.id).label);
-    return some_of(labels);
-}
-
-std::string DurableQueues::old_workers(const std::string& name) {
-    const Rosters rosters = read_rosters(services_.node);
-    api::Texts labels;
-    for (const GroupMember& member : rosters.of({name, true}).members)
-        if (member.is_alive && member.workers > 0 &&
-            runs_first_queues(*rosters.member(member.host)))
-            labels.push_back(services_.names.of(member.host).label);
-    return some_of(labels);
 }
 
 // This host's own value may lag behind a worker that has just come or gone.

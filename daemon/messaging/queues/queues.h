@@ -87,10 +87,6 @@ public:
     api::Texts warn_of_decision(const std::optional<crypto::NodeId>& banned) const;
     std::optional<ApiError> release(const std::string& name, const crypto::NodeId& publisher);
     std::optional<ApiError> allow_import(const std::string& name, const crypto::NetworkId& former);
-    // The labels of the listed hosts that run 0.4.0, for people; empty: there are none.
-    std::string old_hosts();
-    // Likewise, of those that have workers of that queue.
-    std::string old_workers(const std::string& name);
     // The labels of the hosts on which a worker of that queue takes no recalls.
     std::string unrecallable_workers(const std::string& name);
     // For an import. Null: there is no such queue.

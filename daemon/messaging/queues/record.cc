@@ -122,15 +122,16 @@ bool Holders::has_living_other() const { return std::ranges::any_of(all, &Holder
 
 bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
     const auto* const decided = decided_on(rosters, host);
-    return rosters.retired.contains(host) || excluded_.contains(host) ||
-           !may_join(rosters.keeping, host, queue_) ||
+    return rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue_) ||
            (decided != nullptr && decided->standing != gossip::Standing::in);
 }
 
 std::vector<crypto::NodeId> HolderChoice::candidates(const Rosters& rosters) const {
     std::vector<std::tuple<bool, bool, crypto::Hash, crypto::NodeId>> ranked;
     for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
-        if (host.is_gone() || !host.knows_queues || is_barred(rosters, host.id)) continue;
+        if (host.is_gone() || !host.has_presence || host.is_too_old() ||
+            is_barred(rosters, host.id))
+            continue;
         const bool has_workers =
             std::ranges::any_of(rosters.of(queue_).members, [&](const GroupMember& member) {
                 return member.host == host.id && member.workers > 0;
@@ -156,10 +157,7 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
         if (member == nullptr) continue;
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
-        holder.is_old = runs_first_queues(*member);
-        holder.can_arbitrate = holder.can_find = !predates_limits(*member);
-        holder.is_excluded = excluded_.contains(holder.id);
-        holder.is_alive = member->is_self || (!member->is_gone() && member->knows_queues &&
+        holder.is_alive = member->is_self || (!member->is_gone() && member->has_presence &&
                                               may_join(rosters.keeping, member->id, queue_));
         if (const auto state = states.find(holder.id); state != states.end())
             holder.state = api::read_leniently<api::HolderState>(state->second);
@@ -173,7 +171,6 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
 
 Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, bool are_known,
                              const OwnCopy& own, Instant now) {
-    excluded_ = excluded_hosts(record, rosters);
     Holders holders = resolve(record, rosters);
     std::map<std::string, Instant> away;
     for (const Holders::Holder& holder : holders.all)

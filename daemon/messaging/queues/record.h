@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/messaging/queues/old_hosts.h"
+#include "daemon/messaging/groups/roster.h"
 
 // A queue's record, and who holds its jobs.
 namespace hearsay::host {
@@ -10,7 +10,7 @@ namespace hearsay::host {
 api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other);
 // The same for a record that a living host shows. If the two queues were created apart and share no
 // holder, the one with more holders keeps them. So a new host whose worker has created the queue
-// before its network was up displaces nobody. That takes a new term, which older releases follow.
+// before its network was up displaces nobody. That takes a new term.
 api::QueueRecord merged_with_living(const api::QueueRecord& own, const api::QueueRecord& told);
 
 // Since when messages on the topic are its jobs; nullopt: they are not.
@@ -33,10 +33,6 @@ struct Holders {
         bool is_self = false;
         bool is_alive = false;
         std::optional<api::HolderState> state{};
-        bool is_old = false;         // see runs_first_queues()
-        bool can_arbitrate = false;  // between twins, which releases before 0.6.0 cannot
-        bool can_find = false;       // a job by its `job_id`, which they cannot either
-        bool is_excluded = false;    // see old_hosts.h; it is replaced unless it was named
 
         bool is_other() const { return is_alive && !is_self; }
         bool is_able() const { return is_alive && !(state && state->is_failing); }
@@ -108,7 +104,6 @@ private:
                 Instant now);
 
     GroupName queue_;
-    std::set<crypto::NodeId> excluded_;  // as of the last update()
     std::map<std::string, Instant> away_since_;
     std::optional<Instant> add_at_;
 };

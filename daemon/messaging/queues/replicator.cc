@@ -70,8 +70,7 @@ void Replicator::follow_holders() {
                     .heard_at = now_().monotonic,
                     .comparing_since = now_().monotonic};
         peer.is_holder = true;
-        // An older holder would run keyed jobs in any order.
-        peer.is_alive = holder.is_alive && !(holder.is_excluded && record_.is_keyed);
+        peer.is_alive = holder.is_alive;
         peer.epoch = holder.epoch;
         peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
     }

@@ -167,8 +167,6 @@ void JobWindow::handle_fetched(const Fetch& fetch, JobPage page, Now now) {
 
 void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now) {
     if (fetch_ && sender == source_ && page.reader == fetch_->number) {
-        // A holder of 0.4.0 takes a fetch for a read, and finds nothing.
-        if (page.batches.empty()) page.batches.resize(fetch_->jobs.size());
         handle_fetched(*fetch_, std::move(page), now);
         return fetch_.reset();
     }

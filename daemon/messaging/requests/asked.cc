@@ -65,7 +65,7 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
             question.summary.left.push_back(std::move(host.label));
         else if (host.is_away())
             question.away.push_back(std::move(host));
-        else if (host.reads_letters)
+        else
             question.awaited.emplace(host.id, std::move(host));
     }
     ++counts_[&asker];

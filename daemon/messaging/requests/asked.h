@@ -56,8 +56,8 @@ public:
     static bool is_worth_cancelling(Instant until, Instant now);
 
     std::size_t count_of(const Asker& asker) const;
-    // The hosts that are too old are left out. Those that are away are not waited for: they are
-    // told last, behind one answer for each who lives. Those that have left are only named at the
+    // Hosts that are away are not waited for: they are told last,
+    // behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure. One that has
     // ended since it was selected is "gone" at once.
     void begin(const gossip::MessageId& id, std::string_view topic, Asker& asker,

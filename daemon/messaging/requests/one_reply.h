@@ -33,7 +33,7 @@ public:
 // have started on the question, or if the asker allows it. docs/decisions/requests.md#one-reply.
 class OneReplyQuestions {
 public:
-    // Of one question. It matters where many hosts run a release that announces nothing.
+    // Of one question. It matters where an ACL keeps many hosts from announcing their responders.
     static constexpr std::size_t kAttemptsMax = 32;
     // Once so many hosts were busy, the rest will be too, and asking them would add to the load.
     static constexpr std::size_t kBusyHostsMax = 3;

@@ -93,10 +93,6 @@ void Questions::answer(IncomingQuestion&& question) {
     if (question.topic == api::kClientsTopic && list_clients)
         return answering_.add(
             {question, gossip::Letter::Outcome::answered, list_clients(text_of(question.payload))});
-    // Any other asker has come here only for want of a better host.
-    if (is_draining_ && question.is_for_one && responders_.ignores_draining(question.asker) &&
-        responders_.successor_for(question.topic) == Responders::Successor::working)
-        return answering_.add({question, gossip::Letter::Outcome::nobody, "its host is draining"});
     const MemberNames::Names& names = names_.of(question.asker);
     question.asker_name = names.name;
     question.asker_label = names.label;

@@ -47,7 +47,6 @@ public:
     // It will say no more, and may still read.
     void stop_listening(const Program& program);
     void remove(const Program& program);
-    void set_draining(bool is_draining) { is_draining_ = is_draining; }
     // The patterns that programs answer here, and on no other host that could take over.
     struct WithoutSuccessor {
         std::vector<std::string> only_here;
@@ -91,7 +90,6 @@ private:
     std::optional<Instant> withdrawn_at_;  // the announcement of its responders, at a stop
     bool have_patterns_changed_ = false;
     bool has_announced_failing_ = false;
-    bool is_draining_ = false;
 };
 
 }  // namespace hearsay::host

@@ -64,9 +64,8 @@ std::string announcement_of(const std::set<std::string>& patterns,
     return text;
 }
 
-// Older releases announce nothing, and neither does a host that an ACL denies the key.
+// A host that an ACL denies the key announces nothing.
 bool can_announce(const KnownHosts::Host& host, const gossip::KeepingSnapshot& keeping) {
-    if (!host.member.reads_headers) return false;  // both came with 0.3.0
     static_assert(config::kAclRespondersKey == api::kRespondersKey);
     return config::acls_allow(keeping.rules, host.roles, api::kRespondersKey);
 }
@@ -160,18 +159,16 @@ Responders::Choice Responders::select(const SelectionWords& words, bool is_seale
         choice.error = std::move(selection.error);
         choice.warnings = std::move(selection.warnings);
         for (const KnownHosts::Host* host : selection.hosts)
-            meant.push_back({host->member.id, host->member.name, host->label,
-                             host->member.reads_letters, host->member.state});
+            meant.push_back({host->member.id, host->member.name, host->label, host->member.state});
     }
     const gossip::KeepingSnapshot keeping = node_.keeping();
     const Instant now = now_().monotonic;
     for (MeantHost& one : meant) {
-        if (one.is_away() || !one.reads_letters) continue;
+        if (one.is_away()) continue;
         const KnownHosts::Host& host = *known.with_key(one.id);
-        choice.hosts.push_back({std::move(one), host.member.is_self, host.member.reads_headers,
-                                can_announce(host, keeping), now - host.member.age,
-                                has_draining_tag(host.member.tags), can_take_over(host.member),
-                                predates_draining(host.member)});
+        choice.hosts.push_back({std::move(one), host.member.is_self, can_announce(host, keeping),
+                                now - host.member.age, has_draining_tag(host.member.tags),
+                                can_take_over(host.member)});
     }
     return choice;
 }
@@ -217,12 +214,6 @@ bool Responders::yields_to_others(const Selected& selected, const Choice& choice
             }));
 }
 
-bool Responders::ignores_draining(const crypto::NodeId& asker) {
-    return std::ranges::any_of(choice_for({}, false).hosts, [&](const Selected& one) {
-        return one.ignores_draining && one.host.id == asker;
-    });
-}
-
 const Responders::Candidates& Responders::find(const std::string& topic,
                                                const SelectionWords& words, bool is_sealed,
                                                const Tried& tried) {
@@ -237,8 +228,6 @@ const Responders::Candidates& Responders::find(const std::string& topic,
     for (const Selected& one : choice.hosts) {
         if (tried.exhausted.contains(one.host.id)) continue;
         const bool is_again = tried.hosts.contains(one.host.id);
-        // An older release would give it to the same program twice.
-        if (is_again && !one.is_self && !one.reads_headers) continue;
         if (!one.is_self)
             found.doubt =
                 std::max({found.doubt, kDoubtOfResponder, one.member_since + kDoubtOfMember - now});

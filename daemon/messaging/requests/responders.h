@@ -10,8 +10,7 @@ namespace hearsay::host {
 
 // Which hosts answer which topics. A host with responders holds one value, with a pattern on each
 // line. That is only a hint: a host that is asked in vain says so, and the next one is tried.
-// Behind an empty line, the value repeats the patterns whose responders are failing. Releases up to
-// 0.5.0 read them as further patterns, which changes nothing.
+// Behind an empty line, the value repeats the patterns whose responders are failing.
 class Responders {
 public:
     struct Candidate {
@@ -55,8 +54,6 @@ public:
     // this text.
     enum class Successor { none, failing, working };
     Successor successor_for(std::string_view topic);
-    // Whether that host chooses responders without regard to draining.
-    bool ignores_draining(const crypto::NodeId& asker);
     // What a host that announces nothing has shown when it was asked.
     void note(const crypto::NodeId& host, const std::string& topic, bool has_responder);
     void handle_event(const gossip::Event& event);
@@ -67,12 +64,10 @@ private:
     struct Selected {
         MeantHost host;
         bool is_self = false;
-        bool reads_headers = false;
         bool can_announce = false;
         Instant member_since;
         bool is_draining = false;
         bool can_take_over = false;
-        bool ignores_draining = false;
     };
     // The live hosts that some words select. Finding them takes time in the number of all hosts.
     struct Choice {

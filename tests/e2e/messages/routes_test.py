@@ -226,8 +226,6 @@ class Routes(JobsCase):
 
     def test_epoch_and_seq_are_those_of_the_publisher_whichever_way_a_message_takes(self):
         subscriber = self.start("t/a", "t/b", "flooded", ordered=True)
-        self.source.write_config(routing("t/*") + "one_sequence = true\n")
-        self.assertEqual(self.source.call("reload")["changed"], ["flood.one_sequence"])
         self.subscribe(self.others[0], "t/b")
         for topic in "t/a", "t/b":
             await_route(self.api, topic)

@@ -71,6 +71,10 @@ def hello_with_mac(hello, network, secret):
     return covered + network.mac(HELLO_MAC, covered, secret)
 
 
+# A daemon refuses a handshake that lacks bit 13. Bit 1 says that extras are read or skipped.
+FLAGS = 1 << 13 | 1 << 1
+
+
 def random_session():
     return struct.unpack("<Q", os.urandom(8))[0]
 
@@ -82,7 +86,7 @@ class Side:
         self.identity = identity
         self.network = network
         self.epoch = epoch
-        self.flags = 0       # of our payload
+        self.flags = FLAGS   # of our payload
         self.session = None  # once it is made
         self.peer = None     # the payload of the other side, once its signature is checked
 

@@ -12,7 +12,7 @@ import time
 from . import batch, flatbuffers_codec, frames, packets, records, routes
 from .errors import Refused, demand
 from .handshake import FLATBUFFERS, Caller, Door
-from .sealed import PLAINTEXT_UNPROBED, frames_in, plaintext_of
+from .sealed import PLAINTEXT_UNPROBED, entries_in, plaintext_of
 
 HEARTBEAT = 0.5     # seconds
 DIAL_RETRY = 0.1
@@ -53,6 +53,7 @@ class Link:
         self.to_ack = set()          # packet numbers since the last ack
         self.last_beat = None        # (their sent_us, when it came)
         self.beats = 0
+        self.extras = {}             # number -> the last one's bytes; none is acted on
 
     @property
     def peer_id(self):
@@ -62,8 +63,8 @@ class Link:
 class Peer:
     """`lose` drops that share of the datagrams, both ways, by a seeded random stream."""
 
-    def __init__(self, identity, network, name="python", lose=0.0, seed=1, features=0):
-        self.features = features
+    def __init__(self, identity, network, name="python", lose=0.0, seed=1, software="hearsay interop"):
+        self.software = software
         self.identity = identity
         self.network = network
         self.name = name
@@ -122,8 +123,7 @@ class Peer:
 
     def say_presence(self):
         self.say_record(batch.PRESENCE, records.Presence(
-            self.name, "hearsay interop", [self.address], {"language": "python"},
-            self.features).encoded(),
+            self.name, self.software, [self.address], {"language": "python"}).encoded(),
             PRESENCE_LIFETIME_MS)
 
     def say_record(self, kind, body, lifetime_ms):
@@ -318,8 +318,11 @@ class Peer:
         link = self.links[packet.session]
         plaintext = link.session.open(packet)
         link.heard, link.auth_i, link.address = True, None, source
-        encoded, is_padded = frames_in(plaintext)
-        decoded = [flatbuffers_codec.decoded(frame) for frame in encoded]
+        if packet.codec != FLATBUFFERS:
+            return  # a path probe, and this node has only one path
+        entries, is_padded = entries_in(plaintext)
+        link.extras.update(entry for entry in entries if entry[0])
+        decoded = [flatbuffers_codec.decoded(body) for extra, body in entries if not extra]
         if is_padded or any(isinstance(frame, frames.Chunk) for frame in decoded):
             link.to_ack.add(packet.counter)
         for frame in decoded:
@@ -378,8 +381,7 @@ class Peer:
                 frames.Want(chunks=((uid, missing[0], missing[-1]),))))
 
     def deliver(self, uid, header, body, hops):
-        # It delivers either mixed batches or their copies.
-        if header.flags & (batch.COPY if self.features & records.READS_MIXED else batch.MIXED):
+        if header.flags & batch.COPY:
             return
         messages = (batch.messages_in(body) if header.flags & batch.MIXED
                     else [(header.topic, payload, b"") for payload in batch.payloads_in(body)])

@@ -73,7 +73,13 @@ def is_padding(rest):
 
 
 def frames_in(plaintext):
-    """The encoded frames of a plaintext, and whether there is padding behind them."""
+    """The encoded frames of a plaintext, and whether there is padding behind them. Extras are skipped."""
+    entries, is_padded = entries_in(plaintext)
+    return [body for extra, body in entries if not extra], is_padded
+
+
+def entries_in(plaintext):
+    """The same with the extras: the number of each, or 0 for a frame of the codec, and its bytes."""
     frames, at = [], 0
     while at < len(plaintext):
         if frames and is_padding(plaintext[at:]):
@@ -85,9 +91,9 @@ def frames_in(plaintext):
         end = at + 8 + size
         padded = end + -end % 8
         demand(padded <= len(plaintext), "a plaintext that ends within a frame")
-        demand(not any(plaintext[at + 2:at + 8]) and not any(plaintext[end:padded]),
+        demand(not any(plaintext[at + 3:at + 8]) and not any(plaintext[end:padded]),
                "a zero that is not")
-        frames.append(plaintext[at + 8:end])
+        frames.append((plaintext[at + 2], plaintext[at + 8:end]))
         at = padded
     demand(frames, "a plaintext without a frame")
     return frames, False

@@ -42,8 +42,7 @@ struct HostHistory {
     std::vector<Period> offline;  // it has started before its network; each is also a cut
     std::vector<Period> wrong_clock;
     std::vector<Period> paused;
-    bool is_outcast = false;      // it is banned at some time
-    bool is_old = false;          // from its next start on it knows nothing of routes
+    bool is_outcast = false;         // it is banned at some time
     std::uint64_t jobs_waiting = 0;  // by its own count at the end
 };
 

@@ -17,8 +17,7 @@ constexpr std::size_t kIdleHosts = 2;
 }  // namespace
 
 Hosts::Hosts(Options options, Start start)
-    : has_one_sequence_(options.config.flood.one_sequence),
-      random_(plan_random("programs", options.seed)),
+    : random_(plan_random("programs", options.seed)),
       network_(with_tenant(std::move(options), start)) {
     history_.began = network_.time() - network_.elapsed();
     if (start == Start::with_daemons) return;
@@ -79,7 +78,6 @@ void Hosts::publish(const Post& post) {
 void Hosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
     setup.values = disks_[node].values;
     setup.kept = disks_[node].kept;
-    setup.self.knows_routes = !history_.hosts[node].is_old;
 }
 
 void Hosts::handle_start(std::size_t node) {
@@ -117,8 +115,7 @@ void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
             continue;
         MessageHistory& message = history_.messages.at(number_in(one.payload));
         message.delivered.try_emplace(node, Period{now}).first->second.until = now;
-        if (has_one_sequence_ || wire::route_of(one.epoch) == 0)
-            message.numbers = {one.shown_epoch(), one.shown_seq(), one.id.index};
+        message.numbers = {one.shown_epoch(), one.shown_seq(), one.id.index};
         if (is_verbose())
             trace("host " + std::to_string(node) + " delivers " +
                   history_.describe(number_in(one.payload), node) + " as number " +

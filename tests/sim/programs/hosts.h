@@ -59,7 +59,6 @@ private:
     void note_report(std::string_view kind, const std::vector<host::JobTable::Lost>& jobs);
 
     History history_;
-    bool has_one_sequence_;  // else the `seq` of a route is not comparable with others
     crypto::Random random_;
     std::vector<Disk> disks_;
     std::map<gossip::MessageId, std::size_t> numbers_;  // of the accepted messages

@@ -321,6 +321,11 @@ TEST_CASE("a host that finds the network just in time reports no loss",
     outage.join_apart(is_companion_new);
     publish_for(kLifetime - to_spare);
     outage.plug_in();
+    // An address that was dialled within the last second has to wait, and the link would be late.
+    for (const std::size_t other : {Outage::kRelay, Outage::kSender}) {
+        outage.network.connect(other, outage.network.node(Outage::kSubject).at);
+        outage.network.connect(Outage::kSubject, outage.network.node(other).at);
+    }
     publish_for(15s);
     CHECK(outage.missed() == 0);
 }

@@ -11,7 +11,6 @@ using ReaderKind = ReaderHistory::Kind;
 Options with_routes(std::size_t count = 7) {
     Options options = ethernet(count, base_seed());
     options.config.flood.routed = {"*"};
-    options.config.flood.one_sequence = true;
     return options;
 }
 
@@ -230,7 +229,6 @@ TEST_CASE("a reader that shares a cursor gets the gap for a past that only it ha
 }
 
 TEST_CASE("a reader never gets routed messages from long before it began", "[sim][programs]") {
-    const bool does_old_host_join = GENERATE(false, true);
     Hosts hosts(with_routes());
     Network& network = hosts.network();
     const auto keep_busy = [&] {
@@ -247,10 +245,8 @@ TEST_CASE("a reader never gets routed messages from long before it began", "[sim
         hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::resuming, host, {"orders"}}).reader();
     keep_busy();
     network.run_for(6s);
-    const std::size_t restarted = does_old_host_join ? host % 6 + 1 : host;
-    network.stop_and_wait(restarted);
-    hosts.history().hosts[restarted].is_old = does_old_host_join;
-    network.restart(restarted);
+    network.stop_and_wait(host);
+    network.restart(host);
     network.run_for(15s);
     CHECK(reader.seen.contains(200));
     CHECK_FALSE(reader.seen.contains(0));

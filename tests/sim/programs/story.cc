@@ -47,7 +47,7 @@ std::vector<Story::Episode> Story::all_episodes(Routes routes) {
         all.insert(all.end(), {{"pairs are blocked", &Story::block_pairs},
                                {"a reader comes late", &Story::come_late},
                                {"readers come and go", &Story::change_readers},
-                               {"a host runs an old release", &Story::run_old_release},
+                               {"a host restarts twice", &Story::restart_twice},
                                {"hosts restart in turn", &Story::restart_in_turn}});
     return all;
 }
@@ -77,7 +77,6 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
     Plan plan{ethernet(4 + random.below(3), seed), {}};
     plan.options.keepers = {kKeeper};
     plan.options.config.limits.store = kStoreSize;
-    plan.options.config.flood.one_sequence = seed % 4 != 3;
     if (routes == Routes::all) plan.options.config.flood.routed = {"*"};
     if (routes == Routes::random) plan_routes(plan.options);
     // Consecutive seeds begin with different kinds, so that a few of them have all.
@@ -648,12 +647,11 @@ void Story::change_readers() {
     for (ReadingProgram* const reader : stopped) set_stopped(*reader, false);
 }
 
-void Story::run_old_release() {
+void Story::restart_twice() {
     const std::size_t host = any_host();
-    for (const bool is_old : {true, false}) {
+    for (int restarts = 0; restarts < 2; ++restarts) {
         stop_host(host);
         work_for(random_.between(0s, 3s));
-        history_.hosts[host].is_old = is_old;
         network_.restart(host);
         if (one_in(2)) add_any_reader(host);
         work_for(random_.between(2s, 6s));

@@ -68,7 +68,7 @@ private:
     void block_pairs();
     void come_late();
     void change_readers();
-    void run_old_release();
+    void restart_twice();
     void restart_in_turn();
     void work_when_calm();
     void calm_down();

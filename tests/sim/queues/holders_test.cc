@@ -65,6 +65,27 @@ TEST_CASE("holders that are shut down for good hand their jobs over", "[sim][hol
     CHECK(queue.hosts.describe(queue.others[0]).copies == 2);
 }
 
+TEST_CASE("a host before 0.6.0 is neither chosen nor named as a holder", "[sim][holders]") {
+    QueueHosts hosts(ethernet(3, base_seed()));
+    Network& network = hosts.network();
+    const auto run_as = [&](const char* software) {
+        hosts.stop_and_wait(2);
+        hosts.software[2] = software;
+        network.restart(2);
+        network.run_for(10s);
+    };
+    run_as("hearsay 0.5.0");
+    host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
+    hosts.create(0, order);
+    network.run_for(10s);
+    CHECK(hosts.holders(0).size() == 2);
+    order.holders = {network.snapshot(2).self};
+    CHECK(hosts.queues(0).create(order));
+
+    run_as("hearsay 0.6.0");
+    CHECK(hosts.holders(0).size() == 3);
+}
+
 TEST_CASE("reboots one after another copy no job", "[sim][holders]") {
     HeldQueue queue(4);
     queue.publish(queue.holders[0], 10);
@@ -401,7 +422,7 @@ TEST_CASE("a host that may only publish hands over its jobs on a removed pattern
     CHECK(hosts.publish(1, {}) == "no_queue");
 }
 
-TEST_CASE("records merge in any order, and those of 0.4.0 undo no setting", "[sim][holders]") {
+TEST_CASE("records merge in any order, and those without settings undo none", "[sim][holders]") {
     crypto::Random random = plan_random("records", base_seed());
     const auto any_record = [&](std::uint64_t versions) {
         api::QueueRecord record{

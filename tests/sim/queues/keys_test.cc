@@ -346,19 +346,6 @@ TEST_CASE("holders go on without one that lives and is silent, and say so", "[si
     CHECK(queue.count_order_problems(0) == 0);
 }
 
-TEST_CASE("a holder that returns with an older release gets no keyed job", "[sim][keys]") {
-    KeyedQueue queue(4);
-    queue.hosts.stop_and_wait(2);
-    queue.hosts.software[2] = "hearsay 0.5.0";
-    queue.network.restart(2);
-    queue.network.run_for(5s);
-    for (std::size_t i = 0; i < 6; ++i)
-        CHECK_FALSE(queue.publish(i % 2 * 3, {.job_key = "k"}).is_unordered);
-    queue.network.run_for(5s);
-    CHECK(queue.hosts.stored(2).jobs() == 0);
-    CHECK(queue.hosts.describe(0).old_hosts.size() == 1);
-}
-
 // Each of these faults may repeat a job or let a key run twice, but none may lose a job or stop a
 // key. Afterwards all promises hold again.
 TEST_CASE("faults lose no keyed job", "[sim][story][keys]") {

@@ -78,31 +78,5 @@ TEST_CASE("a new coordinator knows when the last job has started", "[sim][limits
     CHECK(std::chrono::abs(apart) > 59s);
 }
 
-TEST_CASE("a queue with limits keeps older releases from holding it", "[sim][limits]") {
-    QueueHosts hosts(ethernet(4, base_seed()));
-    Network& network = hosts.network();
-    hosts.create(0, {QueueHosts::kQueue, {"jobs/*"}});
-    network.run_for(5s);
-    const std::size_t old = hosts.holders(0).back();
-    const std::size_t other = hosts.holders(0).front();
-    const auto run_as = [&](const char* software) {
-        hosts.stop_and_wait(old);
-        hosts.software[old] = software;
-        network.restart(old);
-        network.run_for(10s);
-    };
-    run_as("hearsay 0.5.0");
-    const auto refusal = hosts.queues(other).set(limited_queue(2, 0));
-    REQUIRE(refusal);
-    CHECK(refusal->code == "old_hosts");
-    CHECK(hosts.describe(other).max_running == 0);
-
-    run_as("hearsay 0.6.0");
-    hosts.create(other, limited_queue(2, 0));
-    run_as("hearsay 0.5.0");
-    CHECK(hosts.holders(other).size() == 3);
-    CHECK(std::ranges::count(hosts.holders(other), old) == 0);
-}
-
 }  // namespace
 }  // namespace hearsay::sim

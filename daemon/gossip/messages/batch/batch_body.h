@@ -10,8 +10,7 @@ namespace hearsay::gossip {
 
 // Between messages and the body of a batch: repeat(length u32 | payload), cut into chunks.
 
-// In a mixed batch the highest byte of each length says what follows. Older hosts take that for a
-// payload above the limit, so they relay and repair the batch and deliver nothing of it.
+// In a mixed batch the highest byte of each length says what follows.
 enum class PartType : std::uint8_t {
     payload = 0,
     topic = 1,    // of the payloads behind it; the body begins with one

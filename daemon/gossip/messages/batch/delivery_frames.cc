@@ -221,7 +221,7 @@ Bytes encode_start_query(const StartQuery& query) {
     write_stream_key(writer, query.origin);
     writer.u64(query.id);
     write_age(writer, query.age);
-    writer.u8(static_cast<std::uint8_t>((query.is_reply ? 1 : 0) | (query.has_met_older ? 2 : 0)));
+    writer.u8(query.is_reply ? 1 : 0);
     writer.bytes(query.path);
     return bytes;
 }
@@ -230,9 +230,7 @@ std::optional<StartQuery> decode_start_query(ByteView bytes) {
     ByteReader reader(bytes);
     StartQuery query{read_stream_key(reader), reader.u64(), read_stream_key(reader), reader.u64(),
                      read_age(reader)};
-    const std::uint8_t flags = reader.u8();
-    query.is_reply = (flags & 1) != 0;
-    query.has_met_older = (flags & 2) != 0;
+    query.is_reply = (reader.u8() & 1) != 0;
     query.path.assign(reader.rest().begin(), reader.rest().end());
     if (!reader.ok() || query.path.size() >= StartQuery::kHopsMax ||
         std::ranges::any_of(query.path, [](std::uint8_t slot) { return slot >= kLinksMax; }))

@@ -5,7 +5,7 @@
 
 namespace hearsay::gossip {
 
-// The extras of neighbours that set wire::kFlagTracksStreams; their bytes are in PROTOCOL.md.
+// The extras about the delivery of messages; their bytes are in PROTOCOL.md.
 // Each decoder returns nullopt for bytes that are cut short, too long or out of bounds.
 
 // The highest number that a stream is known to have.
@@ -87,7 +87,6 @@ std::optional<Checkpoint> decode_checkpoint(ByteView bytes);
 // Asks a publisher for the first number that it signed within the last `age`: see StartQueries.
 struct StartQuery {
     static constexpr std::size_t kHopsMax = 64;
-    static constexpr std::uint64_t kUnknown = 0;         // an older host is in the way
     static constexpr std::uint64_t kNever = UINT64_MAX;  // the publisher's run has ended
 
     StreamKey stream;
@@ -96,7 +95,6 @@ struct StartQuery {
     std::uint64_t id = 0;
     Duration age{};
     bool is_reply = false;
-    bool has_met_older = false;
     Bytes path{};  // at each relay, the slot of the link that the query came on
 };
 Bytes encode_start_query(const StartQuery& query);

@@ -31,7 +31,6 @@ struct Draft {
     std::size_t header_bytes = 0;      // of those
     bool is_urgent = false;            // it left out of turn
     bool has_jobs = false;             // PublishOptions::is_job
-    bool is_copy = false;              // wire::kFlagCopy
     std::uint64_t route = 0;           // wire::route_of()
     Bytes follows{};                   // PartType::follows; with any, it is mixed
     std::uint64_t job_group = 0;       // PublishOptions::job_group

@@ -13,7 +13,7 @@ constexpr std::size_t kCutSize = 8;
 
 }  // namespace
 
-// Releases have cut bodies differently, so the cuts travel with the batch.
+// Stored batches differ in how their bodies are cut, so the cuts travel with the batch.
 std::optional<PortableChunks> chunks_of(const PortableBatch& batch) {
     std::vector<wire::Chunk> chunks;
     std::vector<crypto::Leaf> leaves;

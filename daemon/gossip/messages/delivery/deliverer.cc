@@ -6,7 +6,6 @@
 #include "daemon/gossip/messages/batch/opening.h"
 #include "daemon/gossip/messages/batch/portable.h"
 #include "daemon/gossip/statements/clock.h"
-#include "daemon/gossip/statements/older_hosts.h"
 #include "daemon/gossip/types/sealed.h"
 
 namespace hearsay::gossip {
@@ -38,6 +37,7 @@ bool unseal_in(const crypto::NetworkId& network, const Core& core, Delivery& del
 
 void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     if (deliveries_.find_again(batch, now)) return;
+    // A host of 0.6.0 also signs copies of messages that are delivered in their mixed batch.
     if (batch.is_copy()) return deliveries_.note_skipped();
     if (!content_.read(batch, core_.outbox.lend())) {
         core_.count(Counter::refused_bad_body);
@@ -120,19 +120,30 @@ std::optional<bool> Deliverer::judge_unrecorded(const StoredBatch& batch, const 
     // An asker that names this run of the host has asked after its start.
     if (is_own || letter.epoch == core_.epoch) return false;
 
-    const Duration covered = std::max(questions_restored_at_.value_or(since) - since, Duration{});
-    const auto covered_ms = std::min(repeats_until_ms_, static_cast<std::uint64_t>(covered / 1ms));
-    const bool estimate = older_hosts::may_have_run(
-        core_, batch, letter,
-        {repeats_until_ms_, repeats_until_ms_ - covered_ms, deliveries_.has_just_restarted(now)});
     // Intake accepts no copy of a batch for longer than this.
     const Duration accepted_for =
         std::chrono::milliseconds(header.lifetime_ms) + 2 * core_.config.flood.clock_skew_max;
     // Groups, queues and hearsay's services recognise repeats by themselves, and must not wait.
     if (question_gate == nullptr || now - since > accepted_for ||
         TopicSummary::covers(config::kInternalTopics, batch.topic))
-        return estimate;
-    return question_gate->judge(batch, estimate, now);
+        return may_have_run(batch, letter, now);
+    return question_gate->judge(batch, now);
+}
+
+// Estimates the same by clocks. The asker's may be wrong either way, so it counts together with
+// when the neighbours knew of the question, and how old it was when it came.
+bool Deliverer::may_have_run(const StoredBatch& question, const Letter& letter, Instant now) const {
+    const Instant since = questions_.complete_since();
+    const Duration covered = std::max(questions_restored_at_.value_or(since) - since, Duration{});
+    const std::uint64_t created_ms = question.header.created_ms;
+    if (created_ms > repeats_until_ms_ - std::min(repeats_until_ms_, whole_ms(covered)))
+        return false;
+    if (letter.epoch != 0) return letter.epoch != core_.epoch;
+    const bool seems_older =
+        created_ms + whole_ms(core_.config.flood.clock_skew_max) <= repeats_until_ms_;
+    // Neighbours are then still bringing what they have stored.
+    if (deliveries_.has_just_restarted(now)) return seems_older || question.predates_join;
+    return seems_older && (!question.is_age_known || question.is_history);
 }
 
 bool Deliverer::restore_questions(ByteView saved, std::uint64_t last_epoch, Instant start) {

@@ -15,7 +15,7 @@ namespace hearsay::gossip {
 class QuestionGate {
 public:
     // Returns whether the question may have run before, or nullopt if it is held.
-    virtual std::optional<bool> judge(const StoredBatch& question, bool estimate, Instant now) = 0;
+    virtual std::optional<bool> judge(const StoredBatch& question, Instant now) = 0;
     // Returns whether it is held, so that a cancellation does not overtake its question.
     virtual bool hold_reminder(const StoredBatch& reminder) = 0;
 
@@ -102,6 +102,7 @@ private:
     bool is_for_us(const Letter& letter) const;
     // False: it has come before, on a direct link, or it is held.
     bool judge_question(const StoredBatch& batch, Delivery& question, Instant now);
+    bool may_have_run(const StoredBatch& question, const Letter& letter, Instant now) const;
     std::optional<bool> judge_unrecorded(const StoredBatch& batch, const Letter& letter,
                                          Instant now);
     bool put_out_sections(const Delivery& first, bool checks_rights);

@@ -41,7 +41,7 @@ DeliveryLog::Entry entry_of_kept(const KeptMessage& message, Instant at, Now now
     return entry;
 }
 
-// An older release has saved no topics, and has written a batch off by ending it at its delivery.
+// A stored entry without topics says that its batch was written off by ending at its delivery.
 TopicSummary topics_of(const PastDeliveries::Batch& batch) {
     TopicSummary topics;
     if (batch.topics)
@@ -406,7 +406,7 @@ bool Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
     if (cursor.has_revisited_ || !(is_news || may_come)) return true;
     if (entry.is_loss()) {
         if (!filter.stands_for_others && !has_asked_for(cursor.reach, entry)) return true;
-        // An older release has saved no topics with it.
+        // A stored loss may have no topics.
         if (!entry.topics.items().empty() && !may_be_wanted(entry, 0, filter)) return true;
         return extend_gap(cursor.gap_, {ReplayGap::never_came, entry.message_count - 1});
     }
@@ -718,7 +718,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.deadline = instant_of(batch.ends_ms, now);
         if (!entry.is_kept) entry.deadline = std::min(entry.deadline, now.monotonic + kLifetimeMax);
         entry.topics = PackedTopics(topics_of(batch));
-        // Older releases have saved a kept message as if it had ended at its delivery.
+        // In a stored entry without topics, a kept message seems to have ended at its delivery.
         if (const KeptMessage* const kept = kept_.find_delivered(batch.uid);
             kept != nullptr && !batch.topics) {
             entry.deadline = instant_of(kept->ends_ms(), now);
@@ -740,7 +740,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.at = last;
         const std::uint64_t number = ordered_.restore(entry);
         if (Refetch::Batch* const awaited = refetch_.find(entry.uid)) awaited->ordered = number;
-        // An older release has saved neither flags nor the time of signing.
+        // A stored file without late batches has neither flags nor the time of signing.
         if (const PastDeliveries::Batch& batch = past.arrived[place];
             batch.seq != 0 && past.late_batches.empty())
             order_.late().note_by_seq(batch.stream, batch.seq, batch.delivered_ms, number);

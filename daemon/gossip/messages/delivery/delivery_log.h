@@ -53,7 +53,7 @@ public:
         mutable std::uint64_t reread_to = 0;
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
-        // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.
+        // eight zero bytes, so it is saved like a batch.
         bool is_loss() const { return is_all_zero(uid.view().first(8)) && slot == kNoSlot; }
     };
 

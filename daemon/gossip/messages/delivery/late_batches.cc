@@ -73,7 +73,7 @@ std::uint64_t LateBatches::find_overtaker(const StreamKey& key, const BatchPlace
     // Whatever the clock says, it is late if a higher number of its route is.
     if (const Late* const next = first == UINT64_MAX ? next_fetched(key, place.seq) : nullptr)
         first = std::max(next->overtaken_at, earlier_to + 1);
-    // Older releases have saved nothing of batches that had expired.
+    // A stored file may have nothing of batches that had expired.
     const Stream* const stream = first == UINT64_MAX ? streams_.find(key) : nullptr;
     return stream != nullptr && place.seq < stream->passed ? 1 : first;
 }

@@ -26,7 +26,7 @@ struct PastDeliveries {
         StreamKey stream;                // of one that was still stored, or the last of its stream
         std::uint64_t seq = 0;           // likewise; else 0
         bool is_displaced = false;       // DeliveryLog
-        // nullopt: unknown, as older releases do not save them.
+        // nullopt: unknown, as the stored file lacks them.
         std::optional<std::vector<Pattern>> topics{};
         // A reader has had it before entries that stand before it in `ordered`. Only `late_batches`
         // says where that reader resumes, so without those it counts as displaced.
@@ -43,9 +43,9 @@ struct PastDeliveries {
     std::uint64_t restarted_ms = 0;  // what was delivered before is not here; 0: nothing was
     std::vector<Batch> arrived;
     std::vector<std::uint32_t> ordered;  // places in `arrived`
-    Bytes late_batches{};                // LateBatches::save(), which older releases lack
+    Bytes late_batches{};                // LateBatches::save(), which a stored file may lack
     Bytes route_topics{};                // encode_route_topics(); likewise
-    // The last of `ordered`, which still waited for earlier ones. Older releases pass them on.
+    // The last of `ordered`, which still waited for earlier ones.
     std::vector<Held> held{};
 };
 

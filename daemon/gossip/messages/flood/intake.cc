@@ -160,16 +160,12 @@ Intake::Gate Intake::check_message(Link& from, const wire::Chunk& chunk, Now now
     return Gate::pass;
 }
 
-// See Membership, rule 8.
-bool Intake::is_vouched_for(const wire::BatchHeader& record, const Link* from) const {
-    return parts_.links.find(record.publisher) != nullptr ||
-           (from != nullptr && from->reads(wire::Extra::past_record));
-}
-
 // By a clock that is not set yet, every living member has signed in the future. Nobody knows which
 // side is right, so a record is current if it is by either.
 std::optional<Duration> Intake::age_if_past(const Record& record, const Link* from, Now now) const {
-    const bool is_vouched = is_vouched_for(record.header, from);
+    // See Membership, rule 8.
+    const bool is_vouched =
+        from != nullptr || parts_.links.find(record.header.publisher) != nullptr;
     const auto age = parts_.membership.age_if_past(record, is_vouched, now);
     if (!age || !is_clock_skewed(core_, parts_.links)) return age;
     return parts_.membership.age_if_past(record, is_vouched,
@@ -179,12 +175,6 @@ std::optional<Duration> Intake::age_if_past(const Record& record, const Link* fr
 Intake::Gate Intake::check_record(Link& from, const wire::Chunk& chunk, Instant now) {
     if (parts_.membership.is_ignored(chunk.header, now)) {
         core_.count(Counter::refused_publisher_rate);
-        return Gate::refused;
-    }
-    const wire::BatchHeader& header = chunk.header;
-    if (header.kind != wire::Kind::suspect && !is_vouched_for(header, &from) &&
-        parts_.membership.has_expired({header.publisher, header.epoch, header.seq})) {
-        core_.count(Counter::refused_stale_record);
         return Gate::refused;
     }
     switch (parts_.membership.standing_of(chunk.header)) {
@@ -719,8 +709,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     wire::BatchHeader header;
     header.publisher = core_.self_id;
     header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
-    header.flags = draft.is_copy ? wire::kFlagCopy : 0;
-    if (draft.is_mixed()) header.flags |= wire::kFlagMixed;
+    if (draft.is_mixed()) header.flags = wire::kFlagMixed;
     header.created_ms = draft.created.wall.ms;
     header.lifetime_ms = draft.lifetime_ms;
     header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());
@@ -730,7 +719,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     if (const auto sent_back = address ? send_back(header, built, *address, now) : std::nullopt)
         return *sent_back;
     const bool is_message = !address || address->kind == Letter::Kind::message;
-    give_number(header, draft.route, is_message && !draft.is_copy);
+    give_number(header, draft.route, is_message);
     const Instant deadline = draft.created.monotonic + std::chrono::milliseconds(draft.lifetime_ms);
     Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
     parts_.streams.touch(stream, now.monotonic);
@@ -780,11 +769,9 @@ void Intake::publish_record(const Publication& publication, Now now) {
     header.kind = publication.kind;
     const config::Flood& flood = core_.config.flood;
     if (publication.kind == wire::Kind::presence)
-        header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters |
-                       wire::kFlagKeepsMessages | wire::kFlagTracksStreams |
-                       (core_.is_leaf() ? wire::kFlagLeaf : 0) |
+        header.flags = wire::kPresenceFlagsAlways | (core_.is_leaf() ? wire::kFlagLeaf : 0) |
                        (flood.site_tag.empty() ? 0 : wire::kFlagHasSite);
-    if (publication.kind == wire::Kind::leave) header.flags = wire::kFlagLeftReadingMixed;
+    if (publication.kind == wire::Kind::leave) header.flags = wire::kLeaveFlagsAlways;
     header.flags |= static_cast<std::uint16_t>(publication.secrets_mark << wire::kSecretsMarkShift);
     if (!publication.is_news) header.flags |= wire::kFlagQuiet;
     header.body_size = static_cast<std::uint32_t>(built.body.size());

@@ -123,7 +123,6 @@ private:
     Gate check_known(Link& from, const wire::Chunk& chunk, Now now);
     Gate check_message(Link& from, const wire::Chunk& chunk, Now now);
     Gate check_right(const wire::BatchHeader& header);
-    bool is_vouched_for(const wire::BatchHeader& record, const Link* from) const;
     std::optional<Duration> age_if_past(const Record& record, const Link* from, Now now) const;
     Gate check_record(Link& from, const wire::Chunk& chunk, Instant now);
     void start_check(Link& from, const wire::Chunk& chunk, Now now);

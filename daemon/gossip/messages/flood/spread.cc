@@ -1,18 +1,6 @@
 #include "daemon/gossip/messages/flood/spread.h"
 
 namespace hearsay::gossip {
-namespace {
-
-// The released version 1 passes on several chunks of what it does not know without their paths,
-// and whoever gets those takes it for a forger. Letters go round it altogether: it would charge
-// them to its publisher's presence.
-bool can_take(const Link& link, const StoredBatch& batch) {
-    const wire::Kind kind = batch.header.kind;
-    if (link.reads_extras() || kind == wire::Kind::message) return true;
-    return batch.chunks.size() == 1 && !wire::is_addressed(kind);
-}
-
-}  // namespace
 
 bool Spread::is_relayed(const StoredBatch& batch) const {
     if (deliveries_.is_awaited(batch.uid)) return false;  // the others have it
@@ -80,7 +68,7 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     LinkMask staged = 0;
     LinkMask only_told = 0;
     links_.for_each([&](Link& link) {
-        if ((skipped & link.mask()) != 0 || !can_take(link, batch)) return;
+        if ((skipped & link.mask()) != 0) return;
         if (link.is_leaf() && is_filtered && !filters_.is_pushed(link, batch)) return;
         if (is_staged && offers_.may_wait(link, now))
             staged |= link.mask();
@@ -138,8 +126,7 @@ void Spread::note_whole(StoredBatch& message, Instant now) {
 Link* Spread::way_back(const MessageId& question) {
     const StoredBatch* batch = store_.find(question.uid);
     if (batch == nullptr || batch->first_from == 0) return nullptr;
-    Link* const link = links_.at(static_cast<std::size_t>(std::countr_zero(batch->first_from)));
-    return link != nullptr && link->reads(wire::Extra::letters) ? link : nullptr;
+    return links_.at(static_cast<std::size_t>(std::countr_zero(batch->first_from)));
 }
 
 void Spread::relay_answer(StoredBatch& answer, const MessageId& question, Instant now) {

@@ -27,7 +27,7 @@ void Congestion::update(Instant now) {
         if (queued <= SendQueue::kShortLane) return;
         Peer& peer = peers_[link.slot()];
         const bool is_long = link.drain().time_for(queued) > Throttle::kQueueTarget;
-        if (link.tracks_streams() && peer.backlog_at <= now) {
+        if (peer.backlog_at <= now) {
             peer.backlog_at = now + kBacklogInterval;
             link.queue_extra(wire::Extra::backlog, {static_cast<std::uint8_t>(is_long)});
         }
@@ -87,8 +87,7 @@ bool Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotic
 // If it finds no way or no room, the publisher is not slowed down, and Gaps reports what is lost.
 void Congestion::send(const CongestionNotice& notice) {
     Link* const next = links_.towards(notice.publisher, notice.batch);
-    if (next != nullptr && next->tracks_streams())
-        next->queue_extra(wire::Extra::congestion, encode_notice(notice));
+    if (next != nullptr) next->queue_extra(wire::Extra::congestion, encode_notice(notice));
 }
 
 void Congestion::handle_notice(const Link& from, CongestionNotice notice, Instant now) {

@@ -70,8 +70,7 @@ void LeafFilters::follow_auto_leaf(Link& from, const Filter& before, Instant now
 }
 
 bool LeafFilters::has_other_hub(const Link& leaf) {
-    const Filter& filter = peers_[leaf.slot()].filter;
-    return filter.version != 0 && (filter.has_other_hub || !filter.is_primary);
+    return peers_[leaf.slot()].filter.has_other_hub;
 }
 
 bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
@@ -104,8 +103,7 @@ void LeafFilters::note_mixed(const StoredBatch& message, Instant now) {
             }))
             notice.patterns.push_back(pattern);
     Link* const next = links_.towards(notice.publisher, notice.batch);
-    if (!notice.patterns.empty() && next != nullptr && next->reads(wire::Extra::mixing_notice) &&
-        mixing_notices_.take(1, now))
+    if (!notice.patterns.empty() && next != nullptr && mixing_notices_.take(1, now))
         next->queue_extra(wire::Extra::mixing_notice, encode_mixing_notice(notice));
 }
 
@@ -189,7 +187,7 @@ void LeafFilters::choose_primary(Instant now) {
     const Link* current = nullptr;
     const Link* other = nullptr;  // the oldest
     links_.for_each([&](const Link& link) {
-        if (!links_.is_fit_hub(link)) return;
+        if (link.is_leaf()) return;
         if (link.mask() == primary_)
             current = &link;
         else if (other == nullptr || link.opened_at < other->opened_at)
@@ -295,8 +293,7 @@ void LeafFilters::tell_filter(Instant now) {
     links_.for_each([&](Link& link) {
         const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
         Told& told = peers_[link.slot()].told;
-        if (!link.tracks_streams() || told == current) return;
-        if (!core_.is_leaf() && !link.reads(wire::Extra::too_slow)) return;
+        if (told == current) return;
         own_.wants_all = primary_ == 0 || is_trying_;
         own_.is_primary = core_.is_leaf() && (primary_ == 0 || primary_ == link.mask());
         own_.is_waited_for = core_.is_auto_leaf && !is_trying_;

@@ -47,7 +47,6 @@ public:
     void handle_filter(Link& from, Filter filter, Instant now);
     // 0: it has told none yet.
     std::uint32_t version_of(const Link& leaf) { return peers_[leaf.slot()].filter.version; }
-    // Leaves of 0.2.0 say so only to the hub that is not their primary.
     bool has_other_hub(const Link& leaf);
     // Precondition: it has told a filter; a batch that is_judged_by_body() is whole.
     bool wants(const Link& leaf, StoredBatch& batch);

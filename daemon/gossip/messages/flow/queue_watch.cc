@@ -22,8 +22,7 @@ void QueueWatch::update(Instant now) {
         const bool is_too_slow =
             (peer.queued_for >= span * 3 / 4 && is_to_blame(link)) ||
             (peer.queued_for >= span / 8 && congestion_.is_paced_for(link, now));
-        if (is_too_slow && link.reads(wire::Extra::too_slow))
-            link.queue_extra(wire::Extra::too_slow, {0});
+        if (is_too_slow) link.queue_extra(wire::Extra::too_slow, {0});
     });
     links_.for_each([&](const Link& link) { peers_[link.slot()] = {{}, link.bytes_sent()}; });
 }

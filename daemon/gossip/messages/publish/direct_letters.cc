@@ -80,7 +80,7 @@ DirectLetters::Way DirectLetters::way_to(const crypto::NodeId& host, Duration pa
                                          Instant now) {
     if (host == core_.self_id) return Way::direct;
     const Member* const member = membership_.find(host);
-    if (member == nullptr || member->is_gone() || !member->has_feature(kFeatureDirectLinks) ||
+    if (member == nullptr || member->is_gone() || member->spoken == nullptr ||
         !keeping_.is_heard(host))
         return Way::flood;
     const auto addresses = [&] { return addresses_of(*member, now); };

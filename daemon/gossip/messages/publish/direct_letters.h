@@ -7,8 +7,8 @@
 namespace hearsay::gossip {
 
 // Questions, answers and reminders for a few named hosts go to those alone, on direct links. Nobody
-// reads them later, so they need no number and no store. The flood carries them if a recipient is
-// of an older release or cannot be reached, and those that a broken link has left unacknowledged.
+// reads them later, so they need no number and no store. The flood carries them if a recipient
+// cannot be reached, and those that a broken link has left unacknowledged.
 // docs/decisions/requests.md#direct-links.
 class DirectLetters {
 public:

@@ -7,7 +7,6 @@
 #include "daemon/gossip/messages/batch/draft.h"
 #include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/statements/access/keeping.h"
-#include "daemon/gossip/store/streams.h"
 
 namespace hearsay::gossip {
 
@@ -17,16 +16,10 @@ namespace hearsay::gossip {
 // Jobs also need the same queues, since a queue stores the whole batch.
 // A leaf that gets a batch of which it wants a part tells the publisher its patterns.
 //
-// Hosts before 0.3.0 cannot read a mixed batch. So nothing is mixed while one is listed, alive or
-// not. When one appears, the messages of mixed batches that still live are signed again topic by
-// topic, as copies that only such hosts deliver. Headers need a mixed body even while one is
-// listed, so such a batch is copied at once, without them.
-//
-// Bounds: kPatternsMax patterns, of which the oldest makes room. Copies are made of the newest
-// kCopiedMessagesMax messages or kCopiedBytesMax bytes.
+// Bound: kPatternsMax patterns, of which the oldest makes room.
 class Mixing {
 public:
-    // A look at the members takes time in their number. Copies make up for a late one.
+    // A look at the members takes time in their number.
     static constexpr Duration kLookPause = std::chrono::milliseconds(100);
     // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
     static constexpr Duration kPatternLifetime = std::chrono::minutes(10);
@@ -37,33 +30,17 @@ public:
     static constexpr std::size_t kMatchedMax = 4096;
     static constexpr std::uint8_t kHopsMax = 16;
     static constexpr double kForwardRate = 1000;
-    // About what the default store holds of messages that are signed one by one.
-    static constexpr std::size_t kCopiedMessagesMax = 65'536;
-    static constexpr std::size_t kCopiedBytesMax = 16 << 20;
 
-    Mixing(Core& core, Links& links, ChunkStore& store, Streams& streams,
-           const Membership& membership, Keeping& keeping)
-        : core_(core),
-          links_(links),
-          store_(store),
-          streams_(streams),
-          membership_(membership),
-          keeping_(keeping) {}
+    Mixing(Core& core, Links& links, const Membership& membership, Keeping& keeping)
+        : core_(core), links_(links), membership_(membership), keeping_(keeping) {}
 
     bool is_on(Instant now);
-    // The members that keep it off, alive or not.
-    std::vector<crypto::NodeId> older_members() const;
     // Whether so many waiting batches are worth mixing, as of the last is_on().
     bool is_worthwhile(std::size_t batches) const {
         return !has_leaf_ || batches >= kBesideLeavesMin;
     }
     // Drafts of the same group, lifetime and letter may be mixed. nullopt: this one stays alone.
     std::optional<std::uint64_t> group_of(const Draft& draft);
-    void note_mixed(const Draft& draft);
-
-    bool has_copies() const { return !copies_.empty(); }
-    // Those that were made last come first, the oldest message ahead. Expired ones are dropped.
-    std::optional<Draft> take_copy(Instant now);
 
     void handle_notice(MixingNotice notice, Instant now);
     // Needs no deadline: heartbeats make turns often enough.
@@ -76,25 +53,17 @@ private:
     };
 
     std::uint64_t hash_of_patterns(const std::string& topic);
-    std::vector<const StoredBatch*> take_uncopied();
-    void make_copies();
 
     Core& core_;
     Links& links_;
-    ChunkStore& store_;
-    Streams& streams_;
     const Membership& membership_;
     Keeping& keeping_;
     bool has_begun_ = false;
-    bool has_older_ = false;
     bool has_leaf_ = false;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
     std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic
     TokenBucket forwards_{kForwardRate, kForwardRate};
-    Instant mixed_until_{};                             // a batch that has no copies may live
-    std::map<std::uint64_t, std::uint64_t> copied_to_;  // the highest seq, by epoch
-    std::deque<Draft> copies_;
 };
 
 }  // namespace hearsay::gossip

@@ -229,19 +229,6 @@ std::optional<PublishGate::Hold> PublishGate::find_hold_of_programs(
 }
 
 std::optional<Draft> PublishGate::take(Instant now) {
-    if (std::exchange(is_copy_due_, false)) {
-        mixing_.handle_timeout(now);
-        if (auto copy = mixing_.take_copy(now)) return copy;
-    }
-    auto batch = take_unless_held(now);
-    if (!batch || batch->is_copy) return batch;
-    if (batch->is_mixed()) mixing_.note_mixed(*batch);
-    // The router may yet give it a number, which makes it a mixed one.
-    if (batch->is_mixed() || has_routed()) is_copy_due_ = !mixing_.is_on(now);
-    return batch;
-}
-
-std::optional<Draft> PublishGate::take_unless_held(Instant now) {
     pay(now);
     const Instant lately = now - kQuietFor;
     core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
@@ -266,8 +253,6 @@ std::optional<Draft> PublishGate::take_unless_held(Instant now) {
 }
 
 std::optional<Draft> PublishGate::take_in_turn(Instant now) {
-    if (std::exchange(is_turn_of_copy_, false))
-        if (auto copy = mixing_.take_copy(now)) return copy;
     const std::size_t waiting = queue_.batch_count();
     const bool separates_topics = queue_.may_separate_topics(now);
     const bool separates_routes =
@@ -281,8 +266,7 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
     core_.count(Counter::order_given_up, queue_.take_orders_given_up());
-    is_turn_of_copy_ = batch.has_value();
-    return batch ? std::move(batch) : mixing_.take_copy(now);
+    return batch;
 }
 
 void PublishGate::note_turn(const Draft& batch, Instant now) {
@@ -313,9 +297,8 @@ void PublishGate::handle_links_flushed(Instant now) {
 }
 
 std::optional<Instant> PublishGate::next_deadline() const {
-    if (is_copy_due_) return Instant{};
     if (hold_) return hold_->look_at;
-    return mixing_.has_copies() ? Instant{} : queue_.next_deadline(core_.config.flood.batch_delay);
+    return queue_.next_deadline(core_.config.flood.batch_delay);
 }
 
 WaitingSnapshot PublishGate::snapshot(Instant now) const {

@@ -130,9 +130,6 @@ protected:
 //
 // A slow member of a route holds only the programs that have something for it, and the flood only
 // those that have something to flood.
-//
-// Copies for older hosts (Mixing) take turns with new batches. That of a new batch with headers
-// follows it at once, whatever holds the others, so that those hosts see each topic in order.
 class PublishGate {
 public:
     static constexpr std::size_t kPassesMax = 64;
@@ -160,7 +157,7 @@ public:
               const PublishOptions& options, PublishTicket ticket, Now now);
     // The next batch to sign.
     std::optional<Draft> take(Instant now);
-    bool is_empty() const { return queue_.is_empty() && !mixing_.has_copies() && !is_copy_due_; }
+    bool is_empty() const { return queue_.is_empty(); }
     // When flood.rate has paid for all that has been sent.
     Instant paid_up_at() const { return paid_at_ + debt(); }
     // That may have made room.
@@ -176,7 +173,6 @@ private:
         bool is_for_route = false;
     };
 
-    std::optional<Draft> take_unless_held(Instant now);
     std::optional<Draft> take_in_turn(Instant now);
     void note_turn(const Draft& batch, Instant now);
     void pay(Instant now);
@@ -201,9 +197,7 @@ private:
     bool is_flood_held_ = false;           // at the last look
     bool has_slipped_through_ = false;     // a batch without a route has left since it was held
     std::optional<Instant> passed_at_;
-    BusyTopics busy_;  // by what has left in its turn
-    bool is_turn_of_copy_ = false;
-    bool is_copy_due_ = false;  // of the batch that left last
+    BusyTopics busy_;         // by what has left in its turn
     std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};

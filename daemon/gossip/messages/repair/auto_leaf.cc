@@ -60,11 +60,6 @@ void AutoLeaf::handle_too_slow(Instant now) {
     parts_.filters.weights = LeafFilters::Weights{};
 }
 
-// On a narrow link this comes sooner than the above. It is all that a host of 0.2.0 says.
-void AutoLeaf::handle_backlog(const Link& from, Instant now) {
-    from.reads(wire::Extra::too_slow) ? abort_try(now) : handle_too_slow(now);
-}
-
 void AutoLeaf::abort_try(Instant now) {
     if (!std::exchange(is_trying_, false)) return;
     parts_.filters.set_trying(false);
@@ -73,9 +68,9 @@ void AutoLeaf::abort_try(Instant now) {
     try_at_ = now + try_pause_;
 }
 
-// Hosts that can be hubs send a leaf no Have, so theirs is from before.
+// A hub sends a leaf no Have, so one that arrives is from before.
 void AutoLeaf::handle_have(const Link& from, const wire::Have& have, Instant now) {
-    if (!is_watching() || (core_.is_auto_leaf && from.tracks_streams())) return;
+    if (!is_watching() || core_.is_auto_leaf) return;
     for (const wire::StreamRanges& told : have.streams) {
         if (told.ranges.empty()) continue;
         note_if_ahead(from, {told.publisher, told.epoch}, told.ranges.back().last, now);
@@ -133,7 +128,7 @@ AutoLeaf::Census AutoLeaf::count_members() const {
         if (member.is_gone() || parts_.keeping.is_out(id)) continue;
         if (member.has_flag(wire::kFlagLeaf))
             ++census.leaves;
-        else if (member.has_feature(kFeatureServesAutoLeaves))
+        else if (member.spoken != nullptr)
             ++census.hubs;
         if (member.has_feature(kFeatureIsAutoLeaf) && id < core_.self_id) ++census.lower_leaves;
     }

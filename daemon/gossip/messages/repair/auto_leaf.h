@@ -41,7 +41,8 @@ public:
     // Widens the filter at once, so that a new reader finds the holes before it reads past them.
     void add_readers(std::span<const std::string> patterns, Instant now);
     void handle_too_slow(Instant now);
-    void handle_backlog(const Link& from, Instant now);
+    // Ends the trial as a full host, if one is under way.
+    void abort_try(Instant now);
     void handle_have(const Link& from, const wire::Have& have, Instant now);
     void handle_listing(const Link& from, const Listing& listing, Instant now);
     void handle_link_down(std::size_t slot) { detours_.handle_link_down(slot); }
@@ -66,7 +67,6 @@ private:
     std::string_view reason_to_return(Instant now);
     void follow_readers(Instant now);
     void change_mode(Instant now);
-    void abort_try(Instant now);
     void forget_slowness();
 
     Core& core_;

@@ -44,7 +44,7 @@ void Detours::inquire(Streams& streams) {
     const Inquiry inquiry{best->first, kInquiryId, {top + 1, Progress::kNumberMax}};
     links_.for_each([&](Link& link) {
         const bool is_near = link.queueing_delay() <= line_delay / kNearer;
-        if ((holders & link.mask()) == 0 && is_near && link.tracks_streams() && !link.is_leaf())
+        if ((holders & link.mask()) == 0 && is_near && !link.is_leaf())
             link.queue_extra(wire::Extra::inquiry, encode_inquiry(inquiry));
     });
 }

@@ -1,7 +1,6 @@
 #include "daemon/gossip/messages/repair/gaps.h"
 
 #include "config/text/glob.h"
-#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 
@@ -30,7 +29,6 @@ void Gaps::handle_timeout(Instant now) {
     if (tick_at_ > now) return;
     if (progress_.with_holes().empty() || parts_.links.size() == 0) return searches_.clear();
     tick_at_ = now + kTick;
-    if (older_hosts::excuse_by_joining_time(parts_.links, progress_)) deliveries_.note_skipped();
     limit_ranges(now);
     for (const StreamKey& key : progress_.with_holes())
         searches_[key].update(*progress_.find(key), now);
@@ -58,7 +56,7 @@ void Gaps::handle_timeout(Instant now) {
 void Gaps::pass_over_forbidden(Instant now) {
     bool is_informed = !parts_.keeping.decisions().limits_nobody();
     parts_.links.for_each([&](const Link& link) {
-        if (link.tracks_streams() && link.service() == Link::Service::all)
+        if (link.service() == Link::Service::all)
             is_informed = is_informed && parts_.keeping.agrees_with(link);
     });
     if (!is_informed) return;
@@ -118,8 +116,7 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     last_id_ = last_id_ % UINT32_MAX + 1;
     Round& round = search.round.emplace(Round{last_id_, *page, now, is_excused});
     parts_.links.for_each([&](Link& link) {
-        if (link.tracks_streams() && link.service() == Link::Service::all &&
-            repair_.is_source(link, key))
+        if (link.service() == Link::Service::all && repair_.is_source(link, key))
             ask(link, key, round, now);
     });
     return true;
@@ -133,7 +130,7 @@ void Gaps::ask(Link& link, const StreamKey& key, Round& round, Instant now) {
             round.is_incomplete = true;
     };
     const Inquiry inquiry{key, round.id, round.page};
-    if (!round.is_excused && link.reads(wire::Extra::checkpoint_request)) {
+    if (!round.is_excused && link.is_negotiated()) {
         const Duration joined_ago = now - progress_.began_at(now);
         if (const auto asked_us = link.least_peer_clock_us(now))
             send(wire::Extra::checkpoint_request,
@@ -251,12 +248,12 @@ void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
     give_up(key, std::move(holes), round.has_evicted || is_stuck, now);
 }
 
-// Of released versions and new links there is no answer, but their Haves count.
+// New links were not asked, but their Haves count.
 // What is settled would be refused.
 RangeSet Gaps::still_coming(const StreamKey& key, const Round& round) {
     LinkMask unasked = 0;
     parts_.links.for_each([&](const Link& link) {
-        if (!link.tracks_streams() || link.opened_at >= round.asked_at) unasked |= link.mask();
+        if (link.opened_at >= round.asked_at) unasked |= link.mask();
     });
     RangeSet coming = repair_.offers(key, unasked);
     const RouteSearch route = route_search(key);
@@ -297,8 +294,7 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     for (const auto& [first, last] : holes) progress_.account(key, {first, last});
     deliveries_.note_skipped();
     if (parts_.keeping.is_out(key.publisher)) return;
-    const Member* const publisher = parts_.membership.find(key.publisher);
-    holes.remove({1, older_hosts::first_owed(core_, progress_, key, publisher) - 1});
+    holes.remove({1, progress_.find(key)->excused_to});
     // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
     deliveries_.remove_awaited(key, holes);
     pass_over_requests(key, holes);

@@ -33,8 +33,7 @@ Inventory::Inventory(Core& core, MessageParts parts, Repair& repair)
     };
 }
 
-void Inventory::handle_link_up(const Link& link, Instant now) {
-    if (!link.tracks_streams()) parts_.streams.progress().note_joined(now);
+void Inventory::handle_link_up(const Link& link) {
     peers_[link.slot()] = {};
     budget_.handle_link_up(link.slot());
 }
@@ -44,7 +43,7 @@ void Inventory::hurry() {
 }
 
 bool Inventory::is_served(const Link& link) {
-    return link.tracks_streams() && link.service() == Link::Service::all &&
+    return link.service() == Link::Service::all &&
            (!link.is_leaf() || parts_.filters.version_of(link) != 0);
 }
 
@@ -113,7 +112,7 @@ void Inventory::handle_heads(const Link& from, std::span<const Head> heads, Inst
         progress.note_all_heads(from.has_peer_run_for(Progress::kJoinTime));
 }
 
-// A milestone is a head of the past, so hosts of 0.2.0 make use of it too.
+// A milestone is a head of the past, so it travels in the same frame.
 void Inventory::tell_milestones(Link& link, const Inquiry& inquiry, Instant now) {
     static_assert(Progress::kMilestonesMax <= Head::kPerFrameMax);
     const Progress::Entry* const entry = parts_.streams.progress().find(inquiry.stream);
@@ -127,7 +126,7 @@ void Inventory::tell_milestones(Link& link, const Inquiry& inquiry, Instant now)
 
 void Inventory::tell_requests(Link& link, const Inquiry& inquiry) {
     const Progress::Entry* const entry = parts_.streams.progress().find(inquiry.stream);
-    if (entry == nullptr || !link.reads(wire::Extra::request_numbers)) return;
+    if (entry == nullptr) return;
     RequestNumbers numbers{inquiry.stream, {}};
     for (const auto& [first, last] : entry->requests)
         if (last >= inquiry.range.first) numbers.ranges.push_back({first, last});

@@ -29,7 +29,7 @@ public:
 
     Inventory(Core& core, MessageParts parts, Repair& repair);
 
-    void handle_link_up(const Link& link, Instant now);
+    void handle_link_up(const Link& link);
     void handle_heads(const Link& from, std::span<const Head> heads, Instant now);
     void handle_inquiry(Link& from, const Inquiry& inquiry, Instant now);
     void handle_checkpoint_request(Link& from, const CheckpointRequest& request, Instant now);

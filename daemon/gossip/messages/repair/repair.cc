@@ -70,9 +70,7 @@ bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
             break;
         }
         link.told[round] = stream->changed;
-        const bool is_known =
-            (stream->key.epoch & wire::kLetterEpoch) == 0 || link.reads(wire::Extra::letters);
-        if (stream->whole.is_empty() || !is_known) continue;
+        if (stream->whole.is_empty()) continue;
         if (parts_.links.acts_as_leaf() && stream->key.publisher != core_.self_id) continue;
         const std::size_t count = stream->whole.copy_highest(std::span(ranges).subspan(used));
         const auto listed = std::span(ranges).subspan(used, count);
@@ -108,7 +106,7 @@ void Repair::handle_backlog(Link& from, Instant now) {
 }
 
 bool Repair::is_source(const Link& link, const StreamKey& key) const {
-    if (parts_.links.acts_as_leaf()) return link.can_be_hub();
+    if (parts_.links.acts_as_leaf()) return !link.is_leaf();
     return !link.is_leaf() || link.id() == key.publisher || core_.is_leaf();
 }
 

@@ -1,7 +1,6 @@
 #include "daemon/gossip/messages/repair/start_queries.h"
 
 #include "daemon/gossip/messages/repair/inventory.h"
-#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -9,19 +8,11 @@ namespace {
 // NTP slews a clock by at most 500 ppm, so two clocks drift apart by at most one part in this many.
 constexpr int kDriftDivisor = 1000;
 
-bool is_before_start(const StoredBatch& question, std::uint64_t start, bool estimate) {
-    return start == StartQuery::kUnknown ? estimate : question.header.seq < start;
-}
-
-bool takes_start_queries(const Link& link) {
-    return link.reads(wire::Extra::checkpoint_request) && link.service() == Link::Service::all;
-}
-
 }  // namespace
 
 // ---- the host in doubt --------------------------------------------------------------------------
 
-std::optional<bool> StartQueries::judge(const StoredBatch& question, bool estimate, Instant now) {
+std::optional<bool> StartQueries::judge(const StoredBatch& question, Instant now) {
     // It moves when the state turns out to be from a backup. Earlier replies are void then.
     const Instant since = std::min(deliverer_.questions().complete_since(), started_at_);
     if (std::exchange(recorded_since_, since) != since) {
@@ -30,7 +21,7 @@ std::optional<bool> StartQueries::judge(const StoredBatch& question, bool estima
     }
     const StreamKey key = stream_of(question.header);
     if (const auto known = starts_.find(key); known != starts_.end())
-        return is_before_start(question, known->second, estimate);
+        return question.header.seq < known->second;
     if (key.publisher == core_.self_id || held_count_ >= kHeldMax) return true;
     if (!waiting_.contains(key)) {
         if (waiting_.size() >= kStreamsMax) return true;
@@ -38,7 +29,7 @@ std::optional<bool> StartQueries::judge(const StoredBatch& question, bool estima
     }
     Waiting& waiting = waiting_[key];
     waiting.seq = question.header.seq;
-    waiting.held.push_back({question.uid, estimate});
+    waiting.held.push_back(question.uid);
     ++held_count_;
     return std::nullopt;
 }
@@ -46,7 +37,7 @@ std::optional<bool> StartQueries::judge(const StoredBatch& question, bool estima
 bool StartQueries::hold_reminder(const StoredBatch& reminder) {
     const auto waiting = waiting_.find(stream_of(reminder.header));
     if (waiting == waiting_.end() || held_count_ >= kHeldMax) return false;
-    waiting->second.held.push_back({reminder.uid});
+    waiting->second.held.push_back(reminder.uid);
     ++held_count_;
     return true;
 }
@@ -75,57 +66,55 @@ void StartQueries::ask(const StreamKey& key, const Waiting& waiting, Instant now
              .origin = {core_.self_id, core_.epoch},
              .id = waiting.id,
              .age = now - recorded_since_},
-            nullptr, now);
+            nullptr);
 }
 
 // A question that has left the store meanwhile is dropped, as if it had never come.
 void StartQueries::release(const StreamKey& key, std::uint64_t start, Instant now) {
     const auto waiting = waiting_.extract(key);
     held_count_ -= waiting.mapped().held.size();
-    for (const auto& [uid, estimate] : waiting.mapped().held)
+    for (const crypto::Uid& uid : waiting.mapped().held)
         if (const StoredBatch* const batch = parts_.store.find(uid))
-            deliverer_.deliver_held(*batch, is_before_start(*batch, start, estimate), now);
+            deliverer_.deliver_held(*batch, batch->header.seq < start, now);
 }
 
 // ---- relays and the publisher -------------------------------------------------------------------
 
 void StartQueries::handle_query(Link& from, StartQuery query, Instant now) {
     if (!relay_budget_.take(1, now)) return core_.count(Counter::refused_want_rate);
+    // No stream starts at 0. A relay of 0.6.0 replies so when it finds no way to the publisher.
+    if (query.is_reply && query.number == 0) return;
     if (query.is_reply) return send_back(query, query.number, now);
     query.path.push_back(static_cast<std::uint8_t>(from.slot()));
     query.age = std::max(query.age, known_uptime(query, now));
     if (query.stream.publisher == core_.self_id)
         send_back(query, own_start(query, now), now);
     else if (query.path.size() < StartQuery::kHopsMax)
-        forward(std::move(query), &from, now);
+        forward(query, &from);
 }
 
-void StartQueries::forward(StartQuery query, const Link* from, Instant now) {
+void StartQueries::forward(const StartQuery& query, const Link* from) {
     if (Link* const next = next_hop(query, from))
         next->queue_extra(wire::Extra::start_query, encode_start_query(query));
-    else if (query.has_met_older)
-        send_back(std::move(query), StartQuery::kUnknown, now);
 }
 
-// Notes in the query if an older host is in the way.
-Link* StartQueries::next_hop(StartQuery& query, const Link* from) {
-    const auto try_link = [&](const Link& link) {
-        query.has_met_older |= older_hosts::is_older(link);
-        return &link != from && takes_start_queries(link);
+Link* StartQueries::next_hop(const StartQuery& query, const Link* from) {
+    const auto is_usable = [&](const Link& link) {
+        return &link != from && link.service() == Link::Service::all;
     };
     if (Link* const home = parts_.links.find(query.stream.publisher))
-        return try_link(*home) ? home : nullptr;
+        return is_usable(*home) ? home : nullptr;
     const Stream* const stream = parts_.streams.find(query.stream);
     if (stream != nullptr && stream->slots.contains(query.number)) {
         const LinkMask way = parts_.store.at(stream->slots.at(query.number)).first_from;
         Link* const back =
             way == 0 ? nullptr : parts_.links.at(static_cast<std::size_t>(std::countr_zero(way)));
-        if (back != nullptr && try_link(*back)) return back;
+        if (back != nullptr && is_usable(*back)) return back;
     }
     if (query.path.size() >= kDetourHopsMax) return nullptr;
     std::vector<Link*> others;
     parts_.links.for_each([&](Link& link) {
-        if (!link.is_leaf() && try_link(link)) others.push_back(&link);
+        if (!link.is_leaf() && is_usable(link)) others.push_back(&link);
     });
     return others.empty() ? nullptr : others[core_.random.below(others.size())];
 }
@@ -169,7 +158,7 @@ void StartQueries::send_back(StartQuery reply, std::uint64_t start, Instant now)
     reply.path.pop_back();
     reply.is_reply = true;
     reply.number = start;
-    if (link != nullptr && takes_start_queries(*link))
+    if (link != nullptr && link->service() == Link::Service::all)
         link->queue_extra(wire::Extra::start_query, encode_start_query(reply));
 }
 

@@ -31,7 +31,7 @@ public:
     StartQueries(Core& core, MessageParts parts, Deliverer& deliverer, Instant now)
         : core_(core), parts_(parts), deliverer_(deliverer), started_at_(now) {}
 
-    std::optional<bool> judge(const StoredBatch& question, bool estimate, Instant now) override;
+    std::optional<bool> judge(const StoredBatch& question, Instant now) override;
     bool hold_reminder(const StoredBatch& reminder) override;
 
     void handle_query(Link& from, StartQuery query, Instant now);
@@ -39,21 +39,17 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Held {
-        crypto::Uid uid;
-        bool estimate = false;
-    };
     struct Waiting {
         std::uint64_t id = 0;
         std::uint64_t seq = 0;  // of the latest question
         Instant since;
         Instant ask_at;
-        std::vector<Held> held{};
+        std::vector<crypto::Uid> held{};
     };
 
     void ask(const StreamKey& key, const Waiting& waiting, Instant now);
-    void forward(StartQuery query, const Link* from, Instant now);
-    Link* next_hop(StartQuery& query, const Link* from);
+    void forward(const StartQuery& query, const Link* from);
+    Link* next_hop(const StartQuery& query, const Link* from);
     Duration known_uptime(const StartQuery& query, Instant now) const;
     std::uint64_t own_start(const StartQuery& query, Instant now) const;
     void send_back(StartQuery reply, std::uint64_t start, Instant now);

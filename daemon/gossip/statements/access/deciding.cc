@@ -15,9 +15,6 @@ constexpr std::size_t kDecidedMax = Decisions::kHostsKept - 1024;
 constexpr std::size_t kListedMax = kDecidedMax - 1024;
 // Beyond it a role is decided by the list alone, so that each host has room for one.
 constexpr std::size_t kRoleChangesMax = Decisions::kHostsKept - 2 * Decisions::kHostsInMax;
-// What a host of 25bfaef keeps.
-constexpr std::size_t kReleasedTopicsKept = 512;
-constexpr std::size_t kReleasedInvitationsKept = 1024;
 
 static_assert(kAdmittedMax == Decisions::kHostsInMax && kRulesMax == Decisions::kTopicsMax);
 
@@ -131,15 +128,6 @@ std::vector<const SeenHost*> Deciding::fitting_hosts() const {
             (host.is_here || in + hosts.size() < Decisions::kHostsInMax))
             hosts.push_back(&host);
     return hosts;
-}
-
-bool Deciding::fits_little_room(const std::vector<Decision>& decided) const {
-    return std::none_of(decided.begin(), decided.end(), [&](const Decision& next) {
-        const std::size_t count = decisions_.count(next.about);
-        const bool is_full = (next.about == About::topics && count >= kReleasedTopicsKept) ||
-                             (next.about == About::invitation && count >= kReleasedInvitationsKept);
-        return is_full && decisions_.find(next.about, next.subject) == nullptr;
-    });
 }
 
 std::vector<Decision> Deciding::list_seen() const {

@@ -51,8 +51,6 @@ public:
     std::vector<Decision> merge_roles() const;
     // The next one about that subject: above whatever was decided.
     Decision about(About about, std::string subject) const;
-    // Whether a host of 25bfaef can hold these too: beyond that it drops what is in force.
-    bool fits_little_room(const std::vector<Decision>& decided) const;
 
 private:
     bool has_room(About about, const crypto::NodeId& host, std::size_t most) const;

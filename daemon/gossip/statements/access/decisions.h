@@ -54,7 +54,7 @@ public:
     // key confirms its own. Null: none has, so the name is the host's own choice.
     const Decision* confirmation_of(const crypto::NodeId& host) const;
     // The keys that each confirmed name belongs to, in lower case. An acceptance moves a name, so
-    // there are several only where an older keeper gave roles to namesakes.
+    // there are several only where stored decisions give roles to namesakes.
     std::multimap<std::string, crypto::NodeId> confirmed_names() const;
     // It has not been ended; its time may be over.
     bool is_open(const crypto::NodeId& invitation) const;

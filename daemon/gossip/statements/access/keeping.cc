@@ -39,10 +39,6 @@ std::string rotation_text(ChangeSecret::Step step) {
     return step == ChangeSecret::Step::use ? "new secret in use" : "old secrets retired";
 }
 
-bool obeys_keeper(const Member& member) {
-    return member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagObeysKeeper) != 0;
-}
-
 }  // namespace
 
 Keeping::Keeping(Core& core, Links& links, Membership& membership, VerifyDesk& desk)
@@ -133,7 +129,7 @@ std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::st
 // Its admission has gone with its invitation, so nothing says which invitation that was. Or it
 // never had one, and no roles: it was away when the network was closed.
 bool Keeping::allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) {
-    // A release before 0.5.0 does not say in an end which roles the invitation gave. That is not
+    // Stored ends of invitations may lack the roles that the invitation gave. That is not
     // held against a job for its longest delay, and as long again for a backlog.
     constexpr std::uint64_t kRolesUnknownForMs = std::uint64_t{60} * 24 * 3'600'000;
     if (decisions_.standing_of(host) != Standing::waiting) return false;
@@ -188,8 +184,7 @@ std::vector<crypto::NodeId> Keeping::take_outcasts() {
 
 // Digests and hashes go to everybody: it may be this host that lacks the decision about the other.
 bool Keeping::may_have_list(const Link& link) const {
-    return link.reads_extras() && follows_[link.slot()] == keeper_ &&
-           decisions_.standing_of(link.id()) == Standing::in;
+    return follows_[link.slot()] == keeper_ && decisions_.standing_of(link.id()) == Standing::in;
 }
 
 // Where the id proves nothing a person may change their mind.
@@ -222,14 +217,12 @@ void Keeping::handle_link_up(Link& link, Now now) {
     follows_[link.slot()].reset();
     comparison_.handle_link_up(link, now.monotonic);
     serve(link);
-    if (!link.reads_extras()) return;
     show_own_pass(link);
     show_why_not(link);
 }
 
 // It may have missed that this host was let in.
 void Keeping::show_own_pass(Link& link) const {
-    if (!link.reads_extras()) return;
     const SignedDecision* decided = decisions_.admission_of(core_.self_id);
     if (decided != nullptr) link.queue_extra(wire::Extra::decision, decided->encode());
     if (pass_ && decided == nullptr) link.queue_extra(wire::Extra::decision, pass_->encode());
@@ -238,7 +231,7 @@ void Keeping::show_own_pass(Link& link) const {
 // To who is out the ban, to who waits that the network is closed: no more of the list. A pass comes
 // ahead of its host's first digest, so only then and after its check is it known that a host waits.
 void Keeping::show_why_not(Link& link) const {
-    if (decisions_.limits_nobody() || !link.reads_extras()) return;
+    if (decisions_.limits_nobody()) return;
     const Standing standing = decisions_.standing_of(link.id());
     if (standing == Standing::in) return;
     if (standing == Standing::waiting && (!follows_[link.slot()] || checks_.size() > 0)) return;
@@ -254,8 +247,6 @@ void Keeping::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now no
     if (extra == wire::Extra::hashes) comparison_.handle_buckets(from, bytes, now.monotonic);
     if (extra == wire::Extra::decision) handle_decision(from, bytes, now);
 }
-
-bool Keeping::is_compared_with(const Link& link) const { return keeper_ && link.reads_extras(); }
 
 // No number says which of two decisions wins, so each is a subject of its own. A neighbour that
 // lists the loser gets the winner from this host, and lists that the next time.
@@ -275,7 +266,7 @@ bool Keeping::tell_digest(Link& link, bool wants_answer) {
     Bytes said;
     ByteWriter writer(said);
     writer.bytes(keeper_->view());
-    writer.u64(digest(link));
+    writer.u64(digest());
     writer.u8(wants_answer ? 1 : 0);
     if (!link.queue_extra(wire::Extra::digest, std::move(said))) return false;
     // It may have known no keeper until now, or not the invitation.
@@ -584,9 +575,6 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
         },
         order);
     if (!decided) return decided.error();
-    if (!deciding.fits_little_room(*decided))
-        for (const auto& [id, member] : membership_.all())
-            if (has_little_room(member)) return refusals::kTooManyForOlder;
     sign(*decided, now, user);
     return std::nullopt;
 }
@@ -621,11 +609,6 @@ void Keeping::sign(const std::vector<Decision>& decided, Now now, std::string_vi
         if (!wire::is_valid_topic(decision.name)) decision.name.clear();
         take(SignedDecision::make(decision, *signer_, core_.network.id), 0, now);
     }
-}
-
-bool Keeping::has_little_room(const Member& member) const {
-    return member.spoken != nullptr && obeys_keeper(member) && member.secrets_mark() == 0 &&
-           !is_hidden(member) && decisions_.standing_of(member.id) == Standing::in;
 }
 
 // Of those with a passing invitation, who is still here when half the table of admissions is newer.
@@ -705,13 +688,10 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     host.by = by_whom(decided);
     host.since_ms = decided != nullptr ? decided->says.decided_ms : known.since_ms;
     host.roles = decisions_.roles_of(id);
-    const Member* member = membership_.find(id);
     host.is_keeper = decisions_.find(About::keeper, subject_of(id)) != nullptr;
-    host.has_little_room = member != nullptr && has_little_room(*member);
     host.is_here = is_here(id);
     host.is_passing =
         decided != nullptr && decided->says.about == About::admission && is_passing(decided->says);
-    host.is_too_old = member != nullptr && !obeys_keeper(*member);
     return host;
 }
 

@@ -63,9 +63,7 @@ public:
     const std::optional<crypto::NodeId>& keeper() const { return keeper_; }
     const crypto::Signer* keeper_signer() const { return signer_; }  // null: not kept here
     // Neither has a decision that the other lacks, as far as this host can know.
-    bool agrees_with(const Link& link) const override {
-        return !keeper_ || comparison_.agrees_with(link);
-    }
+    bool agrees_with(const Link& link) const { return !keeper_ || comparison_.agrees_with(link); }
     KeepingSnapshot snapshot() const;
     Standing own_standing() const;
     // Its messages are taken.
@@ -75,7 +73,7 @@ public:
     bool is_out(const crypto::NodeId& host) const {
         return !decisions_.limits_nobody() && decisions_.standing_of(host) == Standing::out;
     }
-    // It is known, as released hosts know it, and not listed.
+    // Its record is held, as on every host, but it is not listed.
     bool is_hidden(const Member& member) const;
     // Why this message is refused; none: it is taken.
     std::optional<Counter> refusal(const crypto::NodeId& publisher, std::string_view topic);
@@ -115,9 +113,9 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    bool is_compared_with(const Link& link) const override;
-    std::uint64_t digest(const Link&) const override { return decisions_.digest(); }
-    Sums bucket_sums(const Link&) const override { return decisions_.bucket_hashes(); }
+    bool is_compared_with(const Link&) const override { return keeper_.has_value(); }
+    std::uint64_t digest() const override { return decisions_.digest(); }
+    Sums bucket_sums() const override { return decisions_.bucket_hashes(); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
     std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
@@ -152,7 +150,6 @@ private:
     bool is_here(const crypto::NodeId& host) const;
     void tell_who_keeps(Now now);
     std::vector<SeenHost> admitted_to_list() const;
-    bool has_little_room(const Member& member) const;
     bool is_passing(const Decision& admission) const;
     KeepingSnapshot::Host describe(const crypto::NodeId& id) const;
 

@@ -65,7 +65,7 @@ std::vector<std::string> HostRoles::overruled() const {
     return roles;
 }
 
-// It has no time: 25bfaef takes it for the list of a host that nobody knows, and would tell of it.
+// A change has no time: the list that is signed with it has one.
 Decision HostRoles::make_change(const crypto::NodeId& host, const std::string& role, bool has_it,
                                 const crypto::NodeId& keeping_host,
                                 std::uint64_t list_number) const {

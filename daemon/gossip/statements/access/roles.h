@@ -8,8 +8,8 @@
 //
 // Each role is decided by itself: a *change* is what one keeping host has last done about one role
 // of one host. A role is had if it was given in knowledge of every time it was taken. Beside the
-// changes stands the *list* of all roles of the host, the only thing that release 25bfaef reads and
-// writes: it says what no change speaks of. docs/decisions/access-control.md#roles.
+// changes stands the *list* of all roles of the host, which is all that some stored decisions
+// have: it says what no change speaks of. docs/decisions/access-control.md#roles.
 namespace hearsay::gossip {
 
 // With which the subjects of a host's list and of all its changes begin.
@@ -45,7 +45,7 @@ private:
     struct Tally {
         std::uint64_t takings = 0;
         std::uint64_t changes = 0;
-        bool counts = false;  // there are some, and no keeper of 25bfaef has decided since
+        bool counts = false;  // there are some, and no list without changes was signed since
         bool is_held = false;
         bool is_overruled = false;
     };

@@ -37,7 +37,7 @@ SecretPrints read_prints(ByteReader& reader) {
     return prints;
 }
 
-// Never 0, which released hosts show.
+// Never 0, which stands for an unknown mark.
 std::uint8_t mark_of(const SecretPrints& prints) {
     Bytes bytes;
     write_prints(bytes, prints);
@@ -254,10 +254,7 @@ void Secrets::ask_for(const Print& print) {
     Bytes asking;
     ByteWriter(asking).bytes(print.view());
     ByteWriter(asking).u64(keeping_.decisions().digest());
-    links_.for_each([&](Link& link) {
-        if (link.reads(wire::Extra::secret_wanted))
-            link.queue_extra(wire::Extra::secret_wanted, asking);
-    });
+    links_.for_each([&](Link& link) { link.queue_extra(wire::Extra::secret_wanted, asking); });
 }
 
 void Secrets::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Instant now) {
@@ -303,7 +300,7 @@ bool Secrets::renew_sessions(Instant now) {
         const Established& session = link.current().facts();
         if (now >= renew_until_ || session.network_secret.equals(core_.secret(0))) return;
         is_waiting = true;
-        if (session.is_initiator || !link.reads(wire::Extra::secret)) link.postpone_rekey(now);
+        if (session.is_initiator) link.postpone_rekey(now);
     });
     return is_waiting;
 }

@@ -20,7 +20,7 @@ public:
     struct Host {
         std::string name;
         std::uint64_t since_ms = 0;  // Unix time
-        // When it was last a member, to the day. Zero: unknown, as in the files of 0.3.0.
+        // When it was last a member, to the day. Zero: the stored file does not say.
         std::uint64_t last_ms = 0;
     };
 

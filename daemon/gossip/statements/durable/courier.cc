@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t kKeptNameSize = 24;
 constexpr std::size_t kKeptOfferSize = kKeptNameSize + 4;
 constexpr std::size_t kKeptWantSize = kKeptNameSize + 8;
-// As a piece's index: the sender no longer holds the statement. Hosts before 0.3.0 ignore it.
+// As a piece's index: the sender no longer holds the statement.
 constexpr std::uint8_t kKeptGone = 255;
 static_assert(kKeptGone >= Courier::kPiecesMax);
 static_assert(kKeptNameSize + 1 + Courier::kPieceSize <= wire::kFrameSizeMax);

@@ -12,8 +12,8 @@ namespace {
 
 constexpr Refusal kTooManyWithdrawals{
     "kept_share_full",
-    "this host has withdrawn too many messages that have not expired yet, and a host of version "
-    "0.1.0 cannot take more: upgrade or ban that host, or give shorter lifetimes"};
+    "this host has withdrawn too many messages that have not expired yet: give shorter "
+    "lifetimes"};
 
 }  // namespace
 
@@ -52,7 +52,7 @@ KeptMessage Kept::own_head(std::uint64_t seq, std::uint64_t lifetime_ms, Now now
 
 std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
                                      const PublishOptions& options, PublishTicket ticket, Now now) {
-    // With its headers, so that it stays within the size that every release fetches.
+    // With its headers, so that it stays within the size that every host fetches.
     const std::size_t size = payload.size() + (options.letter ? options.letter->headers.size() : 0);
     if (size > KeptMessage::kPayloadSizeMax) return refusals::kKeptTooLarge;
     if (options.letter && encode_letter(*options.letter).size() > UINT16_MAX)
@@ -104,35 +104,12 @@ std::optional<Refusal> Kept::withdraw(const crypto::Uid& uid, Now now) {
     return std::nullopt;
 }
 
-// Membership forgets a host after a day, and it may come back with a message for thirty.
-void Kept::note_older_hosts(Now now) {
-    constexpr std::uint64_t kDayMs = 24 * std::uint64_t{wire::kLifetimeMsMax};
-    const std::uint64_t needed_ms = clocks(now).late_ms + KeptMessage::kLifetimeMsMax;
-    for (const auto& [id, member] : membership_.all()) {
-        if (member.spoken == nullptr) continue;
-        const bool is_older = member.has_flag(wire::kFlagKeepsMessages) &&
-                              (member.presence().features & kFeatureReadsSummaries) == 0;
-        const auto noted = shelf_.older_hosts().find(id);
-        const std::uint64_t noted_ms = noted == shelf_.older_hosts().end() ? 0 : noted->second;
-        if (is_older ? noted_ms < needed_ms : noted_ms != 0)
-            shelf_.note_older_host(id, is_older ? needed_ms + kDayMs : 0);
-    }
-}
-
-bool Kept::has_older_hosts() const {
-    return std::ranges::any_of(shelf_.older_hosts(), [&](const auto& entry) {
-        return entry.second != 0 && keeping_.is_heard(entry.first);
-    });
-}
-
 void Kept::summarise_if_due(Now now) {
     const std::size_t count = shelf_.use_of(core_.self_id).withdrawals;
     const std::size_t count_max = shelf_.bytes() > room() / 2
                                       ? kWithdrawalsWhenShort
                                       : room() / kWithdrawalsPart / Shelf::kOverhead;
     if (count < count_max || count == 0) return;
-    note_older_hosts(now);
-    if (has_older_hosts()) return;
     // One that was made under a wrong clock would get the whole summary refused.
     const std::uint64_t early_ms = clocks(now).early_ms;
     std::vector<const KeptMessage*> withdrawn;
@@ -188,15 +165,11 @@ void Kept::handle_link_up(const Link& link, Now now) {
 }
 
 bool Kept::is_compared_with(const Link& link) const {
-    return link.reads(wire::Extra::kept_digest) && link.service() == Link::Service::all;
+    return link.is_negotiated() && link.service() == Link::Service::all;
 }
 
 bool Kept::has_decisions_of(const Link& link, Instant now) const {
     return keeping_.agrees_with(link) || now - link.opened_at >= kDecisionsFirst;
-}
-
-bool Kept::agrees_with(const Link& link) const {
-    return comparison_.agrees_with(link) && courier_.is_idle() && checks_.size() == 0;
 }
 
 std::vector<CatalogEntry> Kept::offered(std::size_t bucket, Now /*now*/) const {
@@ -220,7 +193,7 @@ std::vector<CatalogEntry> Kept::known(std::size_t bucket, Now now) const {
 
 bool Kept::tell_digest(Link& link, bool wants_answer) {
     Bytes said;
-    ByteWriter(said).u64(digest(link));
+    ByteWriter(said).u64(digest());
     ByteWriter(said).u8(wants_answer ? 1 : 0);
     return link.queue_extra(wire::Extra::kept_digest, std::move(said));
 }
@@ -455,14 +428,12 @@ void Kept::drop_expired(Now now) {
         drop(statement, now.monotonic);
     }
     shelf_.erase_marks_before(early_ms - std::min(early_ms, kMarkOutlivesMs));
-    shelf_.erase_older_hosts_before(early_ms);
 }
 
 // A host that is alone may have any time, and the only copy: it hides what is over, and keeps it.
 void Kept::sweep(Now now) {
     constexpr std::uint64_t kPauseMsMin = 1000;
     if (links_.clock_offset_ms()) drop_expired(now);
-    if (!shelf_.all().empty()) note_older_hosts(now);
     if (links_.size() > 0) summarise_if_due(now);
     swept_ms_ = clocks(now).early_ms;
     std::uint64_t pause_ms = whole_ms(kSweepPause);
@@ -580,8 +551,7 @@ Instant Kept::deliver_at() const {
     bool agrees = links_.size() > 0;
     links_.for_each([&](const Link& link) {
         // One that has yet to say what it reads may hold the withdrawal.
-        const bool is_unknown = link.reads_extras() && !link.reads(wire::Extra::reads);
-        if (is_unknown || (is_compared_with(link) && !comparison_.agrees_with(link)))
+        if (!link.is_negotiated() || (is_compared_with(link) && !comparison_.agrees_with(link)))
             agrees = false;
     });
     return agrees ? Instant{} : catching_up_until_;
@@ -630,15 +600,10 @@ std::vector<ListedKept> Kept::list(Now now) const {
 
 KeptReceipt Kept::receipt_of(const crypto::NodeId& host) const {
     const KeptStatement* const receipt = shelf_.find(KeptStatement::place_of_receipt(host));
-    // A receipt names the last message, and an older release has skipped the sealed ones before it.
-    const Member* const member = membership_.find(host);
-    const bool skips_sealed = member != nullptr && !member->opens_sealed();
-    return
-        [receipt, host, skips_sealed, is_here = host == core_.self_id](const KeptMessage& message) {
-            return is_here || host == message.publisher ||
-                   (receipt != nullptr && receipt->covers(message) &&
-                    !(skips_sealed && message.letter.is_sealed));
-        };
+    return [receipt, host, is_here = host == core_.self_id](const KeptMessage& message) {
+        return is_here || host == message.publisher ||
+               (receipt != nullptr && receipt->covers(message));
+    };
 }
 
 KeptUse Kept::use(Now now) const {

@@ -19,7 +19,7 @@ namespace hearsay::gossip {
 // both, and dropped only when it is over by both.
 //
 // A withdrawal is held until its message would have expired. A publisher whose withdrawals take
-// much room replaces them by a summary, unless a host that cannot read one may hold its messages.
+// much room replaces them by a summary.
 //
 // Bounds: KeptUse. A publisher is refused at its share; others take twice that of it, since it may
 // have lost its disk. Where all room is taken the receipts of hosts that have gone leave, and then
@@ -48,7 +48,7 @@ public:
     static constexpr Duration kClockPause = std::chrono::seconds(5);
     static constexpr std::uint64_t kMarkOutlivesMs = 48 * std::uint64_t{wire::kLifetimeMsMax};
     static constexpr std::size_t kDueTogether = 16;  // in one call of the engine: 1 MiB at most
-    // Of one publisher with its withdrawals: what every release takes of it, less its receipt.
+    // Of one publisher with its withdrawals: what every host takes of it, less its receipt.
     static constexpr std::size_t kOwnBytesMax = 2 * KeptUse::kShareBytes - (std::size_t{64} << 10);
     // Withdrawals are summarised when they take this part of the room,
     static constexpr std::size_t kWithdrawalsPart = 16;
@@ -109,14 +109,13 @@ private:
     };
 
     bool is_compared_with(const Link& link) const override;
-    std::uint64_t digest(const Link&) const override { return shelf_.sums().digest(); }
-    Sums bucket_sums(const Link&) const override { return shelf_.sums().of_buckets(); }
+    std::uint64_t digest() const override { return shelf_.sums().digest(); }
+    Sums bucket_sums() const override { return shelf_.sums().of_buckets(); }
     Sums part_sums(std::size_t bucket) const override { return shelf_.sums().of_parts(bucket); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
     std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
     std::vector<CatalogEntry> known(std::size_t bucket, Now now) const override;
-    bool agrees_with(const Link& link) const override;
     void handle_digest(Link& from, ByteView bytes, Instant now);
     void note_agreement();
     bool has_decisions_of(const Link& link, Instant now) const;
@@ -135,8 +134,6 @@ private:
     void take(KeptStatement statement, LinkMask known_by, Now now);
     void drop(const KeptStatement& statement, Instant now);
     void tell_withdrawn(const KeptStatement& statement);
-    void note_older_hosts(Now now);
-    bool has_older_hosts() const;
     void summarise_if_due(Now now);
     void drop_summarised(const KeptStatement* summary, Instant now);
     // False: there is no room for `cost` bytes more even without them.

@@ -3,7 +3,7 @@
 #include "daemon/gossip/statements/durable/kept_statement.h"
 
 // A summary stands for many withdrawals of one publisher, which every host then drops. It has the
-// form of a kept message that is for no host, so older releases store and relay it. Its `seq` is 0,
+// form of a kept message that is for no host. Its `seq` is 0,
 // which no published message has, and its payload lists what was withdrawn, in ascending order:
 //
 //     (epoch u64 | first seq u64 | last seq u64)...

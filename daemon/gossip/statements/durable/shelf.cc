@@ -23,19 +23,6 @@ Bytes record_of_mark(const Shelf::Mark& mark) {
     return bytes;
 }
 
-// An older host on disk: 255, which is no statement's kind either | host[32] | until_ms u64.
-constexpr std::uint8_t kOlderHostKind = 255;
-constexpr std::size_t kOlderHostSize = 1 + 32 + 8;
-
-Bytes record_of_older_host(const crypto::NodeId& host, std::uint64_t until_ms) {
-    Bytes bytes;
-    ByteWriter writer(bytes);
-    writer.u8(kOlderHostKind);
-    writer.bytes(host.view());
-    writer.u64(until_ms);
-    return bytes;
-}
-
 // Of the name alone: who has signed a withdrawal makes no difference.
 std::uint64_t kept_hash(const KeptName& name) {
     Bytes version;
@@ -113,16 +100,6 @@ bool Shelf::is_summarised(const KeptStatement& statement) const {
     return false;
 }
 
-void Shelf::note_older_host(const crypto::NodeId& host, std::uint64_t until_ms) {
-    if (older_hosts_.size() >= kOlderHostsMax && !older_hosts_.contains(host)) return;
-    older_hosts_[host] = until_ms;
-    new_records_.push_back(record_of_older_host(host, until_ms));
-}
-
-void Shelf::erase_older_hosts_before(std::uint64_t until_ms) {
-    std::erase_if(older_hosts_, [&](const auto& entry) { return entry.second < until_ms; });
-}
-
 const Shelf::Mark* Shelf::mark_of(const crypto::Uid& uid) const {
     const auto found = marks_.find(uid);
     return found == marks_.end() ? nullptr : &found->second;
@@ -139,16 +116,14 @@ void Shelf::erase_marks_before(std::uint64_t ends_ms) {
     std::erase_if(marks_, [&](const auto& entry) { return entry.second.ends_ms < ends_ms; });
 }
 
-// Their signatures were checked before they were written. Kinds of later versions are skipped.
+// Their signatures were checked before they were written. Unknown kinds are skipped. Stored files
+// may have records of the kind 255, which must not get another meaning.
 void Shelf::restore(KeptRecords records) {
     for (Bytes& record : records) {
         ByteReader reader(record);
         if (record.size() == kMarkSize && reader.u8() == 0) {
             const auto uid = reader.fixed<crypto::Uid>();
             marks_[uid] = {uid, reader.u64(), reader.u64(), reader.u64(), reader.u64()};
-        } else if (record.size() == kOlderHostSize && reader.u8() == kOlderHostKind) {
-            const auto host = reader.fixed<crypto::NodeId>();
-            older_hosts_[host] = reader.u64();
         } else if (auto read = KeptStatement::parse(std::move(record));
                    read && !has(read->name())) {
             put(std::move(*read));
@@ -160,15 +135,12 @@ void Shelf::restore(KeptRecords records) {
 KeptRecords Shelf::records() const {
     KeptRecords result;
     for (const auto& [uid, delivered] : marks_) result.push_back(record_of_mark(delivered));
-    for (const auto& [host, until_ms] : older_hosts_)
-        result.push_back(record_of_older_host(host, until_ms));
     for (const auto& [place, statement] : held_) result.push_back(*statement.bytes);
     return result;
 }
 
 std::size_t Shelf::record_bytes() const {
-    return bytes_ - held_.size() * kOverhead + marks_.size() * kMarkSize +
-           older_hosts_.size() * kOlderHostSize;
+    return bytes_ - held_.size() * kOverhead + marks_.size() * kMarkSize;
 }
 
 }  // namespace hearsay::gossip

@@ -22,7 +22,6 @@ public:
     static constexpr std::size_t kOverhead = 768;
     // More than messages fit. Beyond it those leave whose message is gone.
     static constexpr std::size_t kMarksMax = 2 * KeptUse::kBytesMax / kOverhead;
-    static constexpr std::size_t kOlderHostsMax = 4096;  // one is enough to hold summaries back
 
     struct Mark {
         crypto::Uid uid;
@@ -62,12 +61,6 @@ public:
     // A summary that is held stands for its withdrawal.
     bool is_summarised(const KeptStatement& statement) const;
 
-    // Hosts that keep messages but cannot read summaries, and until when each may hold one that
-    // it has now. 0: it has been upgraded.
-    void note_older_host(const crypto::NodeId& host, std::uint64_t until_ms);
-    void erase_older_hosts_before(std::uint64_t until_ms);
-    const std::map<crypto::NodeId, std::uint64_t>& older_hosts() const { return older_hosts_; }
-
     const Mark* mark_of(const crypto::Uid& uid) const;
     void mark(const Mark& mark);
     void erase_marks_before(std::uint64_t ends_ms);
@@ -87,7 +80,6 @@ private:
     std::map<crypto::NodeId, Use> uses_;
     std::size_t bytes_ = 0;
     std::set<std::pair<crypto::NodeId, crypto::Uid>> summaries_;
-    std::map<crypto::NodeId, std::uint64_t> older_hosts_;
     std::map<crypto::Uid, Mark> marks_;
     KeptRecords new_records_;
 };

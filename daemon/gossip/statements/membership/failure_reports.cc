@@ -5,7 +5,7 @@
 namespace hearsay::gossip {
 
 bool FailureReports::is_compared_with(const Link& link) const {
-    return link.reads(wire::Extra::living_digest) && link.service() == Link::Service::all;
+    return link.is_negotiated() && link.service() == Link::Service::all;
 }
 
 void FailureReports::handle_timeout(Instant now) {
@@ -22,7 +22,7 @@ std::optional<Instant> FailureReports::next_deadline() const {
 bool FailureReports::tell_digest(Link& link, bool wants_answer) {
     Bytes frame;
     ByteWriter writer(frame);
-    writer.u64(digest(link));
+    writer.u64(digest());
     writer.u8(wants_answer ? 1 : 0);
     return link.queue_extra(wire::Extra::living_digest, std::move(frame));
 }

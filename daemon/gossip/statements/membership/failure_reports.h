@@ -36,12 +36,11 @@ public:
     void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Instant now);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
-    bool is_compared_with(const Link& link) const override;
-    bool agrees_with(const Link& link) const { return comparison_.agrees_with(link); }
 
 private:
-    std::uint64_t digest(const Link&) const override { return membership_.living().digest(); }
-    Sums bucket_sums(const Link&) const override { return membership_.living().buckets(); }
+    bool is_compared_with(const Link& link) const override;
+    std::uint64_t digest() const override { return membership_.living().digest(); }
+    Sums bucket_sums() const override { return membership_.living().buckets(); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
     // These two return false for a malformed frame.

@@ -130,7 +130,6 @@ void Membership::take_presence(Member& member, const Record& record, Presence pr
     member.spoken = is_last_presence(record.header, member)
                         ? std::make_shared<const Record>(std::move(kept))
                         : records_.put(std::move(kept));
-    member.reads_mixed = member.has_feature(kFeatureReadsMixed);
 }
 
 // Of a current record. Its date is used where it can be true, since all hosts see the same one.
@@ -182,9 +181,6 @@ bool Membership::accept_leave(const Record& record, Now now) {
 }
 
 void Membership::take_goodbye(Member& member, const Record& leave) {
-    // Hosts of 0.3.0 say it only in their presence.
-    member.reads_mixed = (leave.header.flags & wire::kFlagLeftReadingMixed) != 0 ||
-                         (member.reads_mixed && member.epoch == leave.epoch());
     member.epoch = leave.epoch();
     member.version = leave.version();
 }

@@ -29,8 +29,7 @@ namespace hearsay::gossip {
 //   8. A record makes a member alive only if it is current: a neighbour vouches for it, or its date
 //      is within its lifetime, or it follows one that came within kFollowsWithin. Any other is of
 //      the past: it is listed as failed or left, raises no event that programs see, and is not
-//      relayed. Releases up to 0.3.0 vouch for nothing and offer expired records for ever, so
-//      those are remembered.
+//      relayed. Expired records are remembered, as a neighbour may list them a little longer.
 class Membership {
 public:
     static constexpr Duration kAloneAfter = std::chrono::seconds(5);
@@ -80,7 +79,6 @@ public:
     bool accept_past(const Record& record, Duration age, Now now);
     // It lives, and this node has not just slept through the lifetime of its presence.
     static bool vouches_for(const Member& member, Instant now);
-    bool remembers_expired() const { return expired_.size() > 0; }
 
     // Of a record, before it is accepted: nobody needs to hear of it from us.
     bool is_superfluous(const Record& record) const;

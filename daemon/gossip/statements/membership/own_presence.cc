@@ -10,10 +10,7 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.name = core.self.name;
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
-    presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
-                         kFeatureSweepsRing | kFeatureServesAutoLeaves | kFeatureReadsMixed |
-                         kFeatureDirectLinks | kFeatureQueues |
-                         (core.self.knows_routes ? kFeatureRoutes : 0);
+    presence_.features = kFeaturesAlways;
 }
 
 void OwnPresence::handle_timeout(Instant now) {

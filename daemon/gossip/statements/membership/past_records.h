@@ -6,7 +6,7 @@
 #include "daemon/gossip/statements/records.h"
 
 // Records of members that have failed or left. Such a record looks like that of a living member, so
-// between hosts that read wire::Extra::past_record it travels only in that extra, with its age:
+// it travels only in wire::Extra::past_record, with its age:
 //
 //     age_s u32 | publisher[32] | epoch u64 | version u64 | created_ms u64 | lifetime_ms u32
 //     | kind u16 | flags u16 | signature[64] | body

@@ -17,7 +17,6 @@ void RecordRepair::handle_link_up(Link& link, Instant now) {
     Peer& peer = peers_[link.slot()];
     peer = {};
     peer.lists.emplace(kListRate, kListRate);
-    peer.brought_at = now;
     tell(link, now);
     peer.again_at = now + kHashesAgainAfter;
     again_at_ = std::min(again_at_, *peer.again_at);
@@ -51,18 +50,7 @@ void RecordRepair::handle_timeout(Instant now) {
     if (next_at_ > now) return;
     const Duration interval = now < young_until_ ? kIntervalYoung : kInterval;
     next_at_ = now + core_.random.between(interval * 9 / 10, interval * 11 / 10);
-    if (Link* link = links_.random(); link != nullptr && !is_futile(*link, now)) tell(*link, now);
-}
-
-bool RecordRepair::keeps_expired(const Link& link) const {
-    return membership_.remembers_expired() && !link.reads(wire::Extra::past_record);
-}
-
-// To tell our hashes now.
-bool RecordRepair::is_futile(const Link& link, Instant now) {
-    const Peer& peer = peers_[link.slot()];
-    return peer.is_far_apart && keeps_expired(link) && now - peer.brought_at >= kYoungFor &&
-           now - peer.told_at < kIntervalFutile;
+    if (Link* link = links_.random(); link != nullptr) tell(*link, now);
 }
 
 void RecordRepair::tell(Link& link, Instant now) {
@@ -87,17 +75,15 @@ void RecordRepair::compare_hashes(Link& from, const wire::Have& have, Instant no
         peer.holds_until[i] = std::max(peer.holds_until[i], lacked->holds_until);
         for (const Record* record : lacked->records) offer(from, *record, now);
     }
-    peer.is_far_apart = apart > kFarApart;
     if (unclear == 0) return;
-    const bool may_tell = !is_futile(from, now);
     const bool is_torn = apart >= kTornApart;
     // It may be the neighbour that has more, and then knows by our hashes what to send.
-    if (!is_torn && may_tell && now - peer.told_at >= kHashesAnsweredAfter) return tell(from, now);
+    if (!is_torn && now - peer.told_at >= kHashesAnsweredAfter) return tell(from, now);
     if (is_torn && !peer.lists->take(kListsWhenTorn - 1, now))
         return core_.count(Counter::refused_want_rate);
     list(from, unclear, is_torn ? kListsWhenTorn * kListFrames : kListFrames);
     // As after joining: do not wait for the next turn.
-    if (peer.is_far_apart && may_tell) next_at_ = std::min(next_at_, now + kIntervalYoung / 5);
+    if (apart > kFarApart) next_at_ = std::min(next_at_, now + kIntervalYoung / 5);
 }
 
 // Else it is enough to list what has changed since the neighbour had all of it. A bucket that fits
@@ -123,8 +109,6 @@ void RecordRepair::list(Link& to, std::uint64_t buckets, std::size_t frames_max)
         expanded = 0;
         ++frames;
     };
-    // An older release would answer with all that has expired here, in every round.
-    const bool only_pulls = keeps_expired(to);
     const std::size_t start = peer.list_from;
     for (std::size_t i = 0; i < wire::kRecordBuckets; ++i) {
         const std::size_t bucket = (start + i) % wire::kRecordBuckets;
@@ -141,7 +125,7 @@ void RecordRepair::list(Link& to, std::uint64_t buckets, std::size_t frames_max)
         }
         peer.list_from = (bucket + 1) % wire::kRecordBuckets;
         // A bucket too long for one frame is never `expanded`: both sides then only pull.
-        if (is_whole && listed.size() <= wire::kRecordsPerFrameMax && !only_pulls)
+        if (is_whole && listed.size() <= wire::kRecordsPerFrameMax)
             expanded |= std::uint64_t{1} << bucket;
     }
     if (!records.empty() || expanded != 0) send();
@@ -155,9 +139,7 @@ void RecordRepair::compare_versions(Link& from, const wire::Have& have, Instant 
         const Record* mine = records_.find(theirs.member);
         if (mine == nullptr ||
             is_newer(theirs.epoch, theirs.version, mine->epoch(), mine->version())) {
-            if (membership_.has_expired(theirs)) continue;
-            wanted.push_back(theirs.member);
-            if (mine == nullptr) peers_[from.slot()].brought_at = now;
+            if (!membership_.has_expired(theirs)) wanted.push_back(theirs.member);
         } else if (is_newer(mine->epoch(), mine->version(), theirs.epoch, theirs.version)) {
             offer(from, *mine, now);
         }
@@ -190,20 +172,16 @@ void RecordRepair::want(Link& from, std::span<const crypto::NodeId> members) {
 
 bool RecordRepair::offer(Link& to, const Record& record, Instant now) {
     const Member* const member = membership_.find(record.header.publisher);
-    // Until a neighbour has told what it reads, it may be one that takes a chunk as vouched for.
-    const bool is_older =
-        !to.reads_extras() || (to.reads(wire::Extra::reads) && !to.reads(wire::Extra::past_record));
-    if (member == nullptr || member->id == to.id() || is_older ||
-        Membership::vouches_for(*member, now)) {
+    if (member == nullptr || member->id == to.id() || Membership::vouches_for(*member, now)) {
         if (!answers_.take(to, now)) return false;
         send_record(to, record, now);
-    } else if (member->is_gone() && to.reads(wire::Extra::past_record)) {
+    } else if (member->is_gone()) {
         send_past(to, record, *member, now);
     }
     return true;
 }
 
-// With a leave goes the presence before it: the name, and what that host can read.
+// With a leave goes the presence before it, which has the name.
 void RecordRepair::send_past(Link& to, const Record& record, const Member& member, Instant now) {
     const Duration age = now - member.signed_at;
     const bool has_presence = record.header.kind == wire::Kind::leave && member.spoken != nullptr &&

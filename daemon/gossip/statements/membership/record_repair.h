@@ -21,10 +21,6 @@ public:
     // Of the buckets that a neighbour has otherwise: how many are to be listed whole.
     static constexpr int kFarApart = 8;
     static constexpr int kTornApart = 60;
-    // Releases up to 0.3.0 keep records that have expired here, and answer each row of hashes with
-    // up to 32 frames of them. Once such listings have named nobody new for kYoungFor, hashes are
-    // told only so often. Their own are still answered, which brings refreshes both ways.
-    static constexpr Duration kIntervalFutile = std::chrono::seconds(30);
     static constexpr std::size_t kListFrames = 8;  // what a handful of datagrams hold
     static constexpr std::size_t kListsWhenTorn = 4;
     static constexpr double kListRate = 20;  // listings a second and link
@@ -56,8 +52,6 @@ private:
         std::optional<TokenBucket> lists;
         TokenBucket past{kPastRate, kPastBurst};
         Instant told_at{};                // our hashes
-        Instant brought_at{};             // it has last listed a member that was unknown here
-        bool is_far_apart = false;        // by its last hashes
         std::optional<Instant> again_at;  // tell them once more
         // Of each bucket: which of our changes it has for certain, see Records::Lacked.
         std::array<std::uint64_t, wire::kRecordBuckets> holds_until{};
@@ -69,8 +63,6 @@ private:
     void send_past(Link& to, const Record& record, const Member& member, Instant now);
     void send_record(Link& to, const Record& record, Instant now);
     void tell(Link& link, Instant now);
-    bool keeps_expired(const Link& link) const;
-    bool is_futile(const Link& link, Instant now);
     bool is_to_be_listed_whole(const Peer& peer, std::size_t bucket) const;
     void list(Link& to, std::uint64_t buckets, std::size_t frames_max);
     void want(Link& from, std::span<const crypto::NodeId> members);

@@ -7,7 +7,7 @@
 
 namespace hearsay::gossip {
 
-std::uint64_t MemberCatalog::digest(const Link& /*link*/) const {
+std::uint64_t MemberCatalog::digest() const {
     const auto& sums = records_.bucket_hashes();
     return std::accumulate(sums.begin(), sums.end(), membership_.living().digest());
 }

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "daemon/gossip/statements/access/keeping.h"
-#include "daemon/gossip/statements/membership/failure_reports.h"
 
 namespace hearsay::gossip {
 
@@ -11,20 +10,12 @@ namespace hearsay::gossip {
 class MemberCatalog final : public Catalog {
 public:
     MemberCatalog(const Core& core, const Records& records, const Membership& membership,
-                  const FailureReports& failures, const Keeping& keeping)
-        : core_(core),
-          records_(records),
-          membership_(membership),
-          failures_(failures),
-          keeping_(keeping) {}
+                  const Keeping& keeping)
+        : core_(core), records_(records), membership_(membership), keeping_(keeping) {}
 
-    std::uint64_t digest(const Link& link) const override;
+    std::uint64_t digest() const override;
     std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
     std::vector<CatalogEntry> known(std::size_t bucket, Now now) const override;
-    bool is_compared_with(const Link& link) const override {
-        return failures_.is_compared_with(link);
-    }
-    bool agrees_with(const Link& link) const override { return failures_.agrees_with(link); }
 
 private:
     template <typename Filter>
@@ -33,7 +24,6 @@ private:
     const Core& core_;
     const Records& records_;
     const Membership& membership_;
-    const FailureReports& failures_;
     const Keeping& keeping_;
 };
 

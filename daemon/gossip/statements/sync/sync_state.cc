@@ -1,7 +1,6 @@
 #include "daemon/gossip/statements/sync/sync_state.h"
 
 #include "daemon/gossip/statements/clock.h"
-#include "daemon/gossip/statements/older_hosts.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -45,7 +44,7 @@ bool SyncState::handle_frame(Link& from, wire::Extra extra, ByteView bytes, Now 
         const auto request = CatalogRequest::decode(bytes);
         if (request && from.service() == Link::Service::all && peer.pages.take(1, now.monotonic))
             from.queue_extra(wire::Extra::catalog_page,
-                             page_for(*request, *catalogs_[request->catalog], from, now).encode());
+                             page_for(*request, *catalogs_[request->catalog], now).encode());
         return request.has_value();
     }
     update_at_ = now.monotonic;
@@ -128,21 +127,8 @@ void SyncState::catch_up(std::size_t catalog, Now now) {
         all.push_back(&link);
         if (source_of(&link).announced == kCurrent && best.size() < kSources) best.push_back(&link);
     });
-    // Nothing will show progress then, and only a further host can know more.
-    const bool is_uncompared = std::ranges::all_of(all, [&](const Link* link) {
-        return older_hosts::is_older(*link) && !catalogs_[catalog]->is_compared_with(*link);
-    });
-    if (is_uncompared && now.monotonic >= linked_at_ + older_hosts::kUncomparedDeadline)
-        state.progress_at = std::min(state.progress_at, now.monotonic - kDeadline);
-    const bool is_last_source = is_uncompared && own_[kMemberCatalog].is_current() &&
-                                membership_.alive_count() <= all.size() + 1;
     const bool is_stalled = now.monotonic >= state.progress_at + kDeadline;
-    for (Link* const link : best.empty() || is_stalled ? all : best) {
-        if (older_hosts::is_older(*link))
-            judge_older(catalog, *link, is_last_source, now.monotonic);
-        else
-            read(catalog, *link, now);
-    }
+    for (Link* const link : best.empty() || is_stalled ? all : best) read(catalog, *link, now);
 
     std::vector<std::optional<std::uint8_t>> levels;
     for (const Link* const link : all) {
@@ -174,18 +160,6 @@ void SyncState::read(std::size_t catalog, Link& link, Now now) {
     }
 }
 
-// An older release does not say whether it has caught up itself. It is taken to have, unless it has
-// just started too and a remembered host is missing.
-void SyncState::judge_older(std::size_t catalog, const Link& link, bool is_last_source,
-                            Instant now) {
-    const bool awaits_better = own_[catalog].level != kCurrent && !is_last_source;
-    if (now - link.opened_at <
-        older_hosts::time_to_catch_up(*catalogs_[catalog], catalog, awaits_better, link))
-        return;
-    const bool may_lack = !link.has_peer_run_for(kFailedAfter) && misses_remembered_host(now);
-    peers_[link.slot()].sources[catalog].read_at = may_lack ? std::uint8_t{0} : kCurrent;
-}
-
 bool SyncState::misses_remembered_host(Instant now) const {
     return std::ranges::any_of(remembered_, [&](const auto& host) {
         const auto& [id, has_left] = host;
@@ -195,14 +169,17 @@ bool SyncState::misses_remembered_host(Instant now) const {
     });
 }
 
-// Released programs wait for this without a limit, so beside any neighbour it comes true at last.
+// Programs wait for this without a limit, so beside any neighbour it comes true at last.
 void SyncState::note_compared(Instant now) {
+    // Two hosts may differ for good: one has less room, or follows another admin key.
+    constexpr Duration kDifferingCountsAfter = std::chrono::minutes(1);
+    // A neighbour that is not admitted counts only after a better one has had time to link.
+    constexpr Duration kUnadmittedCountsAfter = std::chrono::seconds(10);
     has_compared_ |= own_[kAccessCatalog].has_read && own_[kKeptCatalog].has_read;
     links_.for_each([&](const Link& link) {
         const bool is_admitted = (admitted_ & link.mask()) != 0;
         has_compared_ |=
-            now - link.opened_at >= (is_admitted ? older_hosts::kDifferingCountsAfter
-                                                 : older_hosts::kUncomparedCountsAfter);
+            now - link.opened_at >= (is_admitted ? kDifferingCountsAfter : kUnadmittedCountsAfter);
     });
 }
 
@@ -218,9 +195,9 @@ bool SyncState::tell_levels(Instant now) {
             std::min<std::uint8_t>(own_[catalog].level, is_in_doubt ? kCurrent - 1 : kCurrent);
     bool has_told_all = true;
     links_.for_each([&](Link& link) {
-        if ((admitted_ & link.mask()) == 0 || older_hosts::is_older(link)) return;
+        if ((admitted_ & link.mask()) == 0) return;
         Peer& peer = peers_[link.slot()];
-        if (peer.told != levels && link.reads(wire::Extra::sync_levels)) {
+        if (peer.told != levels && link.is_negotiated()) {
             Bytes frame(levels.begin(), levels.end());
             frame.push_back(peer.sources.front().announced ? 0 : 1);
             if (link.queue_extra(wire::Extra::sync_levels, std::move(frame))) peer.told = levels;

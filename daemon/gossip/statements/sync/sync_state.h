@@ -25,8 +25,7 @@ class SyncState {
 public:
     // With eight links a host, four hops span some thousands of hosts.
     static constexpr std::uint8_t kCurrent = 4;
-    // Work waits this long for a first link, and then for each sign of progress. Groups, queues
-    // and requests of 0.4.0 wait as long at a start.
+    // Work waits this long for a first link, and then for each sign of progress.
     static constexpr Duration kDeadline = std::chrono::seconds(3);
     // Remembered hosts that have not been found this long after the first link count as failed.
     // A switch port under the spanning tree protocol forwards after 30 s.
@@ -92,7 +91,6 @@ private:
     void restart_deadlines(Instant now);
     void catch_up(std::size_t catalog, Now now);
     void read(std::size_t catalog, Link& link, Now now);
-    void judge_older(std::size_t catalog, const Link& link, bool is_last_source, Instant now);
     bool misses_remembered_host(Instant now) const;
     void note_compared(Instant now);
     bool tell_levels(Instant now);

@@ -276,12 +276,12 @@ void Board::handle_link_up(const Link& link, Now now) {
 }
 
 bool Board::is_compared_with(const Link& link) const {
-    return link.reads(wire::Extra::value) && link.service() == Link::Service::all;
+    return link.is_negotiated() && link.service() == Link::Service::all;
 }
 
 bool Board::tell_digest(Link& link, bool /*wants_answer*/) {
     Bytes said;
-    ByteWriter(said).u64(digest(link));
+    ByteWriter(said).u64(digest());
     return link.queue_extra(wire::Extra::value_digest, std::move(said));
 }
 

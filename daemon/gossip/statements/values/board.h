@@ -109,13 +109,12 @@ private:
     void note_change(Now now, bool is_renewal);
     void tell_event(const Value& value);
     bool is_compared_with(const Link& link) const override;
-    std::uint64_t digest(const Link&) const override { return table_.sums().digest(); }
-    Sums bucket_sums(const Link&) const override { return table_.sums().of_buckets(); }
+    std::uint64_t digest() const override { return table_.sums().digest(); }
+    Sums bucket_sums() const override { return table_.sums().of_buckets(); }
     Sums part_sums(std::size_t bucket) const override { return table_.sums().of_parts(bucket); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
     std::vector<CatalogEntry> offered(std::size_t bucket, Now now) const override;
-    bool agrees_with(const Link& link) const override { return comparison_.agrees_with(link); }
     void handle_value(Link& from, ByteView bytes, Now now);
 
     Core& core_;

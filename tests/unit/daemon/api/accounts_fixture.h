@@ -94,7 +94,6 @@ struct AccountsFixture {
         gossip::MemberSnapshot& member = target.node_snapshot.members.emplace_back();
         member.id = crypto::Ed25519Signer(crypto::random_secret()).id();
         member.name = name;
-        member.reads_letters = member.keeps_messages = member.opens_sealed = true;
         gossip::KeepingSnapshot::Host& host = target.node_keeping.hosts.emplace_back();
         host.id = member.id;
         host.name = name;

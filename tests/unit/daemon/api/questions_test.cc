@@ -218,7 +218,6 @@ TEST_CASE("whoever has not answered is reminded, and says it again", "[questions
     for (std::size_t i = 0; i < 150; ++i) {
         gossip::MemberSnapshot member;
         member.id.bytes[0] = static_cast<std::uint8_t>(i + 1);
-        member.reads_letters = true;
         fixture.target.node_snapshot.members.push_back(member);
     }
     fixture.send("{\"op\":\"ask\",\"topic\":\"load\",\"size\":0}\n");
@@ -253,7 +252,6 @@ TEST_CASE("a host that was not asked neither answers nor gets the answer", "[que
     QuestionFixture fixture;
     gossip::MemberSnapshot asked;
     asked.id.bytes[0] = 1;
-    asked.reads_letters = true;
     fixture.target.node_snapshot.members.push_back(asked);
     fixture.send("{\"op\":\"ask\",\"topic\":\"load\",\"size\":0}\n");
     fixture.accept(1);
@@ -282,10 +280,11 @@ TEST_CASE("a host that was not asked neither answers nor gets the answer", "[que
 // Asks hosts that may end while the request waits to be sent.
 struct EndingHosts : QuestionFixture {
     explicit EndingHosts(std::uint8_t count) {
+        // They may not announce their responders, so each is tried.
+        target.node_keeping.rules = {{api::kRespondersKey, {"nobody"}}};
         for (std::uint8_t number = 1; number <= count; ++number) {
             gossip::MemberSnapshot member;
             member.id.bytes[0] = number;
-            member.reads_letters = true;
             target.node_snapshot.members.push_back(member);
         }
     }

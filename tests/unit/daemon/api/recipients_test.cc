@@ -145,12 +145,12 @@ TEST_CASE("a message is sealed only for keys, roles and names that the keeper si
 TEST_CASE("payloads are sealed away from the loop, one after the other", "[sealed]") {
     RecipientsFixture f;
     const crypto::NodeId db = f.add_member("db1", "db1");
-    f.member(f.add_member("old", "old")).opens_sealed = false;
+    f.add_member("db2", "db2");
     auto& ann = f.as("ann");
     const std::string large((1 << 20) - 1, 'x');  // too large once it is sealed
     ann.ask(Json{{"op", "publish.sealed"},
                  {"topic", "t"},
-                 {"to", {"db1", "old"}},
+                 {"to", {"db1", "db2"}},
                  {"sizes", {6, large.size(), 6}}}
                 .dump(),
             "marker" + large + "marker");
@@ -169,15 +169,10 @@ TEST_CASE("payloads are sealed away from the loop, one after the other", "[seale
     CHECK(reply["recipients"].size() == 2);
     CHECK(ann.conversation.wants_input());
 
-    ann.ask(R"({"op":"publish.sealed","topic":"t","to":["old"],"size":0})");
-    f.finish_aside();
-    f.hub.handle_event(FakeTarget::accepted(3));
-    CHECK(ann.take().at(0)["too_old"] == Json{"old"});
-
     ann.ask(R"({"op":"publish.sealed","topic":"t","to":["db1"],"size":0})");
     f.clients.clear();  // it is gone before that is done
     f.finish_aside();
-    CHECK(f.target.published.size() == 3);
+    CHECK(f.target.published.size() == 2);
 }
 
 TEST_CASE("sealed text goes to root and to named readers, and leaves others a gap", "[sealed]") {

@@ -42,8 +42,6 @@ void fill_members(gossip::Snapshot& snapshot) {
         member.epoch = 40U + i;
         member.age = 90s + 250us;
         member.last_heard = 500ms;
-        member.reads_letters = member.keeps_messages = member.opens_sealed = i < 3;
-        member.reads_more_hosts = i < 2;
     }
     snapshot.members[1].rtt = 50us;
     snapshot.members[1].clock_offset_ms = -12;
@@ -92,8 +90,6 @@ void fill_rules(gossip::KeepingSnapshot& keeping) {
                       true,
                       true,
                       false,
-                      false,
-                      false,
                       HasSecret::same,
                       "alpha"},
                      {recorded_key(2),
@@ -102,8 +98,6 @@ void fill_rules(gossip::KeepingSnapshot& keeping) {
                       DecidedBy::person,
                       kRecordedMs,
                       {"ops", "web"},
-                      false,
-                      true,
                       false,
                       true,
                       false,

@@ -17,7 +17,6 @@ struct SelectionFixture : AccountsFixture {
         add_member(name, signed_name);
         gossip::MemberSnapshot& member = target.node_snapshot.members.back();
         member.tags = std::move(tags);
-        member.reads_more_hosts = true;
         return member;
     }
     Json request(const char* op, const std::string& members) {
@@ -123,30 +122,38 @@ TEST_CASE("an exception covers namesakes, and hosts whose tags are unknown", "[s
     CHECK(f.reply["warnings"].size() == 1);
 }
 
-TEST_CASE("older hosts get the 16 words, and the rest of them are named", "[selection]") {
+TEST_CASE("the hosts beyond a letter's 16 words are in its tail", "[selection]") {
     SelectionFixture f;
-    const auto old_count = GENERATE(std::size_t{0}, std::size_t{16}, std::size_t{19});
-    for (std::size_t i = 0; i < 40; ++i)
-        f.add("web" + std::to_string(i), {{"env", "test"}}).reads_more_hosts = i >= old_count;
-    f.add("web99", {{"env", "prod"}}).reads_more_hosts = false;
+    for (std::size_t i = 0; i < 40; ++i) f.add("web" + std::to_string(i), {{"env", "test"}});
+    f.add("web99", {{"env", "prod"}});
     const gossip::Letter letter = f.publish(R"("to":["web*"],"except":["env=prod"])");
-    std::set<std::string> missed;
-    for (const gossip::MemberSnapshot& host : f.target.node_snapshot.members) {
-        const gossip::Addressee addressee{host.id, host.tags, {}};
-        const bool delivers = host.reads_more_hosts ? gossip::is_for(addressee, letter)
-                                                    : gossip::is_meant(addressee, letter.to);
-        if (host.name == "alpha" || host.name == "web99")
-            CHECK_FALSE(delivers);
-        else if (!delivers)
-            missed.insert(host.name);
-    }
-    CHECK(missed.size() == (old_count == 19 ? 3 : 0));
-    CHECK(f.reply["too_old"].get<std::set<std::string>>() == missed);
-    CHECK(f.reply["hosts"] == 40 - missed.size());
+    for (const gossip::MemberSnapshot& host : f.target.node_snapshot.members)
+        CHECK(gossip::is_for({host.id, host.tags, {}}, letter) ==
+              (host.name != "alpha" && host.name != "web99"));
+    CHECK(f.reply["hosts"] == 40);
 
     // A tag reaches them all.
     CHECK(f.publish(R"("to":["env=test","web*"])").to.front() == "env=test");
-    CHECK(f.reply["too_old"].empty());
+}
+
+TEST_CASE("a durable message is refused if it cannot name a host that it should wait for",
+          "[selection]") {
+    SelectionFixture f;
+    RememberedHost& absent = f.target.remembered.emplace_back();
+    absent.is_secondhand = true;
+    absent.member.id.bytes[0] = 77;
+    absent.member.name = "spare";
+    absent.member.state = gossip::MemberState::failed;
+    absent.member.tags = {{"rack", "0"}};
+    Json racks;
+    for (std::size_t i = 0; i < gossip::Letter::kWordsMax + 1; ++i) {
+        f.add("web" + std::to_string(i), {{"rack", std::to_string(i)}});
+        racks.push_back("rack=" + std::to_string(i));
+    }
+    const Json reply = f.request("select", R"("lifetime":86400,"to":)" + racks.dump());
+    CHECK_THAT(reply["error"]["message"].get<std::string>(), Catch::Contains("wait for spare"));
+    racks.erase(racks.size() - 1);
+    CHECK(f.request("select", R"("lifetime":86400,"to":)" + racks.dump())["ok"] == true);
 }
 
 TEST_CASE("a kept message carries a name only if one host has it", "[selection]") {

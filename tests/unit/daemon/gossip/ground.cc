@@ -118,7 +118,6 @@ SessionEnds make_session(Ground& near, unsigned far, bool near_dialled, std::uin
     ends.near.sealer = &near.sealer;
     ends.near.codec = near.codecs.find(wire::kFlatbuffersId);
     ends.near.readable = {wire::kFlatbuffersId};
-    ends.near.reads_extras = true;
     ends.near.network_secret = near.core.secret(0).clone();
 
     ends.far.peer = near.core.self_id;

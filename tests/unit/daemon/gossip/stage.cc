@@ -19,15 +19,8 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       intake(core, parts(), spread, deliverer),
       repair(core, parts(), intake, spread, deliverer.history().refetch()) {}
 
-Link& Stage::add_link(unsigned number, Now now, bool reads_extras) {
+Link& Stage::add_link(unsigned number, Now now, bool is_leaf) {
     SessionEnds ends = make_session(ground, number, false);
-    ends.near.reads_extras = reads_extras;
-    return establish(number, std::move(ends), now);
-}
-
-Link& Stage::add_tracking_link(unsigned number, bool is_leaf, Now now) {
-    SessionEnds ends = make_session(ground, number, false);
-    ends.near.reads_extras = ends.near.tracks_streams = true;
     ends.near.is_leaf = is_leaf;
     return establish(number, std::move(ends), now);
 }
@@ -39,7 +32,7 @@ Link& Stage::establish(unsigned number, SessionEnds ends, Now now) {
     Link* link = links.establish(std::move(ends.near), now.monotonic, is_new);
     membership.handle_link_up(node_of(number), link->slot(), place(number), now.monotonic);
     repair.handle_link_up(*link, now.monotonic);
-    inventory.handle_link_up(*link, now.monotonic);
+    inventory.handle_link_up(*link);
     return *link;
 }
 

@@ -16,9 +16,7 @@ struct Stage {
     }
 
     // Node `number` at place(number) becomes a neighbour; told of to repair and membership.
-    Link& add_link(unsigned number, Now now = after(0s), bool reads_extras = true);
-    // The same with wire::kFlagTracksStreams.
-    Link& add_tracking_link(unsigned number, bool is_leaf = false, Now now = after(0s));
+    Link& add_link(unsigned number, Now now = after(0s), bool is_leaf = false);
     Link& establish(unsigned number, SessionEnds ends, Now now);
     Link& link(unsigned number) { return *links.find(node_of(number)); }
     MessageId publish(std::string_view payload, Now now, std::string_view topic = "t");

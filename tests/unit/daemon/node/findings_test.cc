@@ -343,7 +343,7 @@ TEST_CASE("hubs are short when they cannot give each leaf two places", "[finding
         NodeFacts facts = healthy();
         for (std::uint8_t i = 0; i < hubs + leaves; ++i) {
             auto& added = facts.snapshot.members.emplace_back(member("m" + std::to_string(i), i));
-            (i < hubs ? added.can_be_hub : added.is_leaf) = true;
+            added.is_leaf = i >= hubs;
         }
         CHECK(health_of(find_problems(facts, {})).sentences.empty());  // so `check` exits with 0
         return codes(facts);
@@ -410,20 +410,30 @@ TEST_CASE("busy topics with few readers get the line that routes them", "[findin
         }));
 }
 
-TEST_CASE("old hosts are named if they keep flood.routed from working", "[findings]") {
-    gossip::Snapshot snapshot;
-    gossip::MemberSnapshot& pi = snapshot.members.emplace_back();
-    pi.id.bytes[0] = 1;
-    pi.name = "pi";
-    config::Flood flood;
-    flood.routed = {"telemetry/*"};
-    CHECK_FALSE(advice_on_routes(snapshot, flood));
-    snapshot.routing.old_hosts = {pi.id};
-    const Finding advice = advice_on_routes(snapshot, flood).value();
-    CHECK(advice.code == "routes_blocked");
-    CHECK(health_of({advice}).sentences.empty());
-    CHECK_THAT(advice.text, Catch::EndsWith("older than 0.4.0: pi"));
-    CHECK_FALSE(advice_on_routes(snapshot, {}));
+TEST_CASE("living members before 0.6.0 are one error, by the numbers of their version",
+          "[findings]") {
+    NodeFacts facts = healthy();
+    std::uint8_t key = 0;
+    for (const std::string version : {"0.1.0", "0.5.12", "0.6.0", "0.10.0", "1.0.0", "interop"})
+        facts.snapshot.members.emplace_back(member("v" + version, ++key)).software =
+            "hearsay " + version;
+    facts.snapshot.members.emplace_back(member("off", ++key, gossip::MemberState::left)).software =
+        "hearsay 0.5.0";
+    CHECK(codes(facts) == Codes{"too_old"});
+    CHECK(find_problems(facts, {}).front().severity == Severity::error);
+    CHECK_THAT(sentence(facts), Catch::StartsWith("v0.1.0, v0.5.12 run a release before 0.6.0"));
+}
+
+TEST_CASE("a refused host is named as well as it is known, and no firewall is blamed",
+          "[findings]") {
+    NodeFacts facts = healthy();
+    const crypto::NodeId id = member("", 7).id;
+    facts.snapshot.refused_hosts = {{id, kOther}};
+    facts.discovery.heard = {{id, kOther, 1s, 60s}};
+    CHECK_THAT(sentence(facts),
+               Catch::StartsWith(crypto::short_text(id) + " at 10.0.0.2:4327 runs a release"));
+    facts.remembered_names[id] = "pi";
+    CHECK_THAT(sentence(facts), Catch::StartsWith("pi runs a release"));
 }
 
 TEST_CASE("a stop names the topics of what it could not send", "[findings]") {

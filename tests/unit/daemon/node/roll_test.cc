@@ -170,14 +170,17 @@ TEST_CASE("a replaced host is remembered but not expected, and no impostor repla
     gossip::MemberSnapshot& namesake = snapshot.members.emplace_back();
     namesake.id.bytes[0] = 9;
     namesake.name = "bench1";
-    namesake.opens_sealed = true;
     roll.note(snapshot, nobody_is_unlisted, {kRollDayMs}, {namesake.id});
     CHECK(roll.with_absent({}).members.size() == 4);
     roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
     const Roll saved(roll.encode());
     CHECK(saved.with_absent({}).members.size() == 3);
     CHECK(saved.all().front().is_replaced);
-    CHECK(saved.all().back().member.opens_sealed);
+}
+
+TEST_CASE("a roll has the three flags that hosts of 0.6.0 need of an offline host", "[roll]") {
+    constexpr std::size_t kFlagsPlace = crypto::NodeId::kSize + sizeof(std::uint64_t);
+    CHECK((roll_of_three().encode().at(kFlagsPlace) & 0x13) == 0x13);
 }
 
 TEST_CASE("what is read of a damaged roll is written as it was read", "[roll]") {

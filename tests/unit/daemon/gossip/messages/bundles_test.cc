@@ -106,9 +106,9 @@ TEST_CASE("a path that shrinks is noticed although the ends of bundles pass", "[
     CHECK(pair.has_all_once());
 }
 
-TEST_CASE("a neighbour that reads no bundles is sent chunks", "[bundles]") {
+TEST_CASE("a neighbour is sent chunks until it has said what it reads", "[bundles]") {
     Stage stage;
-    stage.add_link(2).set_extras_read(wire::kExtrasRead & ~wire::bit_of(wire::Extra::fragment));
+    stage.add_link(2);
     stage.add_link(3).set_extras_read(wire::kExtrasRead);
     stage.publish(kFortyChunks, after(0s));
     CHECK(only<wire::Chunk>(stage.flush_to(2, after(0s))).size() > 16);

@@ -42,8 +42,8 @@ TEST_CASE("a checkpoint names the head at the join, however late it is asked for
     const StreamKey key{node_of(5), kEpoch};
     Progress& progress = host.streams.progress();
     progress.note_claim(key, 7, kStart, kStart);
-    Link& joiner = host.add_tracking_link(2, false, after(1s));
-    host.inventory.handle_link_up(joiner, kStart + 1s);
+    Link& joiner = host.add_link(2, after(1s));
+    host.inventory.handle_link_up(joiner);
     host.inventory.handle_timeout(kStart + 1s);
     progress.note_claim(key, 8, kStart + 2s, kStart + 2s);
     // The greeting has been on its way for two seconds.
@@ -53,16 +53,14 @@ TEST_CASE("a checkpoint names the head at the join, however late it is asked for
     CHECK(decode_checkpoint(host.far.at(2).extras().back().second).value().old_to == 7);
 }
 
-TEST_CASE("only beside an older neighbour does the joining time excuse numbers", "[gaps]") {
-    const bool is_older = GENERATE(false, true);
+TEST_CASE("the joining time alone excuses no number", "[gaps]") {
     Stage host;
     const StreamKey key{node_of(5), kEpoch};
-    const std::uint64_t unread = is_older ? wire::bit_of(wire::Extra::checkpoint_request) : 0;
-    host.add_tracking_link(2).set_extras_read(wire::kExtrasRead & ~unread);
+    host.add_link(2).set_extras_read(wire::kExtrasRead);
     host.inventory.handle_heads(host.link(2), {}, kStart);
     host.inventory.handle_heads(host.link(2), std::array{Head{key, 7, 0}}, kStart + 2s);
     host.gaps.handle_timeout(kStart + 2s);
-    CHECK(host.streams.progress().find(key)->first_owed() == (is_older ? 8 : 1));
+    CHECK(host.streams.progress().find(key)->first_owed() == 1);
 }
 
 }  // namespace

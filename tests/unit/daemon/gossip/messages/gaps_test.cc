@@ -10,8 +10,8 @@ using State = Listing::State;
 // Node 1 has had neighbours 2 and 3 for a while. Node 5 publishes.
 struct Listener : Stage {
     explicit Listener(const config::Gossip& config = {}) : Stage(config) {
-        add_tracking_link(2);
-        add_tracking_link(3);
+        add_link(2);
+        add_link(3);
         inventory.handle_heads(link(2), {}, kStart);
     }
     void receive_number(std::uint64_t seq) {
@@ -116,15 +116,6 @@ TEST_CASE("what is older than the start is missed only after a clean stop", "[ga
     CHECK(host.gaps.losses(kStart + 20s).empty());
 }
 
-TEST_CASE("a released publisher's first numbers are missed only after a partition", "[gaps]") {
-    const bool was_partitioned = GENERATE(false, true);
-    Listener host;
-    host.add_member(5, {}, after(was_partitioned ? 9s : 0s));
-    host.hear_head(5);
-    host.run(10s);
-    CHECK(host.missed() == (was_partitioned ? 5 : 0));
-}
-
 TEST_CASE("after a restart new holes are asked about before old ones", "[gaps]") {
     config::Gossip config;
     config.flood.leaf = true;
@@ -174,7 +165,7 @@ TEST_CASE("a leaf believes that a number was filtered only by its present filter
 
 TEST_CASE("a hub pushes by the newest filter, and nothing before the first", "[leaf]") {
     Stage hub;
-    Link& leaf = hub.add_tracking_link(2, true);
+    Link& leaf = hub.add_link(2, after(0s), true);
     const auto is_pushed = [&](std::string_view topic, std::size_t size = 1) {
         const std::size_t before = leaf.chunks_queued();
         hub.publish(std::string(size, 'x'), after(0s), topic);

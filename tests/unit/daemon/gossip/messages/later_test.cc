@@ -55,16 +55,6 @@ TEST_CASE("a later kind of several chunks is passed on with its paths", "[flood]
     next.check_invariants();
 }
 
-TEST_CASE("a neighbour that reads no extras gets later kinds of one chunk only", "[flood][later]") {
-    LaterScene scene;
-    scene.add_link(6, after(0s), false);
-    scene.receive_all(2, scene.later(1, 2'500));
-    CHECK(scene.chunks_to(6).empty());
-    CHECK(scene.chunks_to(4).size() > 1);
-    scene.receive_all(2, scene.later(2, 100));
-    CHECK(scene.chunks_to(6).size() == 1);
-}
-
 TEST_CASE("a later kind is passed on once, for as long as it lives", "[flood][later]") {
     LaterScene scene;
     const Batch batch = scene.later(1, 2'500, 600'000);

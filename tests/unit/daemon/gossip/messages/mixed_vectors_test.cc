@@ -66,7 +66,7 @@ TEST_CASE("golden: the mixing notice and the feature", "[mixing]") {
     CHECK(encode_mixing_notice(notice) == mixed_vector("notice"));
     CHECK(encode_mixing_notice(decode_mixing_notice(mixed_vector("notice")).value()) ==
           mixed_vector("notice"));
-    CHECK(decode_presence(mixed_vector("presence")).value().features == kFeatureReadsMixed);
+    CHECK(decode_presence(mixed_vector("presence")).value().features == 64);
 }
 
 TEST_CASE("golden: the numbers of requests") {
@@ -94,7 +94,7 @@ TEST_CASE("golden: checkpoints and start queries") {
 
     const StreamKey origin{crypto::NodeId::from(counting_from(32)), 2000};
     bytes = mixed_vector("start_reply", "checkpoints.txt");
-    CHECK(encode_start_query({stream, 7, origin, 5, age, true, false, {3, 63}}) == bytes);
+    CHECK(encode_start_query({stream, 7, origin, 5, age, true, {3, 63}}) == bytes);
     CHECK(encode_start_query(decode_start_query(bytes).value()) == bytes);
     ++bytes.back();  // no link has that slot
     CHECK(!decode_start_query(bytes));

@@ -1,7 +1,6 @@
 #include "daemon/gossip/messages/publish/mixing.h"
 
 #include "crypto/keeping.h"
-#include "daemon/gossip/messages/publish/uncopied.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/stage.h"
@@ -179,101 +178,37 @@ TEST_CASE("a stop counts the unsent messages of a mixed batch by topic", "[mixin
 }
 
 struct MixingStage : ground::Stage {
-    void publish_mixed(const Texts& topics, std::uint32_t lifetime_ms) {
-        const Now now = ground::after(2s);
-        Draft draft{topics.front(), lifetime_ms, now};
-        for (const std::string& topic : topics) {
-            Draft one{topic, lifetime_ms, now};
-            one.add(bytes_of(topic));
-            draft.add(one);
-        }
-        mixing.note_mixed(draft);
-        intake.publish(draft, now);
-    }
-    Texts copies_at(Duration elapsed) {
-        const Now now = ground::after(elapsed);
-        mixing.handle_timeout(now.monotonic);
-        Texts topics;
-        while (const auto copy = mixing.take_copy(now.monotonic)) {
-            CHECK(copy->created.wall == ground::after(2s).wall);
-            CHECK(text_of(copy->bytes) == copy->topic);
-            topics.push_back(copy->topic);
-            intake.publish(*copy, now);
-        }
-        return topics;
-    }
-    Mixing mixing{core, links, store, streams, membership, keeping};
+    Mixing mixing{core, links, membership, keeping};
 };
 
-TEST_CASE("an older member ends mixing, and gets one copy of what still lives", "[mixing]") {
+TEST_CASE("mixing begins once the host has caught up, and does not pause again", "[mixing]") {
     MixingStage stage;
-    Presence newer;
-    newer.features = kFeatureReadsMixed;
-    stage.add_member(2, newer);
-    stage.core.sync.values = SyncStage::syncing;
-    CHECK_FALSE(stage.mixing.is_on(ground::kStart + 2s));
-    stage.core.sync.values = SyncStage::current;
-    CHECK(stage.mixing.is_on(ground::kStart + 2s));
-    stage.publish_mixed({"a", "b"}, 60'000);
-    stage.publish_mixed({"short", "lived"}, 1'000);
-    stage.publish_mixed({"c", "a"}, 60'000);
-    CHECK(stage.copies_at(3s).empty());
-    stage.add_member(3);
-    CHECK(stage.copies_at(4s) == Texts{"a", "b", "c", "a"});
-    CHECK_FALSE(stage.mixing.is_on(ground::kStart + 4s));
-    stage.add_member(4);
-    CHECK(stage.copies_at(5s).empty());
-    CHECK(stage.counted(Counter::messages_delivered) == 6);
-}
-
-TEST_CASE("an older member is named for living mixed batches that have no copies", "[mixing]") {
-    const bool is_older = GENERATE(false, true);
-    const Duration lifetime = GENERATE(3s, 20s, 3600s);
-    const Duration copied_at = GENERATE(4s, 12s, 3600s);
-    CAPTURE(is_older, lifetime / 1s, copied_at / 1s);
-    MixingStage stage;
-    Uncopied uncopied{stage.store, stage.streams, stage.membership, stage.keeping};
-    stage.publish_mixed({"a", "b"}, static_cast<std::uint32_t>(lifetime / 1ms));
-    Presence presence;
-    presence.features = is_older ? 0 : kFeatureReadsMixed;
-    stage.add_member(2, presence, ground::after(3s));
-    for (Duration elapsed = 3s; elapsed < 90s; elapsed += 1s) {
-        if (elapsed == copied_at) stage.copies_at(elapsed);
-        stage.intake.handle_timeout(ground::kStart + elapsed);
-        uncopied.handle_timeout(ground::kStart + elapsed);
+    Mixing& mixing = stage.mixing;
+    for (const SyncStage stage_now : {SyncStage::syncing, SyncStage::current}) {
+        stage.core.sync.values = stage_now;
+        mixing.handle_timeout(ground::kStart);
+        CHECK(mixing.is_on(ground::kStart) == (stage_now == SyncStage::current));
     }
-    const bool is_named = is_older && lifetime > 3s && copied_at > 90s;
-    const auto found = uncopied.snapshot(ground::kStart + 90s);
-    CHECK(found.hosts.contains(ground::node_of(2)) == is_named);
-    CHECK(found.publishers.contains(stage.core.self_id) == is_named);
-    CHECK(uncopied.snapshot(ground::kStart + 12min).hosts.empty());
+    stage.core.sync.values = SyncStage::syncing;
+    CHECK(mixing.is_on(ground::kStart));
 }
 
-TEST_CASE("nothing is mixed for a host that has left, unless it is known to read that",
-          "[mixing]") {
-    enum class Seen { never, older, newer, newer_in_an_earlier_run };
-    const Seen seen =
-        GENERATE(Seen::never, Seen::older, Seen::newer, Seen::newer_in_an_earlier_run);
-    const bool says_so = GENERATE(false, true);
-    MixingStage stage;
-    const ground::Author member(2);
+TEST_CASE("a copy that a host of 0.6.0 has signed is relayed, but not delivered", "[mixing]") {
+    ground::Stage stage;
+    stage.add_link(2);
     stage.add_link(3);
-    Presence presence;
-    presence.features = seen == Seen::older ? 0 : kFeatureReadsMixed;
-    const std::uint64_t epoch = ground::kEpoch - (seen == Seen::newer_in_an_earlier_run ? 1 : 0);
-    if (seen != Seen::never)
-        stage.receive_and_check(3, member.presence(epoch, 1, presence).chunk(), ground::after(0s));
-    ground::Batch leave = member.leave(ground::kEpoch, 2);
-    leave.header.flags = says_so ? wire::kFlagLeftReadingMixed : 0;
-    member.sign(leave);
-    stage.receive_and_check(3, leave.chunk(), ground::after(1s));
-    REQUIRE(stage.membership.find(member.id())->state == MemberState::left);
-    const bool is_known = says_so || seen == Seen::newer;
-    CHECK(stage.mixing.is_on(ground::kStart + 2s) == is_known);
-    CHECK(std::ranges::count(stage.mixing.older_members(), member.id()) == (is_known ? 0 : 1));
+    const ground::Author publisher(5);
+    ground::Batch copy = publisher.message(1, "again");
+    copy.header.flags = wire::kFlagCopy;
+    publisher.sign(copy);
+    stage.receive_and_check(2, copy.chunk(), ground::after(0s));
+    CHECK(ground::only<wire::Chunk>(stage.flush_to(3, ground::after(0s))).size() == 1);
+    CHECK(stage.counted(Counter::messages_delivered) == 0);
+    stage.receive_and_check(2, publisher.message(2, "new").chunk(), ground::after(0s));
+    CHECK(stage.counted(Counter::messages_delivered) == 1);
 }
 
-TEST_CASE("a publisher that starts after a goodbye of this version mixes", "[mixing]") {
+TEST_CASE("a publisher that starts after a goodbye mixes", "[mixing]") {
     ground::Lan lan;
     lan.add(1);
     lan.add(3);

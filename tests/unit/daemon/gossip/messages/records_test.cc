@@ -43,22 +43,21 @@ TEST_CASE("a presence is believed, kept and passed on once", "[flood]") {
 
 TEST_CASE("a record can be sent long after it has left the store", "[flood]") {
     Scene scene;
-    scene.intake.handle_timeout(after(1h).monotonic);
+    scene.intake.handle_timeout(after(100s).monotonic);
     REQUIRE(scene.store.size() == 0);
     const Record& record = *scene.records.find(scene.author.id());
     const std::array members{scene.author.id()};
     wire::Want want;
     want.records = members;
-    // It has lapsed, so not to a neighbour that would take it as vouched for.
-    scene.link(3).set_extras_read(wire::kExtrasRead);
-    scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
-    CHECK(scene.chunks_to(3, 1h).empty());
-    scene.link(3).set_extras_read(wire::kExtrasRead & ~wire::bit_of(wire::Extra::past_record));
-    scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
-    const auto chunks = scene.chunks_to(3, 1h);
+    scene.repair.handle_want(scene.link(3), want, after(100s).monotonic);
+    const auto chunks = scene.chunks_to(3, 100s);
     REQUIRE(chunks.size() == 1);
     CHECK(chunks[0].header.kind == wire::Kind::presence);
     CHECK(chunks[0].signature == record.signature);
+    // Once it has lapsed it is not sent, as the neighbour would take it as vouched for.
+    scene.acknowledge(3, after(100s));
+    scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
+    CHECK(scene.chunks_to(3, 1h).empty());
     scene.check_invariants();
 }
 

@@ -256,7 +256,7 @@ TEST_CASE("a kept message stays sealed on disk until a late recipient opens it",
         CHECK_FALSE(lan.has_on_disk(number, "the marker"));
     }
 
-    SECTION("also from records that it stored without delivering, as an older release does") {
+    SECTION("also from records that it stored without delivering") {
         const KeptRecords records = lan.engine(2).kept_records();
         lan.join(
             4, [&](EngineSetup& setup) { setup.kept = records; }, false);
@@ -416,26 +416,17 @@ TEST_CASE("a letter names its user within bounds, and stands if the name is bad"
     CHECK(decode_letter(bytes) == Letter{});
 }
 
-TEST_CASE("a presence says whether its host opens sealed messages", "[sealed]") {
+TEST_CASE("the features of a presence take the place of an address", "[sealed]") {
     SealedLan lan(2);
-    for (const MemberSnapshot& member : lan.engine(1).snapshot(lan.now()).members) {
-        CHECK(member.opens_sealed);
+    for (const MemberSnapshot& member : lan.engine(1).snapshot(lan.now()).members)
         CHECK(member.addresses.size() == 1);
-    }
     Presence presence;
     presence.addresses.assign(kAddressesMax, ground::place(1));
     CHECK(decode_presence(encode_presence(presence)).value().features == 0);
-    presence.features = kFeatureOpensSealed;
+    presence.features = kFeaturesAlways;
     const Bytes body = encode_presence(presence);
     presence.addresses.pop_back();
     CHECK(decode_presence(body) == presence);
-
-    ground::Stage stage;
-    const ground::Batch older = ground::Author(2).presence(ground::kEpoch, 1);
-    REQUIRE(stage.membership.accept(
-        {older.header, older.uid, older.signature, older.built.root, older.built.body},
-        ground::after(0s)));
-    CHECK_FALSE(stage.membership.find(ground::node_of(2))->opens_sealed());
 }
 
 }  // namespace

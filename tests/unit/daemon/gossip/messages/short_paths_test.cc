@@ -14,8 +14,27 @@ using ground::Stage;
 
 const std::string kLarge(600'000, 'x');  // 1,103 chunks, and paths of 11 hashes
 
-// Pieces go one by one to those that read no bundles, and on lossy links.
-constexpr std::uint64_t kWithoutBundles = wire::kExtrasRead & ~wire::bit_of(wire::Extra::fragment);
+// Pieces go one by one on lossy links. So neighbour 2 acknowledges only every other packet.
+void add_lossy_link(Stage& stage, std::uint64_t extras_read) {
+    Link& link = stage.add_link(2);
+    link.set_extras_read(extras_read);
+    for (int round = 0; round < 100 && !link.current().recovery().is_lossy(); ++round) {
+        for (int i = 0; i < 2; ++i) {
+            stage.publish("filler", after(0s));
+            stage.flush_to(2, after(0s));
+        }
+        std::vector<wire::NumberRange> ranges;
+        for (const std::uint64_t number : stage.far.at(2).numbers())
+            if (number % 2 == 0) ranges.insert(ranges.begin(), {number, number});
+        ranges.resize(std::min<std::size_t>(ranges.size(), 8));
+        wire::Ack ack;
+        ack.ranges = ranges;
+        link.handle_ack(*link.channel(link.current().facts().our_session), ack,
+                        after(0s).monotonic);
+    }
+    REQUIRE(link.current().recovery().is_lossy());
+    stage.acknowledge(2, after(0s));
+}
 
 // What neighbour 2 is sent of a large message when it asks for the end of one row and the next.
 std::vector<wire::Chunk> pieces_to(Stage& stage) {
@@ -33,7 +52,7 @@ std::vector<wire::Chunk> pieces_to(Stage& stage) {
 
 TEST_CASE("who reads short paths is sent each hash about once", "[fetch]") {
     Stage stage;
-    stage.add_link(2).set_extras_read(kWithoutBundles);
+    add_lossy_link(stage, wire::kExtrasRead);
     const auto chunks = pieces_to(stage);
     std::size_t hashes = 0;
     for (const wire::Chunk& chunk : chunks) hashes += chunk.path.size();
@@ -44,7 +63,7 @@ TEST_CASE("who reads short paths is sent each hash about once", "[fetch]") {
 
 TEST_CASE("who does not say that it reads short paths is sent whole ones", "[fetch]") {
     Stage stage;
-    stage.add_link(2).set_extras_read(kWithoutBundles & ~wire::bit_of(wire::Extra::short_paths));
+    add_lossy_link(stage, wire::kExtrasRead & ~wire::bit_of(wire::Extra::short_paths));
     for (const wire::Chunk& chunk : pieces_to(stage)) CHECK(chunk.path.size() == 11);
 }
 

@@ -7,9 +7,8 @@ namespace {
 
 // Node 1, and the far end of its direct link to node 2.
 struct UnsignedStage : ground::Stage {
-    explicit UnsignedStage(bool takes_unsigned = true, bool takes_questions = true) {
+    explicit UnsignedStage(bool takes_questions = true) {
         ground::SessionEnds ends = ground::make_session(ground, 2, false);
-        ends.near.takes_unsigned = takes_unsigned;
         ends.near.takes_unsigned_questions = takes_questions;
         session = ends.near.our_session;
         peer.emplace(std::move(ends.far));
@@ -35,7 +34,7 @@ struct UnsignedStage : ground::Stage {
     }
 
     Throttle throttle{core};
-    Mixing mixing{core, links, store, streams, membership, keeping};
+    Mixing mixing{core, links, membership, keeping};
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     DirectLetters letters{core, direct_links, membership, keeping, gate, deliverer};
     wire::SessionId session = 0;
@@ -106,19 +105,17 @@ TEST_CASE("a batch that lacks a needed signature is refused whole, and ends its 
 }
 
 TEST_CASE("a letter is signed unless its recipient has said that it need not be", "[direct]") {
-    const bool takes_unsigned = GENERATE(false, true);
     const bool takes_questions = GENERATE(false, true);
     for (const SignatureCase& one : kSignatureCases) {
-        CAPTURE(takes_unsigned, takes_questions, one.topic, one.is_sealed);
-        UnsignedStage stage(takes_unsigned, takes_questions);
+        CAPTURE(takes_questions, one.topic, one.is_sealed);
+        UnsignedStage stage(takes_questions);
         const Now now = ground::after({});
         const Instant until = now.monotonic + std::chrono::seconds(1);
         for (const SignatureCase& each : {kSignatureCases.back(), one})
             stage.direct_links.send(ground::node_of(2),
                                     {each.topic, each.letter(), {}, 1, now, until});
         stage.send_all();
-        const bool is_signed =
-            !takes_unsigned || (takes_questions ? one.is_signed : one.is_signed_for_handlers);
+        const bool is_signed = takes_questions ? one.is_signed : one.is_signed_for_handlers;
         REQUIRE(stage.peer->extras().size() == 2);
         CHECK(stage.peer->extras().back().first ==
               (is_signed ? wire::Extra::segment : wire::Extra::unsigned_segment));

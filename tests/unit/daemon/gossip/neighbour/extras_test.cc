@@ -57,12 +57,5 @@ TEST_CASE("a neighbour that begins a new session is told again", "[link]") {
     CHECK_FALSE(stage.far.at(2).extras().empty());
 }
 
-TEST_CASE("who reads no extras is sent none", "[link]") {
-    Stage stage;
-    stage.add_link(2, after(0s), false);
-    for (const Duration later : {0ms, 600ms, 1200ms}) stage.flush_to(2, after(later));
-    CHECK(stage.far.at(2).extras().empty());
-}
-
 }  // namespace
 }  // namespace hearsay::gossip

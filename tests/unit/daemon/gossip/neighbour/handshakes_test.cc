@@ -53,8 +53,8 @@ TEST_CASE("five packets make a session that both sides see alike", "[handshake]"
     CHECK(mine.send_key.equals(theirs.receive_key));
     CHECK(mine.receive_key.equals(theirs.send_key));
     CHECK_FALSE(mine.send_key.equals(mine.receive_key));
-    CHECK(mine.reads_extras);
-    CHECK(theirs.reads_extras);
+    CHECK_FALSE(mine.is_too_old);
+    CHECK_FALSE(theirs.is_too_old);
     CHECK(mine.peer_epoch == ground::kEpoch);
     CHECK(mine.codec->id() == wire::kFlatbuffersId);
     CHECK(mine.readable == std::vector<wire::CodecId>{wire::kFlatbuffersId});

@@ -40,22 +40,20 @@ struct Scene {
     void run_for(Duration duration, Duration step = 10ms) {
         for (const Duration end = now + duration; now < end; now += step) turn();
     }
-    void link_up(unsigned number, bool is_chosen = true, bool reads_extras = true) {
+    void link_up(unsigned number, bool is_chosen = true, bool is_leaf = false) {
         bool is_new = false;
         Established near = ground::make_session(ground, number, is_chosen).near;
-        near.reads_extras = reads_extras;
+        near.is_leaf = is_leaf;
         links.establish(std::move(near), kStart + now, is_new);
         overlay.handle_link_up(node_of(number), place(number));
     }
-    // 2 to `last`, alive and linked with others; of those from `first_kin` on the presence says
-    // that they read extras, or what `flags` say.
-    void add_members(unsigned last, unsigned first_kin = UINT_MAX,
-                     std::uint16_t flags = wire::kFlagReadsExtras) {
+    // 2 to `last`, alive and linked with others. Those below `first_hub` are leaves.
+    void add_members(unsigned last, unsigned first_hub = 0) {
         for (unsigned i = 2; i <= last; ++i) {
             Presence said;
             said.addresses = {place(i)};
             ground::Batch presence = ground::Author(i).presence(ground::kEpoch, 1, said);
-            if (i >= first_kin) presence.header.flags = flags;
+            if (i < first_hub) presence.header.flags = wire::kFlagLeaf;
             REQUIRE(membership.accept({presence.header, presence.uid, presence.signature,
                                        presence.built.root, presence.built.body},
                                       after(now)));
@@ -242,9 +240,12 @@ TEST_CASE("a node between two networks keeps links on both", "[overlay]") {
     }
     scene.run_for(3s);
     CHECK(scene.links.size() == Overlay::kAccepted);
-    REQUIRE((scene.is_linked(16) && scene.is_linked(17)));
+    std::vector<unsigned> on_second;
+    for (unsigned i = 16; i <= 21; ++i)
+        if (scene.is_linked(i)) on_second.push_back(i);
+    REQUIRE(on_second.size() == Overlay::kRelaysMin);
 
-    for (const unsigned i : {16U, 17U})
+    for (const unsigned i : on_second)
         scene.links.handle_close(*scene.links.find(node_of(i)), wire::CloseReason::full);
     for (const ClosedLink& closed : scene.links.take_closed()) {
         scene.membership.handle_link_down(closed.id, closed.slot, false, kStart + scene.now);
@@ -394,47 +395,16 @@ TEST_CASE("who has just come is let go of before older friends", "[overlay]") {
     CHECK(scene.links.size() == Overlay::kAccepted);
 }
 
-TEST_CASE("who reads extras finds two others that do among many that do not", "[overlay]") {
+TEST_CASE("a leaf that is linked only with leaves finds the few hubs", "[overlay]") {
     Scene scene;
+    scene.ground.core.config.flood.leaf = true;
     scene.add_members(30, 29);
-    for (unsigned i = 2; i < 2 + Overlay::kChosen; ++i) scene.link_up(i, true, false);
-    scene.link_up(10, false, false);
+    for (unsigned i = 2; i < 2 + Overlay::kChosen; ++i) scene.link_up(i, true, true);
+    scene.link_up(10, false, true);
     scene.run_for(1s);
     REQUIRE(scene.hellos.size() == 2);
     CHECK(scene.hellos.contains(place(29)));
     CHECK(scene.hellos.contains(place(30)));
-
-    // They stay, though they are the newest of more than enough.
-    scene.link_up(29);
-    scene.link_up(30);
-    scene.run_for(10s);
-    std::size_t chosen = 0;
-    scene.links.for_each([&](const Link& link) { chosen += link.is_chosen() ? 1U : 0U; });
-    CHECK(chosen == Overlay::kChosen + 1);
-    CHECK(scene.is_linked(29));
-    CHECK(scene.is_linked(30));
-}
-
-TEST_CASE("who keeps messages finds two others that do among many that read extras", "[overlay]") {
-    Scene scene;
-    scene.add_members(30, 29, wire::kFlagReadsExtras | wire::kFlagKeepsMessages);
-    for (unsigned i = 2; i < 2 + Overlay::kChosen; ++i) scene.link_up(i);
-    scene.link_up(10, false);
-    scene.run_for(1s);
-    CHECK(scene.hellos.contains(place(29)));
-    CHECK(scene.hellos.contains(place(30)));
-}
-
-TEST_CASE("who accepted two that read extras does not let go of them for others", "[overlay]") {
-    Scene scene;
-    scene.add_members(30);
-    for (unsigned i = 2; i < 2 + Overlay::kAccepted; ++i) scene.link_up(i, false, false);
-    scene.run_for(2s);
-    for (const unsigned kin : {20U, 21U}) scene.link_up(kin, false);
-    scene.run_for(5s);
-    CHECK(scene.links.size() == Overlay::kAccepted);
-    CHECK(scene.is_linked(20));
-    CHECK(scene.is_linked(21));
 }
 
 TEST_CASE("a seed among the living is probed no more than others", "[overlay]") {

@@ -19,14 +19,14 @@ constexpr unsigned kBystander = 99;  // a neighbour that is no member
 
 // Members 2 to `last`, alive, at their places, without a link to node 1.
 struct Scene {
-    explicit Scene(unsigned last = 9, std::uint64_t features = kFeatureSweepsRing)
+    explicit Scene(unsigned last = 9, std::uint16_t flags = 0)
         : store(1 << 20, ground.core.hash_key),
           links(ground.core, store),
           desk(ground.core),
           handshakes(ground.core, desk),
           membership(ground.core, records, kStart),
           sweep(ground.core, links, membership, handshakes),
-          features_of_all(features) {
+          flags_of_all(flags) {
         for (unsigned i = 2; i <= last; ++i) {
             announce(i, 1);
             ring.push_back(i);
@@ -47,8 +47,9 @@ struct Scene {
         Presence presence;
         presence.name = "node" + std::to_string(number);
         presence.addresses = {place(number)};
-        presence.features = features_of_all;
-        accept(Author(number).presence(kEpoch, version, presence));
+        ground::Batch batch = Author(number).presence(kEpoch, version, presence);
+        batch.header.flags |= flags_of_all;
+        accept(batch);
     }
     Link& link_to(unsigned number) {
         bool is_new = false;
@@ -88,7 +89,7 @@ struct Scene {
     Records records;
     Membership membership;
     Sweep sweep;
-    std::uint64_t features_of_all;
+    std::uint16_t flags_of_all;
     std::vector<unsigned> ring;  // the members in the order in which node 1 walks them
     Duration now{};
     bool hears = true;
@@ -128,8 +129,8 @@ TEST_CASE("after several departures a sweep goes on to the second living member"
     CHECK(scene.is_accused(scene.ring[1]));
 }
 
-TEST_CASE("a sweep does not end at a member that does not sweep", "[sweep]") {
-    Scene scene(9, kFeatureOpensSealed);
+TEST_CASE("a sweep does not end at a leaf", "[sweep]") {
+    Scene scene(9, wire::kFlagLeaf);
     for (const unsigned number : scene.ring) scene.let_live(number);
     scene.depart();
     scene.run_for(5s);
@@ -166,34 +167,10 @@ TEST_CASE("a node that hears no neighbour accuses nobody until it does", "[sweep
     for (const unsigned number : scene.ring) CHECK(scene.is_accused(number));
 }
 
-TEST_CASE("a newcomer probes everybody unless a neighbour reports failures", "[sweep]") {
-    Scene scene;
-    const bool is_told = GENERATE(false, true);
-    if (is_told) scene.links.find(node_of(kBystander))->set_extras_read(wire::kExtrasRead);
-    scene.let_live(scene.ring[0]);
-    scene.sweep.handle_link_up(kStart);
-    scene.run_for(Sweep::kSettle - 1ms);
-    CHECK(scene.hellos.empty());
-    scene.run_for(10s);
-    for (const unsigned number : scene.ring)
-        CHECK(scene.is_accused(number) == (!is_told && number != scene.ring[0]));
-    scene.sweep.handle_link_up(kStart + scene.now);
-    CHECK(scene.sweep.next_deadline() == std::nullopt);
-}
-
-TEST_CASE("among older releases a newcomer probes everybody in any case", "[sweep]") {
-    Scene scene(9, 0);
-    scene.links.find(node_of(kBystander))->set_extras_read(wire::kExtrasRead);
-    scene.sweep.handle_link_up(kStart);
-    scene.run_for(10s);
-    for (const unsigned number : scene.ring) CHECK(scene.is_accused(number));
-}
-
 TEST_CASE("a leaf with a hub does not sweep", "[sweep]") {
     Scene scene;
     scene.ground.core.config.flood.leaf = true;
     auto hub = ground::make_session(scene.ground, 98, true, kEpoch).near;
-    hub.tracks_streams = true;
     bool is_new = false;
     scene.links.establish(std::move(hub), kStart, is_new);
     REQUIRE(scene.links.acts_as_leaf());
@@ -275,7 +252,7 @@ TEST_CASE("a probe begins again when this node has stalled", "[sweep]") {
     scene.membership.accuse(node_of(2), kStart, Silence::link);
     scene.announce(2, 2);
     for (int i = 0; i < 200 && scene.hellos.empty(); ++i) scene.run_for(100ms);
-    scene.sweep.note_slept(1s);
+    scene.sweep.note_slept();
     scene.run_for(5s);
     CHECK(scene.is_accused(2));
     CHECK(scene.hellos[place(2)] == 1 + Sweep::kTries);

@@ -27,7 +27,7 @@ struct RouteStage : Stage {
 
     Board board{core, links, desk, keeping};
     Throttle throttle{core};
-    Mixing mixing{core, links, store, streams, membership, keeping};
+    Mixing mixing{core, links, membership, keeping};
     PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     DirectLetters letters{core, direct_links, membership, keeping, gate, deliverer};
     Wants wants;

@@ -46,18 +46,15 @@ TEST_CASE("withdrawals never exhaust a host's share", "[kept]") {
     CHECK(standing_payloads(lan, 1) == std::vector<std::string>{"stays"});
 }
 
-TEST_CASE("for an older host withdrawals stay, up to what it takes of one publisher", "[kept]") {
+TEST_CASE("a stored record of the kind 255 is skipped, and those around it are read", "[kept]") {
     ground::Lan lan;
-    lan.checks_invariants = false;
-    Shelf before;
-    before.note_older_host(ground::node_of(9), lan.now().wall.ms + KeptMessage::kLifetimeMsMax);
-    lan.add(1, [&](EngineSetup& setup) { setup.kept = before.records(); });
-    const std::size_t pairs = publish_and_withdraw(lan, 1, 19'000);
-    CHECK(pairs > 18'000);
-    CHECK(lan.engine(1).kept(lan.now()).size() == pairs);
-    const auto refused = lan.try_publish(1, "brief", "news", {2h});
-    REQUIRE_FALSE(refused);
-    CHECK(refused.error().code == refusals::kKeptShareFull.code);
+    lan.add(1);
+    publish_for_a_month(lan, 1, "stays");
+    KeptRecords stored = lan.engine(1).kept_records();
+    stored.insert(stored.begin(), Bytes(1 + 32 + 8, 255));
+    lan.remove(1);
+    lan.add(1, [&](EngineSetup& setup) { setup.kept = stored; });
+    CHECK(standing_payloads(lan, 1) == std::vector<std::string>{"stays"});
 }
 
 TEST_CASE("a summary frees room everywhere, and what it stands for never comes back", "[kept]") {

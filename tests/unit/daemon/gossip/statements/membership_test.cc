@@ -368,7 +368,7 @@ TEST_CASE("more expired records than are remembered bring nobody back and keep n
     CHECK(scene.accept(Author(kLast).presence(kEpoch + 1, 1), 48h));
     CHECK(scene.membership.alive_count() == 2);
     scene.timeout(48h + Membership::kReapAfter);
-    CHECK_FALSE(scene.membership.remembers_expired());
+    CHECK_FALSE(scene.membership.has_expired({node_of(kLast), kEpoch, 1}));
 }
 
 TEST_CASE("more ages than are kept leave the newest records their age", "[membership]") {

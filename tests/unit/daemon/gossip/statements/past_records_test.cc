@@ -6,7 +6,7 @@
 namespace hearsay::gossip::ground {
 namespace {
 
-// Node 1 has the neighbours 2 and 3, of a release that vouches for nothing. They offer member 5.
+// Node 1 has the neighbours 2 and 3. They offer member 5.
 struct Offered : Stage {
     Offered() {
         add_link(2);
@@ -20,17 +20,25 @@ struct Offered : Stage {
         Author(5).sign(batch);
         return batch;
     }
+    // The link closes before the signature is checked, so nobody vouches for the record any more.
+    void receive_unvouched(const Batch& batch, Now now) {
+        receive(2, batch.chunk(), now);
+        links.drop(link(2), "test");
+        links.take_closed();
+        run_checks(now);
+        add_link(2, now);
+    }
     std::optional<MemberState> state() const {
         const Member* const member = membership.find(node_of(5));
         return member == nullptr ? std::nullopt : std::optional(member->state);
     }
 };
 
-TEST_CASE("an old record from an older release makes nobody alive", "[past_records]") {
+TEST_CASE("an old record that nobody vouches for makes nobody alive", "[past_records]") {
     Offered stage;
     const Duration age = GENERATE(1h, 23h, 25h, 24h * 365, -1h, -24h * 365);
     const Batch presence = Offered::presence(1, -age);
-    stage.receive_and_check(2, presence.chunk(), after(0s));
+    stage.receive_unvouched(presence, after(0s));
     const bool is_listed = age > 0s && age < 24h;
     CHECK(stage.state() == (is_listed ? std::optional(MemberState::failed) : std::nullopt));
     CHECK(only<wire::Chunk>(stage.flush_to(3, after(0s))).empty());
@@ -38,15 +46,14 @@ TEST_CASE("an old record from an older release makes nobody alive", "[past_recor
     CHECK(stage.put.count(EventKind::member_recalled) == stage.put.events.size());
     if (is_listed) stage.membership.handle_timeout(kStart + 24h - age);
     CHECK_FALSE(stage.state());
-    stage.receive(3, presence.chunk(), after(is_listed ? 24h - age : 0s));
-    CHECK(stage.run_checks(after(24h)) == 0);
+    CHECK(stage.membership.has_expired({node_of(5), kEpoch, 1}));
 }
 
 TEST_CASE("a host with a wrong clock is alive by its next record", "[past_records]") {
     Offered stage;
     const Duration ahead = GENERATE(-1h, -24h * 365, 24h * 365);
-    stage.receive_and_check(2, Offered::presence(1, ahead).chunk(), after(0s));
-    stage.receive_and_check(2, Offered::presence(2, ahead + 90s).chunk(), after(90s));
+    stage.receive_unvouched(Offered::presence(1, ahead), after(0s));
+    stage.receive_unvouched(Offered::presence(2, ahead + 90s), after(90s));
     CHECK(stage.state() == MemberState::alive);
 }
 
@@ -57,15 +64,15 @@ TEST_CASE("a host whose clock disagrees with its neighbours' lists the living at
     const bool is_own_wrong = GENERATE(false, true);
     wire::Heartbeat heartbeat;
     heartbeat.wall_ms = kWallMs + static_cast<std::uint64_t>(apart / 1ms);
-    for (const unsigned number : {2U, 3U})
+    stage.add_link(4);
+    for (const unsigned number : {3U, 4U})
         stage.link(number).handle_heartbeat(heartbeat, after(0s));
-    stage.receive_and_check(2, Offered::presence(1, is_own_wrong ? apart : 0s).chunk(), after(0s));
+    stage.receive_unvouched(Offered::presence(1, is_own_wrong ? apart : 0s), after(0s));
     CHECK(stage.state() == MemberState::alive);
 }
 
 TEST_CASE("a neighbour that vouches is believed whatever the date", "[past_records]") {
     Offered stage;
-    stage.link(2).set_extras_read(wire::kExtrasRead);
     stage.receive_and_check(2, Offered::presence(1, -24h * 365).chunk(), after(0s));
     CHECK(stage.state() == MemberState::alive);
 }

@@ -130,31 +130,16 @@ TEST_CASE("records that one side lacks arrive there", "[repair][records]") {
     CHECK(couple.chunks < 120);
 }
 
-TEST_CASE("an older neighbour is seldom made to list what has expired here", "[repair][records]") {
+TEST_CASE("a record that has expired here is not asked for again", "[repair][records]") {
     Couple couple;
-    for (unsigned number = 100; number < 400; ++number) {
-        know(couple.two, number);
-        const Record& record = *couple.two.records.find(node_of(number));
-        REQUIRE(couple.one.membership.accept_past(record, 25h, after(0s)));
-    }
-    know(couple.one, 50);
-    Duration now = 0s;
-    const auto run_for = [&](Duration time) {
-        for (const Duration end = now + time; now < end; now += 50ms) couple.turn(now);
-    };
-    run_for(RecordRepair::kYoungFor + 1s);
-    couple.listed = 0;
-    run_for(RecordRepair::kIntervalFutile);
-    CHECK(couple.listed < 2 * 300);
-
-    know(couple.one, 51);
-    know(couple.two, 50, 2);
-    run_for(5s);
-    CHECK(couple.two.records.find(node_of(51)) != nullptr);
-    CHECK(couple.one.records.find(node_of(50))->version() == 2);
-    know(couple.two, 52);
-    run_for(RecordRepair::kIntervalFutile + 5s);
-    CHECK(couple.one.records.find(node_of(52)) != nullptr);
+    know(couple.two, 100);
+    REQUIRE(
+        couple.one.membership.accept_past(*couple.two.records.find(node_of(100)), 25h, after(0s)));
+    const std::array<wire::RecordVersion, 1> listed{{{node_of(100), kEpoch, 1}}};
+    wire::Have have;
+    have.records = listed;
+    couple.one.repair.handle_have(couple.one.link(2), have, after(0s));
+    CHECK(only<wire::Want>(couple.one.flush_to(2, after(0s))).empty());
 }
 
 TEST_CASE("after a time apart a listing is four times as long", "[repair][records]") {

@@ -196,54 +196,6 @@ TEST_CASE("a host that finds nobody stays isolated until the others are forgotte
     CHECK(lan.stage(2) == SyncStage::current);
 }
 
-TEST_CASE("an older neighbour that has just started too does not vouch for a missing host",
-          "[sync]") {
-    const bool has_just_started = GENERATE(false, true);
-    ground::Stage host;
-    SyncState sync(host.core, host.links, host.membership,
-                   {&host.kept, &host.kept, &host.kept, &host.kept});
-    sync.begin(
-        {{ground::node_of(3), false}}, true, [](const crypto::NodeId&) { return false; },
-        ground::kStart);
-    Link& link = host.add_tracking_link(2);
-    link.set_extras_read(wire::bit_of(wire::Extra::reads));
-    sync.handle_link_up(ground::after(0s));
-    wire::Heartbeat heartbeat;
-    heartbeat.wall_ms = link.peer_epoch() + (has_just_started ? 1000 : 3'600'000);
-    link.handle_heartbeat(heartbeat, {ground::kStart, {heartbeat.wall_ms}});
-    sync.handle_timeout(ground::after(30s));
-    CHECK(host.core.sync.overall() ==
-          (has_just_started ? SyncStage::isolated : SyncStage::current));
-    sync.handle_timeout(ground::after(SyncState::kFailedAfter));
-    CHECK(host.core.sync.overall() == SyncStage::current);
-}
-
-TEST_CASE("work waits no longer than in 0.4.0 for what no neighbour compares", "[sync]") {
-    const bool has_further_host = GENERATE(false, true);
-    CAPTURE(has_further_host);
-    ground::Stage host;
-    SyncState sync(host.core, host.links, host.membership,
-                   {&host.kept, &host.kept, &host.kept, &host.kept});
-    sync.begin(
-        {}, true, [](const crypto::NodeId&) { return false; }, ground::kStart);
-    host.add_link(2, ground::after(0s), false);  // as the first release, which compares nothing
-    host.add_member(2);
-    if (has_further_host) host.add_member(3);
-    sync.handle_link_up(ground::after(0s));
-    const auto status_at = [&](Duration time) {
-        for (Instant due{};
-             (due = sync.next_deadline().value_or(Instant::max())) <= ground::kStart + time;)
-            sync.handle_timeout(ground::after(due - ground::kStart));
-        return host.core.sync;
-    };
-    CHECK(status_at(400ms).values == SyncStage::syncing);
-    CHECK(status_at(600ms).overall() == SyncStage::isolated);
-    CHECK(status_at(3100ms).members == SyncStage::current);
-    // That host may have values which the neighbour cannot pass on.
-    CHECK(host.core.sync.values == (has_further_host ? SyncStage::isolated : SyncStage::current));
-    CHECK(status_at(12s).overall() == SyncStage::current);
-}
-
 TEST_CASE("a host that was cut off catches up again", "[sync]") {
     SyncLan lan(3);
     lan.set(1, "before", true);

@@ -12,10 +12,9 @@ enum class StreamEvent : std::uint8_t {
     old_repeat,  // the number before the head, dated an hour before the join
     batch,       // a signed batch behind a hole
     checkpoint,  // a neighbour dates everything before the join
-    older_host,  // what is probably old is excused
     time_passes,
 };
-constexpr unsigned kStreamEventCount = 7;
+constexpr unsigned kStreamEventCount = 6;
 
 // Plays the events that `sequence` has as digits. Returns whether a number was excused.
 bool play_stream_events(Ground& ground, unsigned sequence, bool has_crashed) {
@@ -36,7 +35,6 @@ bool play_stream_events(Ground& ground, unsigned sequence, bool has_crashed) {
         if (event == old_repeat && head > 1) progress.note_claim(key, head - 1, kStart - 1h, now);
         if (event == batch) progress.note_verified(key, head += 2, kStart - 1h, now);
         if (event == checkpoint) progress.note_before_join(key, head);
-        if (event == older_host) progress.excuse_probably_old();
         if (event == time_passes) now += Progress::kJoinTime;
         if (now == kStart) start = head;
         if (head > 0 && !progress.find(key)->is_owed(start + 1)) FAIL("excused above " << start);

@@ -56,8 +56,7 @@ TEST_CASE("golden: the user of a letter and the features of a presence", "[seale
     letter.to = {"@ops"};
     letter.user = "ann";
     CHECK(encode_letter(letter) == sealed_vector("plain.letter"));
-    const Presence presence{
-        "db1", "x", {Endpoint::ipv4(10, 0, 0, 1, 4327)}, {}, kFeatureOpensSealed};
+    const Presence presence{"db1", "x", {Endpoint::ipv4(10, 0, 0, 1, 4327)}, {}, 1};
     CHECK(encode_presence(presence) == sealed_vector("presence"));
 }
 
