@@ -235,7 +235,7 @@ TEST_CASE("on an automatic leaf `since` reaches what was published after a clock
 }
 
 TEST_CASE("a reader on a new host gets a gap although the publisher restarts with its clock ahead",
-          "[sim][programs][reader_clocks][flood]") {
+          "[sim][programs][reader_clocks]") {
     constexpr std::size_t kPublisher = OrdersScene::kPublisher;
     constexpr std::size_t kCompanion = 2;
     OrdersScene scene(3);

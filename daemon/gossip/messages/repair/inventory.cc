@@ -118,9 +118,10 @@ void Inventory::tell_milestones(Link& link, const Inquiry& inquiry, Instant now)
     const Progress::Entry* const entry = parts_.streams.progress().find(inquiry.stream);
     if (entry == nullptr) return;
     std::vector<Head> heads;
-    for (const auto& [number, at] : entry->milestones)
-        if (number >= inquiry.range.first)
-            heads.push_back(head_of(inquiry.stream, number, now - at));
+    const ToldDates dates(core_, parts_, inquiry.stream);
+    for (const Progress::Milestone& known : entry->milestones)
+        if (known.number >= inquiry.range.first)
+            heads.push_back(head_of(inquiry.stream, known.number, now - dates.of(known).at));
     if (!heads.empty()) link.queue_extra(wire::Extra::heads, encode_heads(heads));
 }
 

@@ -15,13 +15,15 @@ public:
                      ? 2 * core.config.flood.clock_skew_max
                      : Duration{}) {}
 
+    Progress::Milestone of(Progress::Milestone known) const {
+        return {known.number, latest(known.at)};
+    }
     Progress::Milestone head(const Progress::Entry& entry) const {
-        return {entry.head, latest(entry.grown_at)};
+        return of({entry.head, entry.grown_at});
     }
     // The highest number that was certainly published before that time.
     Progress::Milestone last_before(const Progress::Entry& entry, Instant time) const {
-        const Progress::Milestone last = entry.last_before(time > started_ ? time : time - doubt_);
-        return {last.number, latest(last.at)};
+        return of(entry.last_before(time > started_ ? time : time - doubt_));
     }
 
 private:
