@@ -21,7 +21,7 @@ struct KeptMessage {
     Texts waiting;  // labels; perhaps only the first of `waiting_count`
     Texts waiting_ids;
     std::uint64_t waiting_count = 0;
-    Texts too_old;
+    Texts too_old;  // always empty
     Base64 payload_base64 = {};
     Entries<std::string> headers = {};  // with the payload
     std::string json = {};

@@ -26,10 +26,10 @@ struct Member {
     Entries<std::string> tags;
     std::string version;
     std::uint64_t epoch = 0;     // grows with each start of its daemon
-    bool keeps_messages = true;
+    bool keeps_messages = true;  // always true
     bool is_leaf = false;
     bool is_auto_leaf = false;
-    bool opens_sealed = false;
+    bool opens_sealed = true;  // always true
     bool is_draining = false;
     Duration age{};  // of its state
     Duration last_heard{};

@@ -45,8 +45,6 @@ struct QueueRecord {
 
     bool exists() const { return created > deleted; }
     bool is_paused() const { return pauses % 2 == 1; }
-    // Whether it promises what hosts before 0.6.0 cannot keep: daemon/messaging/queues/old_hosts.h.
-    bool excludes_old_hosts() const { return max_running > 0 || max_rate.per_day > 0 || is_keyed; }
     bool operator==(const QueueRecord&) const = default;
 
     static void fields(auto& field, auto& self) {

@@ -129,8 +129,6 @@ struct Queue {
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     JobRate max_rate{};
     bool is_keyed = false;
-    // The labels of holders and of hosts with workers whose release cannot keep these limits.
-    Texts old_hosts = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -160,7 +158,6 @@ struct Queue {
         field.sparse("max_running", self.max_running);
         field.sparse("max_rate", self.max_rate);
         field.sparse("keyed", self.is_keyed);
-        field.sparse("old_hosts", self.old_hosts);
         field.required("done_total", self.done_total);
         field.source(self.json);
     }

@@ -48,7 +48,7 @@ struct ListedHost {
     bool is_confirmed = false;
     bool is_keeper = false;
     bool is_online = false;
-    bool is_too_old = false;
+    bool is_too_old = false;  // always false
     std::string json = {};
 
     static void fields(auto& field, auto& self) {

@@ -10,10 +10,10 @@ struct SelectedHost {
     std::string label;
     std::string name;
     MemberState state = MemberState::unknown;
-    bool is_too_old = false;
+    bool is_too_old = false;  // always false
     Entries<std::string> tags;
     std::string word;  // addresses it by key, and its successor by name
-    bool takes_lists = false;
+    bool takes_lists = true;  // always true
     bool is_secondhand = false;  // its name and tags are another host's claim
     std::string json = {};
 
@@ -69,7 +69,7 @@ struct Selection {
 struct Recipient {
     std::string id;
     std::string label;
-    bool is_too_old = false;  // its daemon cannot open it
+    bool is_too_old = false;  // always false
     bool is_offline = false;
 
     static void fields(auto& field, auto& self) {

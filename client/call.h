@@ -80,9 +80,6 @@ bool is_text(const char* text);
 // selection_members() of a sealed request; nullopt: it cannot be sent, and the handle has why.
 std::optional<std::string> recipients_member(hearsay_client* handle, const char* const* to,
                                              std::size_t count);
-inline hearsay_code ask_sealing(hearsay_client* handle, std::string_view members) {
-    return handle->ask(members);
-}
 // With the defaults for null. It checks `queue` and `job_key` too, which may be null. Throws Error.
 hearsay_job_options whole_job_options(const hearsay_job_options* given, const char* queue,
                                       const char* job_key);

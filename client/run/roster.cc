@@ -57,7 +57,7 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
     hearsay_client* const handle = daemon_.get();
     const auto member = recipients_member(handle, pointers_to(words).data(), words.size());
     const hearsay_code code =
-        member ? ask_sealing(handle, operation_member<api::Recipients>() + "," + *member)
+        member ? handle->ask(operation_member<api::Recipients>() + "," + *member)
                : HEARSAY_BAD_ARGUMENT;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Recipients>(handle->reply);

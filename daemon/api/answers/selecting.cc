@@ -21,7 +21,6 @@ api::SelectedHost selected_host(const KnownHosts::Host& host) {
             .state = state_of(member),
             .tags = entries_of(member.tags),
             .word = (can_be_named ? member.name + "#" : "") + crypto::short_text(member.id),
-            .takes_lists = true,
             .is_secondhand = host.is_secondhand};
 }
 
