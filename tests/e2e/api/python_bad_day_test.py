@@ -93,8 +93,8 @@ class BadDay(Case):
         client = self.client()
         for error in (OwnDeadline, KeyboardInterrupt):
             with self.silent_daemon(), self.assertRaises(error), alarm(0.1, error):
-                client.ask("ping")
-            self.assertEqual(client.ask("tags")["tags"], {})
+                client.call("ping")
+            self.assertEqual(client.call("tags")["tags"], {})
             with self.silent_daemon(), self.assertRaises(error), alarm(0.1, error):
                 client.members()
             self.assertRegex(client.publish("t", "x"), r"^[0-9a-f]{32}/0$")
@@ -165,7 +165,7 @@ class BadDay(Case):
 
         def ask():
             for _ in range(200):
-                self.assertEqual(client.ask("tags")["tags"], {})
+                self.assertEqual(client.call("tags")["tags"], {})
                 self.assertTrue(client.publish("t", "x"))
                 self.assertEqual(client.members()[0]["name"], "alpha")
 
@@ -431,8 +431,8 @@ class BadDay(Case):
         with self.assertRaises(ValueError):
             client.publish("t", evil, lifetime=float("nan"))
         with self.assertRaises(ValueError):
-            client.ask("publish", evil, topic="t", size=0)
-        self.assertEqual(client.ask("tags")["tags"], {})
+            client.call("publish", evil, topic="t", size=0)
+        self.assertEqual(client.call("tags")["tags"], {})
 
 
 if __name__ == "__main__":

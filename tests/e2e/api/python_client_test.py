@@ -36,7 +36,7 @@ class PythonClient(Case):
 
         threading.Thread(target=serve_one_call_each, daemon=True).start()
         with hearsay.Client(f"{folder}/api", timeout=5) as client:
-            self.assertEqual([client.ask("ping")["daemon"] for _ in range(2)], [1, 2])
+            self.assertEqual([client.call("ping")["daemon"] for _ in range(2)], [1, 2])
 
     def test_what_one_host_publishes_another_receives(self):
         a, b = self.network_of("alpha", "beta")
@@ -84,7 +84,7 @@ class PythonClient(Case):
         self.assertEqual((me["name"], other["name"], other["state"]), ("alpha", "beta", "alive"))
         self.assertEqual(client.status()["network"]["name"], "office")
         self.assertEqual([link["name"] for link in client.links()], ["beta"])
-        self.assertEqual(client.ask("network.show")["network"]["name"], "office")
+        self.assertEqual(client.call("network.show")["network"]["name"], "office")
 
     def test_events_tell_who_comes_and_goes(self):
         a, b = self.daemon("alpha").start(), self.daemon("beta").start()
