@@ -201,7 +201,7 @@ void require_utf8(CLI::App& app) {
         // `share` checks the name itself, because it may also come from the path.
         if (option->check_lname("as")) continue;
         option->transform([](std::string word) {
-            if (!is_utf8(word)) throw CLI::ValidationError(not_utf8_text(word));
+            if (!is_utf8(word)) throw Stop{kExitUsage, not_utf8_text(word)};
             return word;
         });
     }
