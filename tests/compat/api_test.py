@@ -1,4 +1,4 @@
-"""The recorded conversation of each release, said again: each reply and event, and what the command
+"""The recorded conversation of the newest release, said again: each reply and event, and what the command
 prints with --json, still has every field, and of the kind it had."""
 import json
 
@@ -9,9 +9,8 @@ from support import machine
 
 class LocalApi(Promises):
     def test_every_answer_has_what_it_had(self):
-        for release in self.releases():
-            recorded = json.loads((release / "api.json").read_text())
-            self.keep(release, broken_answers(recorded))
+        for file in self.recorded("api.json"):
+            self.keep(file.parent, broken_answers(json.loads(file.read_text())))
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ what they meant."""
 import json
 import unittest
 
+from breaks import IGNORED_KEYS
 from golden import ROOT, Promises, output_of
 from record_config import packaged_file_of
 from support.harness import HEARSAY
@@ -12,6 +13,8 @@ def changes(file, old, new):
     """What a file that gave `old` is taken for now; keys may have been added."""
     for section, keys in old.items():
         for key, value in keys.items():
+            if f"{section}.{key}" in IGNORED_KEYS:
+                continue
             if key not in new.get(section, {}):
                 yield f"{section}.{key} is gone"
             elif new[section][key] != value:
@@ -49,7 +52,7 @@ class Configuration(Promises):
             (daemon.folder / "conf.d/usual.toml").write_text(only(usual, reloadable))
             changed = daemon.call("reload")["changed"]
             self.keep(release, [f"{key} needs a restart now" for key in reloadable
-                                if key not in changed and key != "discovery.beacon"])
+                                if key not in {*changed, *IGNORED_KEYS, "discovery.beacon"}])
 
 
 def only(toml, paths):

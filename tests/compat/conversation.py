@@ -28,6 +28,7 @@ import subprocess
 import tempfile
 import time
 
+from breaks import IGNORED_KEYS
 from shape import broken
 from support import harness
 
@@ -223,13 +224,6 @@ class Conversation:
         return answer
 
 
-def beyond_every_bound(step):
-    """A raised bound is no break: what was too long a life is asked as one that no release allows."""
-    if step.get("answer") != "publish refused: bad_lifetime":
-        return step
-    return {**step, "ask": {**step["ask"], "lifetime": 31 * 86400}}
-
-
 def broken_answers(recorded):
     """What the daemon and command of the harness no longer answer of a recorded conversation."""
     found = []
@@ -240,7 +234,9 @@ def broken_answers(recorded):
             found.append(f"\"{promised}\" is now \"{name}\": {json.dumps(answer)[:300]} "
                          + conversation.complaint * ("run" in step))
         else:
-            found.extend(f"{name}: {what}" for what in broken(recorded["answers"][name], answer))
-    conversation = Conversation([beyond_every_bound(step) for step in recorded["steps"]])
+            fields = {path: kinds for path, kinds in recorded["answers"][name].items()
+                      if path.removeprefix("json[].config.") not in IGNORED_KEYS}
+            found.extend(f"{name}: {what}" for what in broken(fields, answer))
+    conversation = Conversation(recorded["steps"])
     conversation.run(compare)
     return found

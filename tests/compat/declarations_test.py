@@ -1,4 +1,4 @@
-"""The libraries for Go and Node.js still declare all that they declared in each release."""
+"""The libraries for Go and Node.js still declare all that they declared in the newest release."""
 import shutil
 import unittest
 

@@ -1,5 +1,5 @@
 """What the tests of golden files share. Each folder below released/ is of one release, named after
-its commit; every later tree must keep what any of them promises."""
+its commit. All have stored data, and only the newest has its API, commands, libraries and programs."""
 import os
 import pathlib
 import subprocess
@@ -14,15 +14,15 @@ RELEASES = sorted(path for path in (HERE / "released").iterdir() if path.is_dir(
 class Promises(Case):
     """for release in self.releases(): self.keep(release, sentences)"""
 
-    def releases(self):
-        self.assertTrue(RELEASES, "no golden files: see make_released.py")
-        return RELEASES
+    def releases(self, having="state"):
+        """The folders of the releases that have that file or folder."""
+        releases = [release for release in RELEASES if (release / having).exists()]
+        self.assertTrue(releases, f"no release has {having}: see make_released.py")
+        return releases
 
     def recorded(self, name):
         """That file or folder of each release that has it."""
-        paths = [release / name for release in self.releases() if (release / name).exists()]
-        self.assertTrue(paths, f"no release has {name}")
-        return paths
+        return [release / name for release in self.releases(having=name)]
 
     def keep(self, release, broken):
         """Fails when there is any sentence about what is broken."""

@@ -1,4 +1,4 @@
-"""Programs in C and C++ of each release compile, link and work with the library of this tree."""
+"""Programs in C and C++ of the newest release compile, link and work with the library of this tree."""
 import os
 import pathlib
 import unittest
@@ -14,13 +14,13 @@ LANGUAGES = {"program.c": ["-std=c11"], "program.cc": ["-std=c++17"]}
 class Library(Promises):
     def test_every_symbol_is_there(self):
         exported = symbols_of(this_tree().library)
-        for release in self.releases():
+        for release in self.releases(having="library"):
             promised = (release / "library/symbols.txt").read_text().splitlines()
             self.keep(release, [f"libhearsay.so: {symbol} is gone"
                                 for symbol in promised if symbol not in exported])
 
     def test_every_declaration_is_the_same(self):
-        for release in self.releases():
+        for release in self.releases(having="library"):
             code, said = output_of(*compiler("c"), "-std=c11", "-fsyntax-only", "-I",
                                    this_tree().headers, release / "library/declarations.c")
             self.keep(release, [f"hearsay.h: {line.partition('error: ')[2]}"
@@ -31,7 +31,7 @@ class Library(Promises):
         daemon = self.daemon("alpha").start()
         daemon.call("network.create", name="office")
         tree = this_tree()
-        for release in self.releases():
+        for release in self.releases(having="library"):
             for name, standard in LANGUAGES.items():
                 program = pathlib.Path(self.folder) / f"{release.name}-{name}.out"
                 code, said = output_of(*compiler(name[8:]), *standard, *STRICT, "-I", tree.headers,

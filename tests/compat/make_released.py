@@ -6,7 +6,7 @@
 builds that commit from the git history (release.py), lets its own programs do everything that this
 folder records, and writes released/COMMIT. Run it once for a release, as root, from the tree of that
 release, and commit the result. Golden files are added, never edited or made anew: an edited one would
-promise less than users were given.
+promise less than users were given. README.md says what to remove of the release before.
 """
 import json
 import os

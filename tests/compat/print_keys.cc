@@ -20,8 +20,9 @@ const char* name_of(Kind kind) {
         case Kind::ranges: return "ranges";
         case Kind::tags: return "tags";
         case Kind::level: return "level";
-        default: return "topics";  // by its name, it would not compile with older releases
+        case Kind::topics: return "topics";
     }
+    return "";
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ from protocol.peer import Peer
 from protocol.sealed import plaintext_of
 
 READS, FRAGMENT = 1, 12  # extras
-FLAG_READS_EXTRAS = 2
+FLAG_READS_EXTRAS, FLAG_PROBES_PATHS = 2, 8192  # a daemon refuses a handshake without the second
 # Over 16 chunks, so it takes two bundles, and each needs a range proof.
 PAYLOAD = "".join(f"{number:05} " for number in range(3000))
 
@@ -30,11 +30,11 @@ class BundlePeer(Peer):
         self.fragments = []
         self.dial(("127.0.0.1", daemon.port()))
         for caller, *_ in self.callers.values():
-            caller.flags = FLAG_READS_EXTRAS
+            caller.flags = FLAG_READS_EXTRAS | FLAG_PROBES_PATHS
         assert self.run_until(lambda: any(link.heard for link in self.links.values()), PATIENCE), self.refused
 
     def say_presence(self):
-        """Stays off the member list: beside a host without the features of 0.3.0 nothing is mixed."""
+        """Stays off the member list, so that the daemon expects no feature of it."""
 
     def send_extra(self, extra, body):
         link, = self.links.values()

@@ -52,7 +52,7 @@ DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
 
 def sample(kind: str, row: str) -> str:
     """A value for the option or argument that this row of --help describes."""
-    choice = re.search(r"\{(\w+)", row) or re.search(r"\. [A-Z]+ is ([a-z]+)(?:,| or) ", row)
+    choice = re.search(r"\. [A-Z]+ is ([a-z]+)(?:,| or) ", row)
     return choice[1] if choice else SAMPLES.get(kind, "something")
 
 
@@ -61,7 +61,7 @@ def rows_of(section: str) -> list[str]:
 
 
 class Verb:
-    """One page of --help. Up to 0.5.0 it is in the parser's notation: Positionals, REQUIRED, {choices}, Needs."""
+    """One page of --help."""
 
     def __init__(self, command: pathlib.Path, words: list[str]) -> None:
         self.words = words
@@ -69,11 +69,11 @@ class Verb:
                               capture_output=True).stdout
         sections = dict(re.findall(r"^(\w[\w -]*):\n((?:  .*\n)+)", text, re.M))
         self.verbs = [row.split()[0] for title, rows in sections.items()
-                      if title not in ("Options", "Positionals", "Arguments", "Examples") for row in rows_of(rows)]
+                      if title not in ("Options", "Arguments", "Examples") for row in rows_of(rows)]
         usage = re.findall(r"^Usage: .*", text, re.M)[0]
         self.is_half = usage.endswith(" SUBCOMMAND")
         self.demanded, self.places = [], []
-        for row in rows_of(sections.get("Arguments") or sections.get("Positionals", "")):
+        for row in rows_of(sections.get("Arguments", "")):
             name = row.split()[0].removesuffix("...")
             self.places.append(sample(name, row))
             if f" {name}" in usage:
@@ -83,8 +83,8 @@ class Verb:
     @staticmethod
     def option(row: str) -> list[str]:
         """["--count", "1"], with what it needs beside it."""
-        name, kind = re.findall(r"^(?:\S+, ?)?([\w-]+)(?: (?!Excludes|Needs)([^\s:]+))?", row)[0]
-        needs = re.findall(r"(?:Needs:|Only with) (--[\w-]+)", row)
+        name, kind = re.findall(r"^(?:\S+, ?)?([\w-]+)(?: ([^\s:]+))?", row)[0]
+        needs = re.findall(r"Only with (--[\w-]+)", row)
         return ([name, sample(kind, row)] if kind else [name]) + (
             ["--exec", "true"] * ("--exec" in needs) + ["--watch"] * ("--watch" in needs))
 

@@ -11,13 +11,14 @@ import re
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 # Fields whose very words programs compare with; those with numbers for names are columns of a table.
 WORDS = {"api", "code", "event", "exit", "ok", "reason", "schema", "state", "verdict"}
-# Seconds, or null until they are measured, in every release; a recording on one host may have seen only 0.
+# Seconds, or null until they are measured; a recording on one host may have seen only 0.
 MEASURED = re.compile(r"\b(clock_offset|clock\.offset|links\[\]\.rtt)$")
-# What every release answers at some moments, and a recording may have missed: the message of steps.py that lives
+# What the release answers at some moments, and a recording may have missed: the message of steps.py that lives
 # for 1.5 seconds, and the counts of a group on a host that no member has told yet.
 PASSING = {"json[].lifetime": "number", **{f"groups[].{count}": "null" for count in (
     "waiting", "held", "oldest_age", "confirmed", "repeats", "failed", "expired")}}
-PASSING["json[].notes[]"] = "object"  # doctor's advice, of which older recordings had none
+# Findings that steps.py causes, given the time: by its silent seed, its job that expires, and its reader that stalls.
+LATE_FINDINGS = {"=seed_silent", "=group_lost_jobs", "=program_dropping"}
 
 
 def kind_of(value, name=""):
@@ -76,10 +77,8 @@ def broken(table, value):
         promised = set(text.split(" or ")) | ({"number", "null"} if MEASURED.search(path) else set())
         if path in PASSING:
             promised.add(PASSING[path])
-        if path.endswith("findings[].code"):  # every release finds the silent seed of steps.py, given the time
-            promised.add("=seed_silent")
-            promised.add("=group_lost_jobs")  # a corrected result: 0.3.0 kept silent about the job that expires
-            promised.add("=program_dropping")  # advice on the reader of steps.py that does not read
+        if path.endswith("findings[].code"):
+            promised |= LATE_FINDINGS
         if path and "object" in seen.get(parent_of(path), ()) and path not in seen:
             if "missing" not in promised:
                 yield f"the field {path} ({text}) is gone"

@@ -1,0 +1,9 @@
+"""What the newest release had, and this tree has dropped on purpose. The changelog gives the upgrade step of each.
+
+The tests of golden files allow exactly these. expected_differences.toml does the same for the release's own tests.
+"""
+
+# As signatures.py writes them. Empty it when the next release is recorded.
+PYTHON_NAMES = {"Client.ask"}
+# These keys of the configuration are accepted and have no effect. They stay listed while a golden file sets them.
+IGNORED_KEYS = {"flood.one_sequence"}
