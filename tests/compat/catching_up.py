@@ -11,7 +11,7 @@ LARGE = 100_000
 
 
 def catching_up(old: Build, new: Build) -> str:
-    """By the daemon's own uptime. A neighbour that compares nothing counts after 10 s if it is not the only other."""
+    """The daemon's own uptime tells how long it took."""
     with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as (_, host):
         host.stop()
         host.start()
@@ -39,8 +39,6 @@ def bytes_stored(host: FullHost) -> int:
 
 def downgraded_reader(old: Build, new: Build) -> str:
     """A host fetches one route only when a reader looks back, who gets it ahead of what the host has logged."""
-    if not old.has_queues:
-        return "nothing to show: the release has no routes"
     with tempfile.TemporaryDirectory() as place, \
             network(place, source=new, b=new, c=new, d=new, e=new) as (source, *others):
         source.daemon.write_config('[flood]\nrouted = ["*"]\n')
@@ -59,9 +57,7 @@ def downgraded_reader(old: Build, new: Build) -> str:
         assert bytes_stored(host) < LARGE, "the reader's host has a copy"
         before = read_until_silent(host, 600)
         assert [payload for _, payload in before] == sent, before
-        host.stop()
-        host.build = old
-        host.start().wait_for(source, "alive")
+        host.restart_as(old).wait_for(source, "alive")
         eventually(lambda: len(read_until_silent(host, 600)) == len(sent), "the history to come again", 30)
         skipped = set(before[1:]) - set(read_until_silent(host, before[0][0]))
         assert not skipped, f"{len(skipped)} of {len(sent) - 1} messages were skipped"
@@ -69,10 +65,7 @@ def downgraded_reader(old: Build, new: Build) -> str:
 
 
 def upgraded_route_reader(old: Build, new: Build) -> str:
-    """The release has numbered its routes apart from the flood. Its ids and positions hold with `one_sequence` too."""
-    if not old.has_queues:
-        return "nothing to show: the release has no routes"
-    routing = '[flood]\nrouted = ["t/*"]\n'
+    """By default the release numbers its routes apart from the flood. Its ids and positions must still hold."""
     with tempfile.TemporaryDirectory() as place, \
             network(place, source=old, reader=old, c=old, d=old, e=old) as (source, reader, *_):
         def publish_each(payload: bytes) -> list[bytes]:
@@ -82,7 +75,7 @@ def upgraded_route_reader(old: Build, new: Build) -> str:
                     api.call("publish", topic.encode() + payload, topic=topic, lifetime=600)
             return [b"t/a" + payload, b"t/b" + payload]
 
-        source.daemon.write_config(routing)
+        source.daemon.write_config('[flood]\nrouted = ["t/*"]\n')
         source.call("reload")
         with reader.daemon.api() as api:
             api.call("subscribe", topics=["t/*"], ordered=True, name="position")
@@ -90,13 +83,9 @@ def upgraded_route_reader(old: Build, new: Build) -> str:
             unread = publish_each(b" is unread")
             last = read_until_silent(reader, 600)[1][0]
             api.call("confirm", message=last)
-        for host, config in (reader, ""), (source, routing + "one_sequence = true\n"):
-            host.stop()
-            host.build = new
-            if config:
-                host.daemon.write_config(config)
-            host.start().wait_for(source if host is reader else reader, "alive")
-            unread += publish_each(b" is new" if config else b" is from the release")
+        for host, other in (reader, source), (source, reader):
+            host.restart_as(new).wait_for(other, "alive")
+            unread += publish_each(b" is from after the upgrade of " + host.name.encode())
         for since, name in (last, None), (None, "position"):
             got = [payload for _, payload in read_until_silent(reader, since, name=name)]
             assert got == unread, (name, got)

@@ -1,4 +1,4 @@
-"""Releases that know of keepers: in one closed network with this tree, and what they leave on disk."""
+"""A closed network with admin hosts of both versions, and what the release leaves on disk."""
 import contextlib
 import getpass
 import subprocess
@@ -10,7 +10,6 @@ from support.api import Listener
 from support.waiting import eventually
 from upgrade import module_of, replace_daemon
 
-NO_KEEPERS = "nothing to show: the release knows no keeper"
 PATIENCE = 20
 
 
@@ -33,11 +32,8 @@ def require_roles(hosts: list[BuiltHost], name: str, roles: list[str]) -> None:
 
 
 def let_in(host: BuiltHost, token: str, at: BuiltHost) -> None:
-    """25bfaef may show its pass too early, and does it again only when it is given the token again."""
     host.run("network", "join", input=token)
     eventually(lambda: host.name in at.states(), f"{host.name} is known", PATIENCE)
-    if host.build.commit == "25bfaef":
-        host.run("network", "join", input=token)
     eventually(lambda: any(each["name"] == host.name and each["standing"] == "in"
                            for each in at.ask(op="network.rules")["hosts"]), f"{host.name} is in", PATIENCE)
 
@@ -62,8 +58,6 @@ def restart(*hosts: BuiltHost) -> None:
 
 def roles_and_rules(old: Build, new: Build) -> str:
     """A closed network that hosts of both kinds keep; each joins by an invitation of the other kind."""
-    if not old.knows_keepers:
-        return NO_KEEPERS
     with lan({"old1": old, "new1": new, "old2": old, "new2": new}) as hosts:
         old1, new1, old2, new2 = hosts
         old1.run("network", "create", "office")
@@ -92,8 +86,6 @@ def roles_and_rules(old: Build, new: Build) -> str:
         restart(old1, old2, new1)
         require_roles(hosts, "old2", ["ci", "ops"])
         meet(hosts)
-        if old.commit == "25bfaef":
-            fill_with_rules(new1)
         new1.run("network", "ban", "old2")
         agree([old1, new1, new2])
         require_heard([old1, new1, new2], set())
@@ -101,37 +93,19 @@ def roles_and_rules(old: Build, new: Build) -> str:
                 "two keepers decided apart")
 
 
-def fill_with_rules(keeper: BuiltHost) -> None:
-    """One more would make 25bfaef drop the rule in force."""
-    with keeper.api() as api:
-        for number in range(511):
-            for roles in (["ops"], []):
-                api.ask(op="network.allow", topic=f"a{number}", roles=roles)
-    refused = keeper.command("network", "allow", "b", "ops")
-    assert refused.returncode == 1 and "old1, old2" in refused.stderr, refused.stderr
-
-
 def secret_over_the_network(old: Build, new: Build) -> str:
     with lan({"new1": new, "new2": new, "old": old}) as hosts:
-        keeper, other, released = hosts
+        keeper, _, released = hosts
         join_all(hosts)
-        if old.keeps_messages:  # the same release began to take secrets over the network
-            released.run("network", "keeper", "import", input=keeper.run("network", "keeper", "export"))
-            for rotating in (keeper, released):
-                before = rotating.run("network", "token")
-                token = rotating.run("network", "rotate")
-                assert token != before
-                eventually(lambda: all(host.run("network", "token") == token for host in hosts),
-                           "all have the new secret", PATIENCE)
-            require_heard(hosts, {host.name for host in hosts})
-            return "a keeper of either build replaced the secret on all hosts"
-        first = keeper.command("network", "rotate", "--wait", "1s")
-        assert first.returncode == 1 and "one: old (older hearsay)\n" in first.stderr, first.stderr
-        released.run("network", "join", input=first.stdout)
-        token = keeper.run("network", "rotate", "--wait", "1s", "--force")
-        assert other.run("network", "token") == token != first.stdout
+        released.run("network", "keeper", "import", input=keeper.run("network", "keeper", "export"))
+        for rotating in (keeper, released):
+            before = rotating.run("network", "token")
+            token = rotating.run("network", "rotate")
+            assert token != before
+            eventually(lambda: all(host.run("network", "token") == token for host in hosts),
+                       "all have the new secret", PATIENCE)
         require_heard(hosts, {host.name for host in hosts})
-        return "a host of the release is named, and stays in with one token"
+        return "a keeper of either build replaced the secret on all hosts"
 
 
 @contextlib.contextmanager
@@ -166,8 +140,6 @@ def require_runs(host: BuiltHost, *texts: str) -> None:
 def places_and_journal(old: Build, new: Build) -> str:
     """A reader with a name and a handler go on after an upgrade. The file of readers is put back to before
     the handler's second run, as after a crash: only the journal knows of that run."""
-    if not old.knows_keepers:
-        return "nothing to show: the release has neither"
     with lan({"upgraded": old, "other": new}) as hosts:
         join_all(hosts)
         host, other = hosts
@@ -198,8 +170,6 @@ def places_and_journal(old: Build, new: Build) -> str:
 
 def kept_state(old: Build, new: Build) -> str:
     """The keeper is upgraded while all others are off, so that no neighbour makes up for what it cannot read."""
-    if not old.knows_keepers:
-        return NO_KEEPERS
     with lan({"keeper": old, "banned": old, "invited": old, "late": new}) as hosts:
         keeper, banned, invited, late = hosts
         join_all([keeper, banned])

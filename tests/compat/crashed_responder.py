@@ -29,8 +29,6 @@ def crash_and_replace(asking: FullHost, answering: FullHost, build: Build) -> No
 
 
 def crashed_responder(old: Build, new: Build) -> str:
-    if not old.has_queues:
-        return "nothing to show: the release keeps no record of requests"
     for before, after in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, asking=old, answering=before) as hosts:
             eventually(hosts[1].daemon.memory_files, "the record")

@@ -4,16 +4,15 @@ import dataclasses
 import pathlib
 import re
 import tomllib
-from typing import Any
 
-from release import run
+from release import ROOT
 
 LIST = pathlib.Path(__file__).with_name("expected_differences.toml")
-KINDS = ("corrected result", "sentence", "internals")
-ROUTED_KINDS = (*KINDS, "routing")  # routes are not the default, so only their own tables may have this one
+CHANGELOG = ROOT / "CHANGELOG.md"
+KINDS = ("break", "sentence", "internals")
 KEYS = {"cases", "kind", "reason", "fails_with"}
-OPTIONAL_KEYS = {"by_chance", "promise", "harm"}
-CITATION_WORDS_MIN = 6  # fewer make no statement, and are found in any page
+OPTIONAL_KEYS = {"by_chance", "changelog"}
+QUOTATION_WORDS_MIN = 4  # fewer make no statement, and are found in any page
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,32 +44,20 @@ class Outcome:
         return next((word for word, applies in words.items() if applies), "kept")
 
 
-def is_justified(commit: str, entry: dict[str, Any]) -> bool:
-    """A promise has to stand word for word in the release's own manual, which git has."""
-    if "promise" not in entry:
-        return len(entry.get("harm", "").split()) >= CITATION_WORDS_MIN and entry["harm"] != entry["reason"]
-    page, _, quotation = entry["promise"].partition(": ")
+def is_in_changelog(quotation: str) -> bool:
     words = quotation.split()
-    if len(words) < CITATION_WORDS_MIN or not re.fullmatch(r"README\.md|(docs|packaging/man)/[\w./-]+", page):
-        return False
-    try:
-        run("git", "cat-file", "-e", commit)
-    except (RuntimeError, FileNotFoundError):
-        return True  # a source archive or a shallow clone, in which `./dev compat` does not run
-    return page in run("git", "ls-tree", "--name-only", commit, page) and \
-        " ".join(words) in " ".join(run("git", "show", f"{commit}:{page}").split())
+    return len(words) >= QUOTATION_WORDS_MIN and " ".join(words) in " ".join(CHANGELOG.read_text().split())
 
 
 def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
     found = []
-    kinds = ROUTED_KINDS if commit.endswith("-routed") else KINDS
     for entry in tomllib.loads(file.read_text()).get(commit, []):
-        if entry.keys() - OPTIONAL_KEYS != KEYS or not all(entry.values()) or entry["kind"] not in kinds:
+        if entry.keys() - OPTIONAL_KEYS != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
             raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(KEYS))}, and one of the kinds "
-                             f"{', '.join(kinds)}: {entry}")
-        if entry["kind"] == "corrected result" and not is_justified(commit, entry):
-            raise ValueError(f"{file.name}: a corrected result needs a `promise`, as \"PAGE: a sentence of it\" from "
-                             f"the manual of {commit}, or a sentence about the `harm` that it did: {entry}")
+                             f"{', '.join(KINDS)}: {entry}")
+        if entry["kind"] == "break" and not is_in_changelog(entry.get("changelog", "")):
+            raise ValueError(f"{file.name}: a break needs `changelog`, a quotation of at least {QUOTATION_WORDS_MIN} "
+                             f"words from CHANGELOG.md: {entry}")
         found += [Difference(case, entry["kind"], entry["reason"], entry["fails_with"], "by_chance" in entry)
                   for case in entry["cases"]]
     return found

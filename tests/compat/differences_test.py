@@ -1,4 +1,4 @@
-"""The verdicts of `./dev compat tests`, on a small script that stands for the test of a release."""
+"""The verdicts of `./dev compat`, on small scripts that stand for scenarios and for the tests of a release."""
 import contextlib
 import dataclasses
 import io
@@ -8,10 +8,10 @@ import tempfile
 import unittest
 
 from compat import exit_code_of
-from differences import Difference, differences_of
-from release import GOLDEN, require_history
-from released_tests import Job, ReleasedRun, chosen, in_parts
-from scenario_run import ScenarioRun, scenario_job
+from compat_run import ONLY_WITH_ALL, CompatRun, Job, chosen
+from differences import CHANGELOG, Difference, differences_of
+from release import GOLDEN
+from released_tests import in_parts
 
 SCRIPT = """import os, unittest
 LANGUAGE = "c"
@@ -52,7 +52,7 @@ class Verdicts(unittest.TestCase):
         (folder / "build.ninja").write_text(f"rule fail\n  command = false\nbuild all: {build}\n")
         tests = in_parts(Job("old", [sys.executable, "old_test.py"], str(folder), {"e2e"}, {"CASES": cases}))
         with contextlib.redirect_stdout(io.StringIO()):
-            return ReleasedRun(folder, "1234567", chosen(tests, [word]), differences, 1).verdicts()
+            return CompatRun(folder, "1234567", chosen(tests, [word], is_all=False), differences, 1).verdicts()
 
     def test_only_a_listed_failure_is_excused_and_only_a_pass_is_kept(self):
         for cases, excused, verdict, exit_code in (
@@ -91,39 +91,40 @@ class Verdicts(unittest.TestCase):
         verdicts = self.verdicts(SCRIPT, "Cases.test_passes", [], build="fail")
         self.assertEqual((verdicts, exit_code_of(verdicts), exit_code_of([])), (["NOT RUN"], 1, 1))
 
-    def test_a_corrected_result_cites_a_promise_of_its_release_or_a_harm(self):
-        promise = "a request runs at most once, also if a daemon crashes"
-        rows = [("fdbe7d64", "", False), ("fdbe7d64", 'harm = "bad"', False),
-                ("fdbe7d64", 'harm = "a deploy was killed halfway on every host"', True),
-                ("fdbe7d64", f'promise = "docs/REQUEST-REPLY.md: {promise}"', True),
-                ("fdbe7d64", 'promise = "docs/REQUEST-REPLY.md: a request"', False),
-                ("fdbe7d64", f'promise = "{promise}"', False)]
-        with contextlib.suppress(SystemExit):  # these need the history
-            require_history("0a01b83")
-            rows += [("0a01b83", f'promise = "docs/REQUEST-REPLY.md: {promise}"', False),
-                     ("fdbe7d64", f'promise = "docs/API.md: {promise}"', False)]
-        for commit, citation, is_taken in rows:
-            with self.subTest(citation), tempfile.NamedTemporaryFile("w") as file, \
-                    contextlib.nullcontext() if is_taken else self.assertRaisesRegex(ValueError, "promise"):
-                print(f'[[{commit}]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "corrected result"',
-                      citation, sep="\n", file=file, flush=True)
-                self.assertEqual(len(differences_of(commit, pathlib.Path(file.name))), 1)
+    def test_a_break_quotes_the_changelog(self):
+        words = CHANGELOG.read_text().split()[2:8]
+        for line, is_taken in (("", False), (f'changelog = "{" ".join(words)}"', True),
+                               (f'changelog = "{" ".join(words[:2])}"', False),
+                               (f'changelog = "{" ".join(reversed(words))}"', False)):
+            with self.subTest(line), tempfile.NamedTemporaryFile("w") as file, \
+                    contextlib.nullcontext() if is_taken else self.assertRaisesRegex(ValueError, "CHANGELOG"):
+                print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "break"', line, sep="\n",
+                      file=file, flush=True)
+                self.assertEqual(len(differences_of("1234567", pathlib.Path(file.name))), 1)
+
+    def test_what_is_left_out_runs_with_all_or_by_its_name(self):
+        tests = [Job(name, [], "", {"tests", label}) for name, label in
+                 (("usual", "e2e"), ("costly", ONLY_WITH_ALL), ("endless", "long"))]
+        for word, is_all, names in (("tests", False, ["usual"]), ("tests", True, ["usual", "costly"]),
+                                    ("costly", False, ["costly"]), ("long", False, ["endless"])):
+            self.assertEqual([test.name for test in chosen(tests, [word], is_all)], names)
 
     def test_the_list_is_complete_in_each_entry(self):
         for release in GOLDEN.iterdir():
             differences_of(release.name)
         with tempfile.NamedTemporaryFile("w") as file:
-            print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "break"', file=file, flush=True)
+            print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "other"', file=file, flush=True)
             self.assertRaises(ValueError, differences_of, "1234567", pathlib.Path(file.name))
 
 
 class Scenarios(unittest.TestCase):
-    def verdicts(self, *lines, jobs=None):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        scenarios = [scenario_job("1234567", f"s{number}", ["timeout", "60", "sh", "-c", f"cd {folder}; {line}"])
+    def verdicts(self, *lines, is_timed=False):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "build.ninja").write_text("build all: phony\n")
+        scenarios = [Job(f"s{number}", ["sh", "-c", line], str(folder), {"scenarios"}, timeout=60)
                      for number, line in enumerate(lines)]
         with contextlib.redirect_stdout(io.StringIO()):
-            return ScenarioRun(pathlib.Path(folder), scenarios, jobs).verdicts()
+            return CompatRun(folder, "1234567", scenarios, [], is_timed=is_timed).verdicts()
 
     def test_each_gets_its_own_verdict(self):
         fails_again = "echo >>runs; wc -l <runs | grep -qv '[15]'"
@@ -133,8 +134,8 @@ class Scenarios(unittest.TestCase):
     def test_they_run_side_by_side(self):
         self.assertEqual(self.verdicts("mkfifo pipe; echo >pipe", "mkfifo pipe; cat pipe"), ["kept", "kept"])
 
-    def test_one_at_a_time_they_get_no_retry(self):
-        self.assertEqual(self.verdicts("true", "! mkdir once", jobs=1), ["kept", "BROKEN"])
+    def test_in_a_timed_run_they_get_no_retry(self):
+        self.assertEqual(self.verdicts("true", "! mkdir once", is_timed=True), ["kept", "BROKEN"])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Durable queues with hosts of a release. Before 0.4.0 those can only feed them."""
+"""Durable queues with publishers, holders and workers of both versions."""
 import signal
 import tempfile
 
@@ -12,26 +12,12 @@ from support.waiting import eventually
 JOBS = 50
 
 
-def addressed_job(old: Build, new: Build) -> None:
-    """Only its recipient can read it from the flood, and that is no holder."""
-    with tempfile.TemporaryDirectory() as place, network(place, holder=new, working=new, publisher=old) as hosts:
-        holder, working, publisher = hosts
-        holder.call("queue.create", queue="work", topics=["jobs"], holders=["holder"])
-        eventually(lambda: working.call("queues")["queues"], "the queue to be known")
-        with working.daemon.api() as worker:
-            worker.call("subscribe", topics=["jobs"], queue="work")
-            sent = publisher.call("publish", b"", topic="jobs", to=["working"])["message"]
-            assert worker.next_event("message")[0]["id"] == sent
-
-
 def durable_queues(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, holder=new, publisher=old) as (holder, publisher):
         holder.call("queue.create", queue="work", topics=["jobs"])
-        brief = {} if old.has_queues else {"lifetime": 2}  # from 0.4.0 on, a stated lifetime is also the job's
         with publisher.daemon.api() as reader:
             reader.call("subscribe", topics=["*"])
-            sent = [publisher.call("publish", b"%d" % number, topic="jobs", **brief)["message"]
-                    for number in range(JOBS)]
+            sent = [publisher.call("publish", b"%d" % number, topic="jobs")["message"] for number in range(JOBS)]
             sent.append(holder.call("publish", b"new", topic="jobs")["message"])
             assert {reader.next_event("message")[0]["id"] for _ in sent} == set(sent)
         eventually(lambda: (holder.call("queues")["queues"][0]["counts"] or {}).get("waiting") == len(sent),
@@ -42,8 +28,6 @@ def durable_queues(old: Build, new: Build) -> str:
         with holder.daemon.api() as worker:
             worker.call("subscribe", topics=["jobs"], queue="work")
             assert {worker.next_event("message")[0]["id"] for _ in sent} == set(sent)
-    if old.knows_keepers:
-        addressed_job(old, new)
     return f"{JOBS} jobs of the release's publisher outlasted a stop of both hosts, and its subscriber got them too"
 
 
@@ -63,8 +47,6 @@ def downgrade_and_upgrade(holder: FullHost, old: Build, new: Build, number: sign
 
 def queue_upgrade(old: Build, new: Build) -> str:
     """The publisher has gone, so the database has the only copy of each job."""
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
     for number in (signal.SIGTERM, signal.SIGKILL):
         with tempfile.TemporaryDirectory() as place, network(place, holder=old, publisher=old) as (holder, publisher):
             fill_queue(holder, publisher)
@@ -106,8 +88,6 @@ def hand_queue_over(first: FullHost, second: FullHost) -> None:
 
 
 def mixed_holders(old: Build, new: Build) -> str:
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
     for first, second in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
             hand_queue_over(*hosts)

@@ -1,4 +1,4 @@
-"""The store of a release under this tree's hearsay-files, and offers with the keys that it does not know."""
+"""The store of a release under this tree's hearsay-files, and offers of both versions."""
 import tempfile
 
 from full_host import network
@@ -7,8 +7,6 @@ from support.waiting import eventually
 
 
 def file_store(old: Build, new: Build) -> str:
-    if not old.keeps_messages:
-        return "this release shares no files"
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as (ours, theirs):
         for host in (ours, theirs):
             host.start_files()

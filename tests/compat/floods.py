@@ -1,4 +1,4 @@
-"""Busy streams through hosts of this tree and of a release, which from 0.2.0 on bundles chunks too."""
+"""Busy streams through hosts of this tree and of a release."""
 import contextlib
 import json
 import time

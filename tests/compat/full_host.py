@@ -37,6 +37,12 @@ class FullHost(contextlib.ExitStack):
             process.wait(harness.PATIENCE)
         self.daemon.stop(number)
 
+    def restart_as(self, build):
+        """An upgrade or a downgrade."""
+        self.stop()
+        self.build = build
+        return self.start()
+
     def spawn(self, program, *words):
         with (self.folder / "log").open("a") as log:
             self.processes.append(subprocess.Popen(

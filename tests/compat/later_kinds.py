@@ -1,5 +1,4 @@
-"""What hosts of a release do not know, in one network with them."""
-import json
+"""Kinds of batches that neither version knows, and the requests and addressed messages that both do."""
 import pathlib
 import sys
 import time
@@ -8,7 +7,7 @@ from mixed import BuiltHost, join_all, lan
 from release import Build
 from support.api import Api, Listener
 from support.lab import Lab
-from support.waiting import eventually, time_until
+from support.waiting import eventually
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
 
@@ -36,11 +35,9 @@ def later_kinds(old: Build, new: Build) -> str:
         finally:
             peer.close()
     for host, grown in zip(hosts, seen):
-        expected = SHORT + (LONG if host.build.knows_keepers else 0)
-        assert grown["batches_verified"] == expected, f"{host.name}: {grown}"
+        assert grown["batches_verified"] == SHORT + LONG, f"{host.name}: {grown}"
         assert grown["links_lost"] == grown["refused_bad_signature"] == 0, f"{host.name}: {grown}"
-    return (f"{SHORT} batches of one chunk reached all hosts, {LONG} longer ones all but 9dfde4d; no link "
-            "was closed")
+    return f"{SHORT} batches of one chunk and {LONG} longer ones reached all hosts, and no link was closed"
 
 
 def growth_by_publishing(peer: Peer, hosts: list[BuiltHost]) -> list[dict[str, int]]:
@@ -79,60 +76,11 @@ def publish(peer: Peer, earlier: int) -> None:
             link.chunks += chunks_of(made)
 
 
-def kept_network(old: Build, new: Build) -> str:
-    """`a` keeps the network and puts `d` out; `old` knows nothing of it."""
-    if old.knows_keepers:
-        return "nothing to show: the release obeys a keeper, see roles_and_rules"
-    with lan({"a": new, "b": new, "c": new, "d": new, "old": old}) as hosts:
-        *kept, out, released = hosts
-        join_all(hosts)
-        listeners = [Listener(host.name, host.socket, ["t", "deploy*"]) for host in hosts[:4]]
-        kept[0].run("network", "ban", "d")
-        took = time_until(lambda: all(standing(host, "d") == "out" for host in hosts[:4]),
-                          "the ban is in force", 1)
-        # It tries some links yet, on which it is told nothing but the ban.
-        eventually(lambda: neighbours(out) <= {"old"}, "d has no links with the others", 5)
-        kept[0].run("network", "allow", "deploy*", "ops")
-        eventually(lambda: all(host.ask(op="network.rules")["topics"] for host in kept),
-                   "all know the rule", 2)
-        kept[1].run("publish", "t", "inside")
-        released.run("publish", "t", "from a released host")
-        released.run("publish", "deploy", "against the rule, of which it knows nothing")
-        time.sleep(1)
-        for listener in listeners[:3]:
-            listener.receive()
-            heard = sorted(payload for _, payload in listener.messages)
-            assert heard == [b"from a released host", b"inside"], f"{listener.name}: {heard}"
-        old_ones = [host["name"] for host in kept[0].ask(op="network.rules")["hosts"]
-                    if host["too_old"]]
-        assert old_ones == ["old"], old_ones
-        for host in kept:
-            host.stop()
-            host.start()
-            host.wait_ready()
-        eventually(lambda: len(neighbours(kept[0])) >= 3, "they are linked again", 10)
-        eventually(lambda: neighbours(out) <= {"old"}, "d is out after a restart", 5)
-        kept[0].run("network", "unban", "d")
-        eventually(lambda: neighbours(out) >= {"a", "b", "c"}, "d is back", 30)
-        return (f"a host was out everywhere in {took:.1f} s, stayed out over restarts and was let in "
-                "again; a released host stays in, and nobody hears what a rule keeps from it")
-
-
-def standing(host: BuiltHost, name: str) -> str:
-    rules = json.loads(host.run("network", "rules", "--json"))
-    return next(each["standing"] for each in rules["hosts"] if each["name"] == name)
-
-
-def neighbours(host: BuiltHost) -> set[str]:
-    return {link["name"] for link in host.ask(op="links")["links"]}
-
-
 def questions(old: Build, new: Build) -> str:
-    """Questions, messages to some hosts and values: hosts of 9dfde4d know none of them."""
+    """Questions, messages to some hosts and values."""
     with lan({"new1": new, "old1": old, "new2": new, "old2": old, "new3": new}) as hosts:
         join_all(hosts)
         asker, others = hosts[0], hosts[1:]
-        released = {host.name for host in hosts if not host.build.knows_keepers}
         listeners = [Listener(host.name, host.socket, ["*"]) for host in hosts]
         before = {host.name: losses(host) for host in hosts}
         texts = []
@@ -143,26 +91,22 @@ def questions(old: Build, new: Build) -> str:
                 told = api.ask(b"for one", op="publish", topic="t", size=7, to=["new2"])
                 assert told["hosts"] == 1 and told["too_old"] == [], told
                 asked = api.ask(b"?" * 3000, op="ask", topic="load", size=3000)
-                assert set(asked["too_old"]) == released, asked
+                assert asked["too_old"] == [], asked
                 missing = last_event(api)["missing"]
                 assert missing == [], missing
             assert api.ask(op="set", key="k", value="v")["ok"]
-        eventually(lambda: all(host.ask(op="get")["values"] for host in others
-                               if host.build.knows_keepers), "the others know the value", 5)
+        eventually(lambda: all(host.ask(op="get")["values"] for host in others), "the others know the value", 5)
         time.sleep(1)
         for listener in listeners:
             listener.receive()
             seen = [payload for event, payload in listener.messages if event["topic"] == "t"]
             expected = texts + ([b"for one"] * ROUNDS if listener.name == "new2" else [])
             assert sorted(seen) == sorted(expected), f"{listener.name}: {seen}"
-            if listener.name in released:
-                numbers = [event["seq"] for event, _ in listener.messages]
-                assert numbers == list(range(numbers[0], numbers[0] + ROUNDS)), numbers
         for host in hosts:
             assert losses(host) == before[host.name], f"{host.name}: {losses(host)}"
             assert host.ask(op="status")["health"] == [], host.ask(op="status")["health"]
-        return (f"{ROUNDS} questions: {len(released)} hosts were named as too old, all others answered; each got every "
-                "message for all, no other, without a gap, and no link was closed")
+        return (f"all hosts answered {ROUNDS} questions; each got every message for all and none for another host, and "
+                "no link was closed")
 
 
 def last_event(api: Api) -> dict[str, list[str]]:

@@ -1,11 +1,11 @@
-"""Leaves and hubs of different builds. Hosts of a release before 0.2.0 can be neither."""
+"""Leaves and hubs of different builds."""
 import contextlib
 import time
 
 from mixed import BuiltHost, join_all, lab_with, lan, meet
 from release import Build
 from support.api import Listener
-from support.topologies import counter, has_finding, neighbours
+from support.topologies import counter, neighbours
 from support.traffic import Publisher, Reader, account, is_exactly_once
 from support.waiting import eventually
 
@@ -106,8 +106,6 @@ def leaf_on_hubs(of_leaf: Build, of_hubs: Build) -> int:
 
 
 def leaf_of_release(old: Build, new: Build) -> str:
-    if not old.seals:
-        return "nothing to show: the release has no leaves"
     return f"on hubs of this tree: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(old, new)} bytes"
 
 
@@ -119,10 +117,8 @@ def automatic_leaf(old: Build, new: Build) -> str:
         logs, alarms = Publisher(source, "logs", 500, size=1000), Publisher(old1, "alarm/old", 10, burst=1)
         flows = (logs, [Reader(old2, "logs")]), (alarms, [Reader(slow, "alarm/*")])
         with logs, alarms:
-            # From 0.3.0 on, a host can be the hub of an automatic leaf.
-            hubs = {"new1", "new2", "old1", "old2"} if old.has_headers else {"new1", "new2"}
-            eventually(lambda: counter(slow, "became_leaf") and len(kept := neighbours(slow)) == 2 and kept <= hubs,
-                       "the slow host keeps two hubs that can serve it", 40)
+            eventually(lambda: counter(slow, "became_leaf") and len(neighbours(slow)) == 2,
+                       "the slow host keeps two hubs", 40)
             time.sleep(3)
             assert counter(slow, "became_leaf") == 1 and counter(slow, "became_full") == 0
         eventually(lambda: counter(slow, "became_full"), "it is a full host again", 60)
@@ -134,37 +130,4 @@ def automatic_leaf(old: Build, new: Build) -> str:
 
 
 def leaf_host(old: Build, new: Build) -> str:
-    if old.seals:
-        return f"on hubs of the release: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(new, old)} bytes"
-    with lan({"old1": old, "old2": old, "leaf": new, "hub": new}) as hosts:
-        old1, old2, leaf, hub = hosts
-
-        def wait_for_hub():
-            eventually(lambda: neighbours(leaf) == {"hub"} and not has_finding(leaf, "no_hub"),
-                       "the leaf has its hub and no other link", 30)
-
-        def add_hub():
-            hub.run("network", "join", input=old1.run("network", "token").split()[-1])
-            meet(hosts)
-            wait_for_hub()
-
-        def kill_hub():
-            hub.kill()
-            eventually(lambda: neighbours(leaf) == {"old1", "old2"}, "the leaf falls back on the old hosts", 30)
-
-        make_leaf(leaf)
-        join_all(hosts[:3])
-        exchange(hosts[:3], "alarm/no-hub")
-        eventually(lambda: has_finding(leaf, "no_hub"), "the leaf says that it has no hub", 60)
-        exchange(hosts[:3], "alarm/hub-joins", add_hub)
-
-        wait_for_hub()
-        exchange(hosts, "alarm/with-hub")
-        unwanted = require_filtered(leaf, [old1, old2, hub])
-        for host in (old1, old2):
-            assert host.states()["leaf"] == "alive", f"{host.name}: {host.states()}"
-
-        exchange(hosts[:3], "alarm/hub-fails", kill_hub)
-        require_no_refusals(hosts[:3])
-        return ("messages to and from a leaf came once: without a hub, as one joined, with it, and as it failed; "
-                f"with the hub, 1 MB of others' logs cost the leaf {unwanted} bytes")
+    return f"on hubs of the release: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(new, old)} bytes"

@@ -1,4 +1,4 @@
-"""A release keeps a parked job, as its coordinator and as its only holder. 0.4.0 takes it for a delayed one."""
+"""A release keeps a parked job, as its coordinator and as its only holder."""
 import os
 import signal
 import subprocess
@@ -54,10 +54,7 @@ def await_held(holder: FullHost, host: FullHost) -> None:
 def park_over_restarts(holder: FullHost, working: FullHost, job: str) -> None:
     """While the worker's host is down, the release is the only member, and so the coordinator."""
     working.stop()
-    if holder.build.has_leases:  # it counts a parked job as waiting
-        holder.wait_for(working, "left")
-    else:
-        eventually(lambda: count_on(holder, "delayed") == 1, "the release to store the parked job")
+    holder.wait_for(working, "left")
     require_still_kept(holder, 1)
     eventually(lambda: count_on(holder, "done") == 1, "the release to store that")
     holder.stop()
@@ -84,8 +81,6 @@ def park_over_outage(holder: FullHost, working: FullHost, witness: FullHost, job
 
 
 def parked_jobs(old: Build, new: Build) -> str:
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
     with tempfile.TemporaryDirectory() as place, network(place, witness=new, holder=old, working=new) as hosts:
         witness, holder, working = hosts
         holder.call("queue.create", queue="work", topics=["jobs/*"], holders=[holder.name])

@@ -1,10 +1,9 @@
-"""Batches of several topics. A host before 0.3.0 cannot read them, and gets copies of what still lives."""
+"""Batches of several topics, which hosts of the other version get when they join."""
 import collections
 import json
 import threading
 import time
 
-from away import away
 from mixed import BuiltHost, join_all, lan
 from release import Build
 from support.api import Listener, pump
@@ -15,14 +14,14 @@ from support.waiting import eventually
 TOPICS = 200
 
 
-def flood(host: BuiltHost, stopping: threading.Event, **options: object) -> list[bytes]:
+def flood(host: BuiltHost, stopping: threading.Event) -> list[bytes]:
     """2,000 messages a second, each with its topic at the start of its payload."""
     sent: list[bytes] = []
     with host.api(timeout=30) as api:
         while not stopping.wait(0.05):
             texts = [b"jobs/%d %d" % (number % TOPICS, number) for number in range(len(sent), len(sent) + 100)]
             api.sock.sendall(b"".join(
-                json.dumps({"op": "publish", "topic": text.split()[0].decode(), "size": len(text), **options}).encode()
+                json.dumps({"op": "publish", "topic": text.split()[0].decode(), "size": len(text)}).encode()
                 + b"\n" + text for text in texts))
             replies = [api.read()[0] for _ in texts]
             assert all(reply["ok"] for reply in replies), replies
@@ -30,8 +29,8 @@ def flood(host: BuiltHost, stopping: threading.Event, **options: object) -> list
     return sent
 
 
-def flood_while_hosts_join(publishing: Build, joining: Build) -> tuple[int, int]:
-    """How many messages each host got, and how many batches the one of the build `joining` could not read."""
+def flood_while_hosts_join(publishing: Build, joining: Build) -> int:
+    """Returns how many messages each host got."""
     with lan({"source": publishing, "second": publishing, "joiner": joining, "last": publishing}) as hosts:
         source, second, joiner, last = hosts
         join_all([source, second])
@@ -56,19 +55,11 @@ def flood_while_hosts_join(publishing: Build, joining: Build) -> tuple[int, int]
             got = collections.Counter(payload for _, payload in each.messages)
             assert got == sent, f"{each.name}: {(sent - got).total()} lost, {(got - sent).total()} too many"
             assert all(payload.split()[0].decode() == head["topic"] for head, payload in each.messages), each.name
-        return len(sent), counter(joiner, "refused_bad_body")
-
-
-def while_publishing(old: Build, new: Build) -> str:
-    count, refused = flood_while_hosts_join(new, old)
-    seen = f"{count} messages on {TOPICS} topics came once on each host, also on two that joined meanwhile"
-    if not old.has_headers:
-        assert refused > 0, "the old host has seen no mixed batch"
-        return f"{seen}; the old one could not read {refused} batches"
-    refused += flood_while_hosts_join(old, new)[1]
-    assert refused == 0, f"{refused} batches could not be read"
-    return f"{seen}; each version read the other's mixed batches"
+        assert counter(joiner, "refused_bad_body") == 0, "some batches could not be read"
+        return len(sent)
 
 
 def many_topics(old: Build, new: Build) -> str:
-    return f"{while_publishing(old, new)}; {away(old, new)}"
+    count = flood_while_hosts_join(new, old) + flood_while_hosts_join(old, new)
+    return (f"{count} messages on {TOPICS} topics came once on each host, also on two that joined meanwhile; each "
+            "version read the other's mixed batches")

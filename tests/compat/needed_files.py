@@ -49,17 +49,6 @@ def switch_on(target, sender):
     target.start_runs(sender.call("key")["node"])
 
 
-def check_old_target(sender, target):
-    share(sender, target, "first")
-    direct, = results_in(sender.command("run", "--json", "--needs", "step", *applying(target)))
-    assert direct["status"] == "too_old", direct
-    switch_off(target, sender)
-    stated, free = queue(sender, target, "--needs", "step"), queue(sender, target, "--needs-nothing")
-    switch_on(target, sender)
-    assert (outcome(sender, stated)["status"], outcome(sender, free)["status"]) == ("failed", "ok")
-    assert (target.folder / "applied").read_text() == "first\n"
-
-
 def check_stated_file(sender, target):
     switch_off(target, sender)
     runs = []
@@ -79,10 +68,7 @@ def check_old_sender(sender, target):
         runs.append(queue(sender, target))
     switch_on(target, sender)
     statuses = [outcome(sender, run)["status"] for run in runs]
-    if sender.build.has_headers:  # its orders list their files
-        assert (statuses, (target.folder / "applied").read_text()) == (["failed", "ok"], "second\n"), statuses
-    else:
-        assert statuses[1] == "ok" and (target.folder / "applied").read_text().endswith("second\n"), statuses
+    assert (statuses, (target.folder / "applied").read_text()) == (["failed", "ok"], "second\n"), statuses
 
 
 def check_same_content(sender, target):
@@ -99,17 +85,12 @@ def check_same_content(sender, target):
 
 
 def needed_files(old: Build, new: Build) -> str:
-    if not old.seals:
-        return "runs with files are compared from 0.2.0 on"
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
         for host, other in (hosts, reversed(hosts)):
             host.start_files()
             host.start_runs(other.call("key")["node"])
         try:
-            if old.has_queues:
-                check_stated_file(*hosts)
-            else:
-                check_old_target(*hosts)
+            check_stated_file(*hosts)
             check_old_sender(*reversed(hosts))
             check_same_content(*reversed(hosts))
         except AssertionError as failure:  # the logs tell why a command was refused, and go with the folder

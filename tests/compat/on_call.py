@@ -1,4 +1,4 @@
-"""A release has no table of programs, and does not know what draining is."""
+"""The table of programs and draining, in a network of both versions."""
 import json
 import tempfile
 
@@ -21,29 +21,24 @@ def serve(asker: FullHost, responder: Api) -> None:
         assert api.next_event("answer")[0]["status"] == "ok"
 
 
-def clients_and_drain(old: Build, new: Build) -> str:
-    if not old.has_queues or old.has_leases:
-        return "nothing to show: 0.4.0 stands for the releases that cannot drain"
-    with tempfile.TemporaryDirectory() as place, network(place, draining=new, other=new, released=old) as hosts:
-        draining, other, released = hosts
-        catch_all = responder_on(released, "*")
-        listed = json.loads(other.run("clients", "--json"))["hosts"]
-        assert [host["status"] for host in listed] == ["ok", "ok", "too_old"], listed
-        assert "Too old to list their programs: released\n" in other.command("clients").stderr
-        assert catch_all.is_silent(0.2), "a program of the release got the daemon's request"
-        catch_all.call("answer", topics=[])
-        for words, code in ((["clients"], 1), (["drain"], 1), (["check", "--programs"], 3)):
-            assert (done := released.command(*words, build=new)).returncode == code, done
-
+def drain_beside(of_draining: Build, of_others: Build) -> None:
+    with tempfile.TemporaryDirectory() as place, \
+            network(place, draining=of_draining, other=of_others, asker=of_others) as (draining, other, asker):
         here = responder_on(draining, "price")
-        eventually(lambda: [each["name"] for each in draining.call("get", keys=["hearsay/answers"])["values"]]
-                   == ["draining"], "the only responder")
+        eventually(lambda: asker.call("get", keys=["hearsay/answers"])["values"], "the only responder")
+        listed = json.loads(asker.run("clients", "--json"))["hosts"]
+        assert [host["status"] for host in listed] == ["ok"] * 3, listed
         draining.run("drain", "--force")
-        serve(released, here)
+        serve(asker, here)
         there = responder_on(other, "price")
+        eventually(lambda: len(draining.call("get", keys=["hearsay/answers"])["values"]) == 2, "both responders")
         draining.run("drain")
         for _ in range(20):
-            serve(released, there)
+            serve(asker, there)
         assert here.is_silent(0)
-        assert "hearsay.draining=true" in released.run("members")
-    return "it is named as too old; its requests go to a draining host only while no other answers"
+
+
+def clients_and_drain(old: Build, new: Build) -> str:
+    drain_beside(old, new)
+    drain_beside(new, old)
+    return "each version listed the other's programs, and asked its draining host only while no other could answer"

@@ -63,8 +63,8 @@ def add_worker(host: FullHost) -> Worker:
 
 def start_long_job(hosts: list[FullHost]) -> tuple[subprocess.Popen[bytes], Worker]:
     """Returns the process that has the job on the last host, and an idle worker on the first."""
-    leases = {"resume": [], "blocking": True} if hosts[-1].build.has_leases else {}
-    request = json.dumps({"op": "subscribe", "queue": "work", "topics": ["jobs/*"], "timeout": 1800, **leases})
+    request = json.dumps({"op": "subscribe", "queue": "work", "topics": ["jobs/*"], "timeout": 1800, "resume": [],
+                          "blocking": True})
     process = subprocess.Popen([sys.executable, "-c", LONG_WORKER, hosts[-1].socket, request])
     hosts[-1].callback(process.wait, PATIENCE)
     hosts[-1].callback(process.kill)
@@ -155,8 +155,6 @@ def restarts(hosts: list[FullHost]) -> list[Figure]:
 
 
 def compare(old: Build, new: Build, *stories: Story) -> str:
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
     seen, worse = [], []
     for story in stories:
         with queue_hosts(old, old, old) as hosts:
@@ -180,11 +178,8 @@ def counts_of_repeats(old: Build, new: Build) -> str:
 
 
 def twins_in_mixed_network(old: Build, new: Build) -> str:
-    """A holder of a release hands out its own twin at once, so ids may run twice, but none may wait for ever."""
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
-    extra = []
     for builds in ((old, new, new), (old, old, new)):
         with queue_hosts(*builds) as hosts:
-            extra.append(twins(hosts)[0].value)
-    return f"all {ROUNDS} ids ran, with {extra[0]} extra runs beside one released holder and {extra[1]} beside two"
+            extra, = twins(hosts)
+        assert extra.value == 0, extra
+    return f"each of {ROUNDS} ids that three hosts published at once ran once, beside one released holder and two"

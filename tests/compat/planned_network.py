@@ -9,8 +9,6 @@ PLAN = f'[[host]]\nkey = "{KEY}"\nname = "web"\nroles = ["ops"]\n[[acl]]\ntopic 
 
 
 def planned_network(old: Build, new: Build) -> str:
-    if not old.has_headers:
-        return "networks are created from files from 0.3.0 on"
     with tempfile.TemporaryDirectory() as place, FullHost(old, place, "keeper") as keeper:
         plan = keeper.folder / "plan.toml"
         plan.write_text(PLAN)

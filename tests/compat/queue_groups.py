@@ -45,8 +45,6 @@ def share_jobs(first: FullHost, second: FullHost) -> None:
 
 
 def queue_groups(old: Build, new: Build) -> str:
-    if not old.has_headers:
-        return "nothing to show: the release has no queue groups"
     for first, second in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
             share_jobs(*hosts)
@@ -54,18 +52,16 @@ def queue_groups(old: Build, new: Build) -> str:
 
 
 def one_reply(old: Build, new: Build) -> str:
-    if not old.knows_keepers:
-        return "nothing to show: the release has no requests"
-    for asking, answering in [(new, old)] + [(old, new)] * old.has_headers:
+    for asking, answering in ((new, old), (old, new)):
         with tempfile.TemporaryDirectory() as place, network(place, asking=asking, answering=answering) as hosts, \
                 contextlib.ExitStack() as stack:
             asker, responder = (stack.enter_context(host.daemon.api()) for host in hosts)
             responder.call("answer", topics=["price"])
-            eventually(lambda: not answering.has_headers or hosts[0].call("get", keys=["hearsay/answers"])["values"],
+            eventually(lambda: hosts[0].call("get", keys=["hearsay/answers"])["values"],
                        "the responder to be announced")
             asker.call("ask", b"tea", topic="price", one=True)
             question, _ = responder.next_event("question")
             responder.call("reply", b"3.50", question=question["question"])
             answer, payload = asker.next_event("answer")
             assert (answer["status"], payload) == ("ok", b"3.50"), answer
-    return "a responder on the old host gave the one reply" + ", and the other way round" * old.has_headers
+    return "a responder on the old host gave the one reply, and the other way round"

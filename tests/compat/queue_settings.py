@@ -9,49 +9,12 @@ from support.waiting import eventually
 
 
 def upgrade(host: FullHost, build: Build, waiting: int) -> None:
-    host.stop()
-    host.build = build
-    host.start()
+    host.restart_as(build)
     eventually(lambda: queue_on(host).get("copies") == 3 and count_on(host, "waiting") == waiting, "three copies")
 
 
-def require_refusal(host: FullHost, cause: str, *words: str) -> None:
-    result = host.command(*words)
-    assert result.returncode == 1 and cause in result.stderr, result
-
-
-def settings_during_upgrade(old: Build, new: Build) -> None:
-    with tempfile.TemporaryDirectory() as place, network(place, first=old, second=old, third=old) as hosts:
-        first, second, third = hosts
-        first.call("queue.create", queue="work", topics=["jobs/*", "extra"])
-        eventually(lambda: len(queue_on(second).get("holders", [])) == 3, "the holders")
-        assert second.command("publish", "jobs/a", "0", "--queue", "work", build=new).returncode != 0
-        publish(second.daemon, range(JOBS))
-        upgrade(first, new, JOBS)
-        require_refusal(first, "third", "queue", "set", "work", "jobs/*")
-        first.run("queue", "set", "work", "jobs/*", "extra", "--attempts", "3", "--max-jobs", "1000")
-        with third.daemon.api() as worker:
-            worker.call("subscribe", topics=["wider"], queue="work")
-            eventually(lambda: queue_on(first)["workers"] == 1, "the old worker")
-            require_refusal(first, "third", "queue", "pause", "work")
-        eventually(lambda: queue_on(third)["max_jobs"] == 1000, "the old host to take the limit")
-        assert publish(first.daemon, range(JOBS, 2 * JOBS), to_queue="work")["copies"] == 2
-        upgrade(second, new, 2 * JOBS)
-        third.stop()
-        require_refusal(first, "third", "queue", "set", "work", "jobs/*")
-        upgrade(third.start(), new, 2 * JOBS)
-        wanted = {"topics": ["extra", "jobs/*"], "attempts": 3, "max_jobs": 1000, "paused": True}
-        eventually(lambda: all(wanted.items() <= queue_on(host).items() for host in hosts), "the settings")
-        with third.daemon.api() as worker:
-            worker.call("subscribe", queue="work")
-            assert worker.is_silent(0.5)
-        first.run("queue", "set", "work", "jobs/*")
-        second.run("queue", "resume", "work")
-        take_jobs(third, range(2 * JOBS))
-
-
 def settings_of_release(old: Build, new: Build) -> None:
-    """A release that has the settings makes them, obeys those of this tree, and keeps them over the upgrade."""
+    """The release makes settings, obeys those of this tree, and keeps them over the upgrade."""
     with tempfile.TemporaryDirectory() as place, network(place, first=old, second=old, third=old) as hosts:
         first, second, third = hosts
         first.call("queue.create", queue="work", topics=["jobs/*", "extra"])
@@ -85,8 +48,6 @@ def handover_to_release(old: Build, new: Build) -> None:
 
 
 def upgraded_queue(old: Build, new: Build) -> str:
-    if not old.has_queues:
-        return "nothing to show: the release has no durable queues"
-    (settings_of_release if old.has_leases else settings_during_upgrade)(old, new)
+    settings_of_release(old, new)
     handover_to_release(old, new)
     return "no job, setting or pause was lost while the holders were upgraded, and the release took a handover"

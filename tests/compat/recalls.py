@@ -1,5 +1,5 @@
-"""Recalls between releases: new libraries at a released daemon, released libraries at a new one, and a released host
-that gives the commands."""
+"""Recalls of prefetched jobs: the libraries of each version at the daemon of the other, which a host of their own
+version tells to cancel and to pause."""
 import contextlib
 import pathlib
 import tempfile
@@ -38,45 +38,30 @@ def worker(host: FullHost, witness: FullHost, command: list, library: Build) -> 
     eventually(lambda: queue_on(witness)["workers"] == queue_on(host)["workers"] == 0, "the worker to have gone")
 
 
-def require_warning(host: FullHost, commanding: FullHost) -> None:
-    """The worker on `host` works, and a pause says that it cannot be recalled."""
-    gate, _ = add_job(host, "job")
-    eventually(lambda: started_on(host) == [str(gate)], "the job to run")
-    done = commanding.command("queue", "pause", "work")
-    assert done.returncode == 0 and f"a worker on {host.name} cannot be recalled" in done.stderr, done
-    commanding.run("queue", "resume", "work")
-
-
-def recall_by_released_host(released: FullHost, current: FullHost) -> None:
+def recall(commanding: FullHost, working: FullHost) -> None:
     def running() -> int:
-        return sum("lease" in job for job in released.call("queue.jobs", queue="work")["jobs"])
+        return sum("lease" in job for job in commanding.call("queue.jobs", queue="work")["jobs"])
 
-    gate, _ = add_job(released, "long", is_open=False)
-    eventually(lambda: started_on(current), "the first job to start")
-    (_, cancelled), (later, _) = add_job(released, "cancelled"), add_job(released, "later")
+    gate, _ = add_job(commanding, "long", is_open=False)
+    eventually(lambda: started_on(working), "the first job to start")
+    (_, cancelled), (later, _) = add_job(commanding, "cancelled"), add_job(commanding, "later")
     eventually(lambda: running() == 3, "the worker to prefetch")
-    released.run("queue", "cancel", "work", cancelled)
-    released.run("queue", "pause", "work")
+    commanding.run("queue", "cancel", "work", cancelled)
+    commanding.run("queue", "pause", "work")
     eventually(lambda: running() == 1, "the prefetched jobs to go back")
     gate.touch()
     eventually(lambda: running() == 0, "the first job to end")
-    assert started_on(current) == [str(gate)]
-    released.run("queue", "resume", "work")
-    eventually(lambda: started_on(current) == [str(gate), str(later)], "the job that was paused to run")
+    assert started_on(working) == [str(gate)]
+    commanding.run("queue", "resume", "work")
+    eventually(lambda: started_on(working) == [str(gate), str(later)], "the job that was paused to run")
 
 
 def recalls(old: Build, new: Build) -> str:
-    if not old.has_leases:
-        return "the release cannot pause a queue"
-    with tempfile.TemporaryDirectory() as place, network(place, released=old, current=new) as (released, current):
-        released.call("queue.create", queue="work", topics=["jobs/*"], holders=["released"])
-        eventually(lambda: queue_on(current), "the queue to be known")
-        for language in ("run", "loop", "c", "go", "node"):
-            with worker(released, current, command_of(language, place, new.library), new):
-                require_warning(released, current)
-        for language in ("run", "loop", "c"):
-            with worker(current, released, command_of(language, place, old.library), old):
-                require_warning(current, current)
-        with worker(current, released, command_of("run", place), new):
-            recall_by_released_host(released, current)
-    return "workers without recalls worked and were named, and the release's commands recalled a new worker's jobs"
+    for library, daemon in ((old, new), (new, old)):
+        with tempfile.TemporaryDirectory() as place, \
+                network(place, commanding=library, working=daemon) as (commanding, working):
+            commanding.call("queue.create", queue="work", topics=["jobs/*"], holders=[commanding.name])
+            eventually(lambda: queue_on(working), "the queue to be known")
+            with worker(working, commanding, command_of("run", place), library):
+                recall(commanding, working)
+    return "each version's commands recalled the jobs that a worker had prefetched at the other's daemon"

@@ -47,6 +47,8 @@ class BundlePeer(Peer):
         self.run_until(lambda: False, 1)  # nothing confirms that it was read
 
     def handle_sealed(self, source, packet):
+        if packet.codec != FLATBUFFERS:
+            return  # a path probe
         link = self.links[packet.session]
         rest = link.session.open(packet)
         link.heard, link.auth_i = True, None

@@ -8,7 +8,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GOLDEN = pathlib.Path(__file__).resolve().parent / "released"
-TARGETS = ["hearsayd", "hearsay", "hearsay_shared"]
+TARGETS = ["hearsayd", "hearsay", "hearsay_shared", "hearsay-handlers", "hearsay-services", "hearsay-files"]
 
 
 class Build:
@@ -16,18 +16,6 @@ class Build:
 
     def __init__(self, source, build, commit=None):
         self.commit = commit
-        # And all that came with them: extras, letters, values, readers with a name, handlers.
-        self.knows_keepers = commit != "9dfde4d"
-        # And all that came with them: runs, shared files, services and duties.
-        self.keeps_messages = commit not in ("9dfde4d", "25bfaef")
-        # And all else of 0.2.0: leaves, bundles, summaries of withdrawals, narrow selections, the new options of `run`.
-        self.seals = commit not in ("9dfde4d", "25bfaef", "fa1f5ea")
-        # And all else of 0.3.0: mixed batches, queue groups, one reply, network exports, Go and Node.js.
-        self.has_headers = self.seals and commit != "0a01b83"
-        # And all else of 0.4.0: routes, direct links, the record of requests, channels, `run --needs`.
-        self.has_queues = self.has_headers and commit != "351572f3"
-        # And all else of 0.5.0: queue settings, backups, draining, the table of programs, the sync state.
-        self.has_leases = self.has_queues and commit != "fdbe7d64"
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"
@@ -84,24 +72,18 @@ def unpack(commit: str, folder: pathlib.Path) -> None:
 
 def compile_release(built: Build) -> None:
     unpack(built.commit, built.source)
-    quicker = GOLDEN / built.commit / "build.cmake"
-    run("cmake", "--preset", "dev", "-B", built.build, "-DHEARSAY_TESTS=OFF",
-        *([f"-DCMAKE_PROJECT_INCLUDE={quicker}"] if quicker.exists() else []), cwd=built.source)
-    run("cmake", "--build", built.build, "--target", *TARGETS,
-        *(["hearsay-handlers"] if built.knows_keepers else []),
-        *(["hearsay-services", "hearsay-files"] if built.keeps_messages else []), cwd=built.source)
+    run("cmake", "--preset", "dev", "-B", built.build, "-DHEARSAY_TESTS=OFF", cwd=built.source)
+    run("cmake", "--build", built.build, "--target", *TARGETS, cwd=built.source)
 
 
-def release(commit, with_programs=True):
+def release(commit):
     """Building its programs takes minutes the first time."""
     source = pathlib.Path(os.environ.get("HEARSAY_RELEASES") or ROOT / "build/releases").resolve() / commit
     built = Build(source, source / "build/dev", commit)
     built.build.mkdir(parents=True, exist_ok=True)
     with open(source / "build/lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not with_programs:
-            unpack(commit, source)
-        elif not (built.build / "complete").exists():
+        if not (built.build / "complete").exists():
             compile_release(built)
             (built.build / "complete").touch()
     return built

@@ -1,4 +1,4 @@
-"""What `./dev compat` shows: one function each, given the programs of a release (`old`) and of this tree
+"""What `./dev compat` shows: one function each, given the programs of the newest release (`old`) and of this tree
 (`new`). It returns what was seen, in a sentence, and fails an assertion where a promise is broken.
 To add one, write it and name it in SCENARIOS; it should take well below a minute."""
 import json
@@ -9,18 +9,17 @@ import tempfile
 
 from catching_up import catching_up, downgraded_reader, upgraded_route_reader
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
-from confirmed_names import confirmed_names
 from conversation import broken_answers
+from copies import copies
 from crashed_responder import crashed_responder
 from durable_queues import durable_queues, mixed_holders, queue_upgrade
-from earlier_setups import earlier_setups
+from equals import taken_for_equals
 from exit_codes import exit_codes
 from file_store import file_store
 from floods import floods_in_both_codecs
 from headers import headers
 from kept_messages import kept_messages
-from lasting import lasting_network, upgraded_two_lans
-from later_kinds import kept_network, later_kinds, questions
+from later_kinds import later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
 from leases import parked_jobs
 from loaded_upgrade import loaded_upgrade, lossless_upgrade
@@ -29,11 +28,10 @@ from mixed import BuiltHost, join_all, lan, require_agreement
 from needed_files import needed_files
 from on_call import clients_and_drain
 from outage_stories import counts_of_repeats, times_of_outages, twins_in_mixed_network
+from own_user import files_under_own_user
 from planned_network import planned_network
-from python_workers import python_workers
 from queue_groups import one_reply, queue_groups
-from queue_keys import downgraded_keys
-from queue_limits import key_for_old_daemon, limits_beside_release, lookup_beside_release
+from queue_limits import queue_limits
 from queue_settings import upgraded_queue
 from recalls import recalls
 from release import GOLDEN, Build
@@ -150,14 +148,14 @@ def programs(old: Build, new: Build) -> str:
             "not compiled anew), new ones at the old daemon")
 
 
-SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, earlier_setups,
-             changing_the_secret, commands,
-             programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
-             leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics,
-             headers, queue_groups, durable_queues, one_reply, confirmed_names, needed_files, planned_network,
-             lasting_network, upgraded_two_lans, routed_topics, queue_upgrade, mixed_holders, crashed_responder,
-             loaded_upgrade, parked_jobs, python_workers, upgraded_queue, catching_up, downgraded_reader,
-             upgraded_route_reader, clients_and_drain, recalls, lossless_upgrade,
-             times_of_outages, counts_of_repeats, twins_in_mixed_network, limits_beside_release, lookup_beside_release,
-             key_for_old_daemon, downgraded_keys]
+SCENARIOS = [
+    one_network, taken_for_equals, floods_in_both_codecs, later_kinds, questions, many_topics, headers, copies,
+    selection, sealed, kept_messages, routed_topics, leaf_host, leaf_of_release, automatic_leaf, catching_up,
+    changing_the_secret, secret_over_the_network, roles_and_rules,
+    one_reply, crashed_responder, clients_and_drain, queue_groups,
+    durable_queues, mixed_holders, queue_limits, parked_jobs, recalls, twins_in_mixed_network, times_of_outages,
+    counts_of_repeats,
+    run_command, needed_files, shared_files, file_store, files_under_own_user, services_and_duties,
+    commands, programs, exit_codes, planned_network,
+    upgrade, there_and_back, kept_state, places_and_journal, queue_upgrade, upgraded_queue, upgraded_route_reader,
+    downgraded_reader, loaded_upgrade, lossless_upgrade]

@@ -7,7 +7,7 @@ from release import Build
 
 
 def update(sender, folder, hosts):
-    """With data that has moved: between new hosts it would be a delta transfer."""
+    """The data has moved, which makes it a delta transfer."""
     data = b"x" + (folder / "data").read_bytes()
     (folder / "data").unlink()
     (folder / "moved").write_bytes(data)
@@ -19,19 +19,15 @@ def update(sender, folder, hosts):
 
 def shared_files(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
-        able = [host for host in hosts if host.build.keeps_messages]
-        for host in able:
+        for host in hosts:
             host.start_files()
-        for sender in able:
+        for sender in hosts:
             data = random.Random(sender.name).randbytes(1 << 20)  # several pieces
             folder = sender.folder / f"from-{sender.name}"
             folder.mkdir()
             (folder / "data").write_bytes(data)
-            done = sender.command("share", folder)
-            assert done.returncode == (0 if old.keeps_messages else 1), done
-            assert old.keeps_messages or "old: its hearsay is too old" in done.stderr, done
-            for host in able:
+            sender.run("share", folder)
+            for host in hosts:
                 assert (host.folder / "files" / folder.name / "data").read_bytes() == data, host.name
-            if old.keeps_messages:
-                update(sender, folder, hosts)
-    return "a folder and its update went each way" if old.keeps_messages else "the old host was named as too old"
+            update(sender, folder, hosts)
+    return "a folder and its update went each way"

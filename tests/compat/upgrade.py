@@ -9,21 +9,15 @@ from types import ModuleType
 from mixed import BuiltHost, join_all, lan, meet, members_of
 from release import Build
 from support.api import Api
-from support.waiting import eventually
+from support.waiting import SLACK, becomes_true
 
 RATE = 100     # messages a second of each publisher
 BEFORE = 3.0   # seconds of talk before the stop, and after the start
-# The daemon of 9dfde4d closes its subscribers first, and goes on delivering, to nobody, until its
-# goodbye is acknowledged; it then saves that as delivered. What was published so shortly before the
-# stop, or until the old process has ended, may therefore be missing. Nothing else may.
-OLD_DAEMON_LOSES = 0.25
 
 
 def module_of(build: Build) -> ModuleType:
     """The Python module as the release has it: a program is not changed by an upgrade."""
-    file = build.python / "hearsay.py"  # a package from 0.3.0 on
-    spec = importlib.util.spec_from_file_location(
-        "released_hearsay", file if file.exists() else build.python / "hearsay/__init__.py")
+    spec = importlib.util.spec_from_file_location("released_hearsay", build.python / "hearsay/__init__.py")
     assert spec and spec.loader
     for name in [name for name in sys.modules if name.startswith(f"{spec.name}.")]:  # the parts of another build
         del sys.modules[name]
@@ -33,18 +27,18 @@ def module_of(build: Build) -> ModuleType:
 
 
 class Publisher(threading.Thread):
-    """Notes when it has said what."""
+    """Notes what it has said."""
 
     def __init__(self, host: BuiltHost, is_over: threading.Event) -> None:
         super().__init__(daemon=True)
         self.host, self.is_over = host, is_over
-        self.said: dict[bytes, float] = {}
+        self.said: list[bytes] = []
 
     def run(self) -> None:
         with Api(self.host.socket, 15) as api:
             while not self.is_over.wait(1 / RATE):
                 text = f"{self.host.name} {len(self.said)}".encode()
-                self.said[text] = time.monotonic()
+                self.said.append(text)
                 api.publish("flow", text)
 
 
@@ -76,26 +70,11 @@ def kept_by(host: BuiltHost) -> dict[str, object]:
             "members": {name: values[0] for name, values in members_of(host).items()}}
 
 
-def replace_daemon(host: BuiltHost, build: Build) -> tuple[float, float]:
-    """When it was told to stop, and when it had."""
-    told = time.monotonic()
+def replace_daemon(host: BuiltHost, build: Build) -> None:
     assert host.stop() == 0, f"{host.name} did not stop cleanly"
-    ended = time.monotonic()
     host.build = build
     host.start()
     host.wait_ready()
-    return told, ended
-
-
-def require_all_once(said: dict[bytes, float], seen: list[bytes], told: float, ended: float) -> int:
-    """How many were lost that the old daemon may lose."""
-    twice = [text for text, count in collections.Counter(seen).items() if count > 1]
-    assert not twice, f"{len(twice)} messages came twice, such as {twice[:3]}"
-    missing = said.keys() - set(seen)
-    lost = {text for text in missing if told - OLD_DAEMON_LOSES <= said[text] <= ended}
-    assert missing == lost, (f"{len(missing - lost)} of {len(said)} messages never came, such as "
-                             f"{sorted(missing - lost)[:3]}")
-    return len(lost)
 
 
 def upgrade(old: Build, new: Build) -> str:
@@ -110,30 +89,26 @@ def upgrade(old: Build, new: Build) -> str:
         for thread in (reader, *publishers):
             thread.start()
         time.sleep(BEFORE)
-        told, ended = replace_daemon(host, new)
+        replace_daemon(host, new)
         time.sleep(BEFORE)
         is_quiet.set()
         for publisher in publishers:
             publisher.join(20)
-        said = {text: at for publisher in publishers for text, at in publisher.said.items()}
-        late = {text for text, at in said.items() if at > ended}
-        eventually(lambda: late <= set(reader.seen), f"all {len(late)} messages said after the "
-                   f"stop; missing: {sorted(late - set(reader.seen))[:5]}", 15)
+        said = collections.Counter(text for publisher in publishers for text in publisher.said)
+        becomes_true(lambda: said.keys() <= set(reader.seen), 15 * SLACK)
         time.sleep(1)  # whatever comes twice comes now
         is_over.set()
         reader.join(5)
         meet(hosts)
         assert kept_by(host) == before, f"was {before}, is {kept_by(host)}"
-        lost = require_all_once(said, reader.seen, told, ended)
-        assert lost == 0 or old.commit == "9dfde4d", f"{lost} messages were lost as the daemon stopped"
-        return (f"{len(said)} messages over an upgrade that took {ended - told:.2f} s to stop: none "
-                f"came twice, {lost} were lost by the old daemon as it stopped, none else; identity, "
-                "network and members are kept")
+        seen = collections.Counter(reader.seen)
+        assert seen == said, f"never came: {sorted(said - seen)[:5]}; came twice: {sorted(seen - said)[:5]}"
+        return f"{len(said)} messages came once each over an upgrade; identity, network and members are kept"
 
 
 def there_and_back(old: Build, new: Build) -> str:
     """A host goes back to the release and forward again: each opens what the other has left, also the
-    file of readers with a name, of which 9dfde4d knows nothing."""
+    file of readers with a name."""
     with lan({"changed": new, "other": new}) as hosts:
         join_all(hosts)
         host, other = hosts

@@ -24,7 +24,7 @@ STEPS = {
     "asan": "./dev test --asan",
     "tsan": "./dev test --tsan",
     "fuzz": "./dev fuzz",
-    "compat": "./dev compat",
+    "compat": "./dev compat --all",
     "outside": "./dev outside",
     "deb": "./dev deb --check",
     "guest": "./dev guest",

@@ -75,7 +75,7 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.check("--after", earlier), (2, []))
         self.assertEqual(self.check("--after", self.git("commit-tree", "-m", "other", "HEAD^{tree}"), "deb"), (1, []))
         self.assertEqual(self.check("outside"), (1, ["outside"]))
-        self.assertEqual(self.check("--after", earlier, "compat"), (1, ["compat"]))
+        self.assertEqual(self.check("--after", earlier, "compat"), (1, ["compat --all"]))
         self.assertRegex(self.output, rf"\nfuzz +passed +0  {earlier[:8]}\ncompat +passed +0  {fix[:8]}\n")
         self.assertEqual(self.check(), (0, ["guest"]))
 

@@ -55,7 +55,7 @@ class Job:
 
     @property
     def waits(self) -> bool:
-        return bool(self.labels & {"e2e", "cluster", "libraries"})
+        return bool(self.labels & {"e2e", "cluster", "libraries", "scenarios"})  # the last: ./dev compat
 
     @property
     def is_in_real_time(self) -> bool:
@@ -173,8 +173,6 @@ def cache_hits_in(log: pathlib.Path) -> str:
 
 
 class Run:
-    ends_retries_at_failure = True  # the run has failed, whatever the other retries would show
-
     def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool,
                  installer: int = 0, per_core: int = PER_CORE, passes: pathlib.Path | None = None) -> None:
         self.installer = installer
@@ -236,8 +234,8 @@ class Run:
                 self.log_of(job).rename(self.log_of(job).with_suffix(".first"))
                 if all(again.verdict == "ok" for again in self.runs_alone(job)):
                     job.verdict = "retried"
-                elif self.ends_retries_at_failure:
-                    return
+                else:
+                    return  # the run has failed, whatever the other retries would show
 
     def runs_alone(self, job: Job) -> Iterator[Job]:
         """The retry and its confirmations, each when it has ended. The caller stops at the first that fails."""
@@ -343,15 +341,18 @@ class Run:
         steps = re.findall(r"^\[(\d+/\d+)\]", self.output_of(job), re.MULTILINE) if job in self.builds else []
         return " ".join([job.name, *steps[-1:]])
 
+    def usual_of(self, job: Job) -> dict[str, float]:
+        return self.usual.get(job.name, {})
+
     def expected(self, job: Job) -> float:
         """The longest tests start first, so a long one that nobody has timed must not be taken for a short one."""
         guess = 120 if "long" in job.labels else 15 if job.waits else 2
-        return self.usual.get(job.name, {}).get("wall", guess)
+        return self.usual_of(job).get("wall", guess)
 
     def load_of(self, job: Job) -> float:
         """The share of a core that it usually takes."""
-        if "cpu" in self.usual.get(job.name, {}):
-            return self.usual[job.name]["cpu"] / max(self.expected(job), 1)
+        if "cpu" in self.usual_of(job):
+            return self.usual_of(job)["cpu"] / max(self.expected(job), 1)
         return USUAL_LOAD * (2 if "libraries" in job.labels else 1)
 
     def seconds_left(self) -> float:
