@@ -108,15 +108,16 @@ def check_index():
 
 
 def check_releases():
-    """The manual describes today's product. Printed output may show a version, and sentences may not."""
+    """The manual describes today's product, which works with the last release. Only printed output may show an earlier one."""
     compatibility = "docs/reference/COMPATIBILITY.md"
-    rows = re.findall(r"^\| (\d+\.\d+\.\d+) \| (?:([0-9a-f]{7})[0-9a-f]* \|)?", read(compatibility), flags=re.M)
-    if len(rows) < 7:
-        yield f"{compatibility}: its table of versions cannot be read any more; mend this test"
-    names = "|".join(re.escape(name) for row in rows for name in row if name)
+    releases = re.findall(r"^## (\d+\.\d+\.\d+).* \([\d-]+, ([0-9a-f]{7})", read("CHANGELOG.md"), flags=re.M)
+    if len(releases) < 8:
+        yield "CHANGELOG.md: the headings of its releases cannot be read any more; mend this test"
+        return
+    names = "|".join(re.escape(name) for release in releases[1:] for name in release)
     for document in sorted(set(documents()) - {compatibility, "CHANGELOG.md"}):
         for name in sorted(set(re.findall(rf"(?<![\w.])({names})(?!\.\d)", without_dumps(read(document))))):
-            yield f"{document}: only {compatibility} and the changelog name a release, such as {name}"
+            yield f"{document}: only {compatibility} and the changelog name a release before the last one, such as {name}"
 
 
 def check_page_names():
