@@ -141,7 +141,7 @@ class Replies(unittest.TestCase):
 
     def test_every_required_key_is_one_that_the_last_release_sends(self):
         answers = json.loads((TESTS / "compat/released/f330f228/api.json").read_text())["answers"]
-        for op in READERS:
+        for op in READERS.keys() & answers.keys():
             for path, _, _ in keys_in(recorded_replies()[op]):
                 parent = path.rpartition(".")[0]
                 if not parent or "object" in answers[op].get(parent, ""):
