@@ -110,9 +110,6 @@ class Reach(Served):
         self.assertEqual(self.verdicts(b, len(wanted)), wanted)
         quiet.setblocking(False)
         self.assertRaises(BlockingIOError, quiet.accept)
-        # All that a host of fa1f5ea reads.
-        self.assertEqual(b.values("service/lan")["h1"]["address"], a.address)
-        self.assertNotIn("address", b.values("service/both")["h1"])
         until(lambda: a.leads("udp") and a.leads("log"), "the names")
         self.assertEqual({line.split()[0] for line in lines_of(a.names) if line.endswith("udp")}, {"log", "udp"})
 

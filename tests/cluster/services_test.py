@@ -92,7 +92,7 @@ class Services(Served):
     def test_a_rule_ends_a_false_claim_and_refuses_the_next(self):
         a, b = self.lan(2)
         self.offer_web(a)
-        # Without hearsay-services, as a host of an earlier release can.
+        # Without hearsay-services, as any program can.
         with b.host.api() as program:
             program.ask(op="set", key="service/web", value='{"port": 80}', while_connected=True)
             for number, odd in enumerate(["db3", "{", '{"port":70000}', '{"port":"80"}', "[80]"]):
