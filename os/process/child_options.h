@@ -16,8 +16,8 @@ enum class Scope {
     // A new session; a descendant leaves it by setsid(2). The child is over only when all are
     // gone, and they are killed when we exit. For `hold` and health checks.
     session,
-    // Descendants in our session. Those that the program leaves behind live on, and all outlive
-    // us, as with a shell's job. For `--exec`.
+    // Descendants in our session. Those that the program leaves behind live on, as with a shell's
+    // job. If we exit first, all are killed, since the job is then run again. For `--exec`.
     job,
 };
 

@@ -93,7 +93,7 @@ int run_program(const ChildOptions& options, int socket) try {
     if (options.function) close(socket);
     if (!options.user.empty()) become_user(options.user, options.enters_home, options.output >= 0);
     // Only now: a change of user clears it.
-    if (options.scope != Scope::job) prctl(PR_SET_PDEATHSIG, SIGKILL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
     for (const auto& [name, value] : options.environment)
         checked(setenv(name.c_str(), value.c_str(), 1));
     if (!options.directory.empty()) enter(options.directory);
@@ -181,7 +181,6 @@ private:
         char number = 0;
         if (recv(socket_, &number, 1, 0) > 0) return stop(number);
         has_owner_ = false;
-        if (scope_ == Scope::job && !is_stopping_) _exit(0);
         stop(SIGKILL);
     }
 

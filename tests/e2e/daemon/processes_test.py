@@ -256,7 +256,7 @@ class Processes(Case):
         self.assert_descendants_end(jobs)
 
     def test_descendants_end_when_the_starter_is_killed(self):
-        jobs = self.start_trees(("handler", "run", "hold", "check"))
+        jobs = self.start_trees(("handler", "run", "subscribe", "answer", "hold", "check"))
         for job in jobs.values():
             job.program.process.kill()
         self.assert_descendants_end(jobs)
