@@ -5,6 +5,7 @@
 
 #include "config/parse.h"
 #include "config/text/duration.h"
+#include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
@@ -104,7 +105,7 @@ private:
         const auto found = std::ranges::find(table.items, key, &Value::name);
         if (found == table.items.end()) return 0;
         const auto per_day = parse_job_rate(found->text);
-        if (!per_day) report(*found, R"(is a rate, such as "10/s")");
+        if (!per_day) report(*found, std::string(job_rate_problem(per_day.error())));
         return per_day ? *per_day : 0;
     }
 
@@ -127,6 +128,9 @@ private:
                                  value_at(table, "keyed", ValueType::boolean).flag};
         if (queue.name.empty() || queue.topics.empty())
             report(table, "a [[queue]] needs a name and topics");
+        for (const std::string& pattern : queue.topics)
+            if (std::string doubt = pattern_warning(pattern); !doubt.empty())
+                report(table, std::move(doubt));
         require_once(table, "queue", queue.name);
         plan_.queues.push_back(std::move(queue));
     }

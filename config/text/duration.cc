@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdio>
 #include <limits>
 #include <optional>
@@ -215,14 +216,25 @@ Result<std::uint64_t, UnitError> parse_job_rate(std::string_view text) {
     if (time.find_first_of(".0123456789") != 0) time.insert(0, "1");
     const auto period = parse_duration(time);
     if (!period) return period.error();
+    if (!point_doubt(typed).empty() || !duration_doubt(time).empty()) return UnitError::two_ways;
     if (*count == 0) return std::uint64_t{0};
     // The addend makes up for rounding, where the result is a whole number.
     const double per_day = static_cast<double>(*count) * 86'400e6 /
                                static_cast<double>(std::max<Duration::rep>(period->count(), 1)) +
                            1e-4;
-    if (per_day < 1) return UnitError::too_fine;
+    if (std::floor(per_day) < per_day * 0.999) return UnitError::too_fine;
     if (per_day > static_cast<double>(kCountMax)) return UnitError::too_large;
     return static_cast<std::uint64_t>(per_day);
+}
+
+std::string_view job_rate_problem(UnitError error) {
+    if (error == UnitError::two_ways)
+        return "can be read in two ways; write no separator of thousands, and min or d in the "
+               "place of M, as in 1000/h or 1.5/min";
+    if (error == UnitError::too_fine)
+        return "is not a whole number of jobs a day, which is how a queue counts; write a rate "
+               "such as 1/d, 2/d or 5/h";
+    return "is not a rate from 1/d to 1000000/s, such as 10/s or 100/min; 0 removes the limit";
 }
 
 std::string format_job_rate(std::uint64_t per_day) {
@@ -230,6 +242,20 @@ std::string format_job_rate(std::uint64_t per_day) {
         if (per_day % unit.factor == 0)
             return std::to_string(per_day / unit.factor) + "/" + std::string(unit.name);
     return std::to_string(per_day) + "/d";
+}
+
+// Much of the world writes a thousand as 1.000.
+std::string point_doubt(std::string_view text) {
+    const std::string typed(trimmed(as_typed(text)));
+    std::string_view rest = typed;
+    const std::string whole(take_digits(rest));
+    if (whole.empty() || whole.size() > 3 || whole.starts_with('0') || !rest.starts_with('.'))
+        return "";
+    rest.remove_prefix(1);
+    const std::string fraction(take_digits(rest));
+    if (fraction.size() != 3) return "";
+    return "the point in \"" + typed + "\" could separate thousands or decimals; write " + whole +
+           fraction + std::string(rest) + ", or use fewer decimals or a smaller unit";
 }
 
 std::string rate_doubt(std::string_view text) {
@@ -255,9 +281,14 @@ std::string duration_doubt(std::string_view text) {
     const std::string typed(trimmed(as_typed(text)));
     const auto duration = parse_duration(typed);
     const bool is_bare_m = typed.find_first_not_of(" 0123456789.,") + 1 == typed.size();
-    if (!duration || !is_bare_m || !typed.ends_with('M')) return "";
-    return "\"" + typed + "\" is read as minutes, not months; write " + format_duration(*duration) +
-           ", or days, as 30d";
+    if (!duration) return "";
+    if (is_bare_m && typed.ends_with('M'))
+        return "\"" + typed + "\" is read as minutes, not months; write " +
+               format_duration(*duration) + ", or days, as 30d";
+    // Programs print seconds with three decimals.
+    const std::string unit = typed.substr(typed.find_last_of(" 0123456789") + 1);
+    const Unit* const last = find_unit(unit, kDurationUnits, kDurationSpellings);
+    return last != nullptr && last->factor == kSecond ? "" : point_doubt(typed);
 }
 
 std::string format_size(std::uint64_t bytes) {

@@ -33,15 +33,20 @@ Result<std::uint64_t, UnitError> parse_size(std::string_view text);
 // Bytes a second: a size, also as "10MB/s"; or bits, as "80Mbit", "80Mbit/s", "80Mb/s", "80Mbps".
 Result<std::uint64_t, UnitError> parse_rate(std::string_view text);
 // Jobs a day, from "10/s", "600/min", "0.5/s" or "100/15min". A number alone counts a second. A
-// fraction of a job a day is dropped, and less than one is `too_fine`.
+// fraction of a job a day is dropped if it is at most a thousandth of the rate, and is otherwise
+// `too_fine`. "1.000/h" and "5/M" can be read in `two_ways`.
 Result<std::uint64_t, UnitError> parse_job_rate(std::string_view text);
+// What is wrong with such a rate and what to write, as the rest of a sentence that begins with it.
+std::string_view job_rate_problem(UnitError error);
 // For the shortest time in which it is a whole number of jobs: "10/s", "90/min".
 std::string format_job_rate(std::uint64_t per_day);
 // The largest power of 1024 of which it is a whole number, else plain bytes: "64MiB", "1500B".
 std::string format_size(std::uint64_t bytes);
 
-// For what is valid but often meant otherwise, "10Mb" and "1M": how it is read and what to write.
-// Else empty.
+// For what is valid but often meant otherwise, "10Mb", "1M" and "1.000MB": what to write. Else
+// empty. A command refuses such a value. A configuration file gets a warning, since a daemon has to
+// start with the file that an earlier release has accepted.
+std::string point_doubt(std::string_view text);
 std::string rate_doubt(std::string_view text);
 std::string duration_doubt(std::string_view text);
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 // The one check for topic patterns that are valid but were probably meant otherwise. Any text is a
-// topic, so a doubt is only ever a warning.
+// topic, so a reader gets only a warning. A queue or group, which would miss its jobs, is refused.
 namespace hearsay::config {
 
 enum class PatternDoubt : std::uint8_t {

@@ -108,6 +108,24 @@ TEST_CASE("a size may have a fraction of whole bytes", "[config][size]") {
     CHECK(*parse_size("0.1KiB") == 102);
 }
 
+TEST_CASE("a point is doubted where it could separate thousands", "[config][size][duration]") {
+    CHECK_THAT(point_doubt("1.000 MB"), Catch::Contains("write 1000 MB"));
+    for (const char* text : {"0.125MiB", "1.5GiB", "1024.125MB", "1000MB"})
+        CHECK(point_doubt(text).empty());
+    CHECK_FALSE(duration_doubt("1.440min").empty());
+    CHECK(duration_doubt("1.440s").empty());
+}
+
+TEST_CASE("a rate of jobs is what was typed, to a thousandth, or is refused", "[config]") {
+    CHECK(*parse_job_rate("4/2d") == 2);
+    CHECK(*parse_job_rate("0.125/s") == 10'800);
+    CHECK(*parse_job_rate("1/7s") == 12'342);
+    for (const char* text : {"3/2d", "1/5h", "1/2d"})
+        CHECK(parse_job_rate(text).error() == UnitError::too_fine);
+    for (const char* text : {"1.000/h", "1,000/h", "5/M"})
+        CHECK(parse_job_rate(text).error() == UnitError::two_ways);
+}
+
 TEST_CASE("a size needs a number and a unit it knows", "[config][size]") {
     CHECK(size_error("") == UnitError::empty);
     CHECK(size_error("MiB") == UnitError::not_a_number);
