@@ -65,9 +65,9 @@ public:
 
     void judge(const api::Group& group) {
         about_ = "group " + group.name + ": ";
-        const std::vector<std::string> commands{"hearsay groups",
-                                                "hearsay subscribe TOPIC --queue " + group.name +
-                                                    "   # keeps jobs until they are done"};
+        const std::vector<std::string> commands{
+            "hearsay groups", "hearsay subscribe TOPIC --queue " + group.name +
+                                  " --exec COMMAND   # keeps jobs until they are done"};
         if (group.recently_lost > 0)
             note("group_lost_jobs",
                  number_of_jobs(group.recently_lost) +

@@ -185,6 +185,7 @@ void warn_of_patterns(ApiRequest& request) {
     if (request.op->payloads != ApiOperation::Payloads::none) return;
     const std::string_view op = request.op->name;
     if (op == "unsubscribe") return;  // its subscription has had the warning
+    if (has_key(request, "queue") || has_key(request, "group")) return;  // these refuse instead
     api::Texts patterns = request.value_or(op == "get" ? "keys" : "topics", api::Texts());
     if (op == "clients" || op == "network.allow" || op == "network.plan")
         patterns.push_back(request.value_or("topic", std::string()));

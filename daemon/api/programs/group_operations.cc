@@ -4,6 +4,7 @@
 
 #include "config/text/glob.h"
 #include "daemon/messaging/queues/absent_workers.h"
+#include "daemon/messaging/queues/queue_order.h"
 
 namespace hearsay::host {
 namespace {
@@ -136,6 +137,10 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
                           request.queue.has_value()};
     if (const auto error = refuse_options(request, group))
         return output.reply_error(request, *error);
+    for (const std::string& pattern : request.topics)
+        if (const auto error = refuse_doubtful_pattern(pattern);
+            error && std::ranges::count(patterns_of(group), pattern) == 0)
+            return output.reply_error(request, *error);
     const WorkRequest wanted = work_request(request, group, client);
     const bool changes_queue = group.is_queue && queues_.would_change(wanted);
     const bool widens_queue = changes_queue && queues_.exists(group.name);

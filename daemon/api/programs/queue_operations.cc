@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
@@ -120,6 +121,11 @@ std::optional<ApiError> refuse_settings(const QueueSettings& request, const Call
         return ApiError{"bad_request",
                         R"("max_rate" counts jobs a second, from one a day to 1000000 a second, )"
                         "or is 0 for no limit"};
+    // A reply has the rate to six places, which is up to 0.05 jobs a day off, and may come back.
+    if (const double per_day = request.max_rate.value_or(0) * api::JobRate::kDaySeconds;
+        std::abs(per_day - std::round(per_day)) > std::max(0.05, per_day / 1000))
+        return ApiError{"bad_request", R"("max_rate" counts jobs a second, and has to come to a )"
+                                       "whole number of jobs a day, such as 2 / 86400"};
     // A queue holds up the publishers of its topics, and stores what they say.
     for (const std::string& pattern : request.topics.value_or(api::Texts()))
         if (auto why = caller.refuse(request, ApiRight::read, pattern))

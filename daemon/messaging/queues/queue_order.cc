@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/text/glob.h"
+#include "config/text/pattern_doubt.h"
 #include "daemon/messaging/groups/groups.h"
 #include "daemon/messaging/hosts/labels.h"
 
@@ -35,6 +36,9 @@ std::optional<ApiError> change_topics(api::QueueRecord& record, const QueueOrder
     for (const std::string& pattern : order.topics) {
         if (config::glob_covers(api::kOwnTopics, pattern))
             return ApiError{"bad_topic", "the topics under hearsay/ are never jobs of a queue"};
+        const bool is_new =
+            std::ranges::none_of(before, [&](const auto& topic) { return topic.first == pattern; });
+        if (auto error = refuse_doubtful_pattern(pattern); error && is_new) return error;
         if (covers_pattern(record, pattern)) continue;
         std::uint64_t& since = record.topics.emplace_back(pattern, since_ms).second;
         for (const auto& [earlier, its_since] : before)
@@ -81,6 +85,12 @@ bool covers_pattern(const api::QueueRecord& record, const std::string& pattern) 
     return std::ranges::any_of(record.topics, [&](const auto& topic) {
         return config::glob_covers(topic.first, pattern);
     });
+}
+
+std::optional<ApiError> refuse_doubtful_pattern(const std::string& pattern) {
+    const std::string doubt = config::pattern_warning(pattern);
+    if (doubt.empty()) return std::nullopt;
+    return ApiError{"bad_topic", doubt + ". If topics do have that character, write ? for it"};
 }
 
 std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& record,

@@ -28,6 +28,10 @@ struct QueueOrder {
 
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);
 
+// The error for a pattern such as `orders.>` or `a,b`, with which a queue or group would miss its
+// jobs. Callers exempt the patterns that it has already, since 0.6.0 has accepted and stored them.
+std::optional<ApiError> refuse_doubtful_pattern(const std::string& pattern);
+
 // Makes the queue if it does not exist. After an error the record is to be discarded.
 std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& record,
                                     const Rosters& rosters, WallTime now);

@@ -106,7 +106,7 @@ class Limits(JobsCase):
         for rate in ("", "fast", "10/", "10/week", "-1/s", "1/2d", "2000000/s", "10MB/s", "1/0s"):
             self.assertIn("--max-rate", self.queue(a, "set", "work", f"--max-rate={rate}", code=2))
         self.assertIn("--max-running", self.queue(a, "set", "work", "--max-running=-1", code=2))
-        for rate in (-0.5, 1e-6, 1e7):
+        for rate in (-0.5, 1e-6, 1e7, 1.5 / 86400):
             self.assertRaisesRegex(Refused, "bad_request.*max_rate", a.call, "queue.set", queue="work", max_rate=rate)
         self.assertEqual(queue_on(a)["max_rate"], 0.25)
 

@@ -39,7 +39,7 @@ class Settings(JobsCase):
             self.assertRaisesRegex(Refused, "topic", a.call, "queue.set", queue="work", topics=topics, max_jobs=1)
         self.assertEqual([(one["topics"], one["max_jobs"]) for one in a.call("queues")["queues"]],
                          [(["jobs/*"], 10_000_000)])
-        self.assertIn("the wildcard is *", self.queue(a, "set", "work", "jobs/#"))
+        self.assertIn("the wildcard is *", self.queue(a, "set", "work", "jobs/#", code=1))
 
     def test_a_pause_and_the_attempts_outlast_restarts(self):
         a, b = self.queue_network("a", "b")
