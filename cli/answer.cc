@@ -1,6 +1,3 @@
-#include <algorithm>
-#include <cstdio>
-
 #include "cli/exec/responder.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
@@ -22,13 +19,7 @@ struct AnswerOptions {
 
 // One word may hold a whole command, as for `subscribe --exec`.
 std::vector<std::string> command_words(const std::vector<std::string>& typed) {
-    if (std::any_of(typed.begin() + 1, typed.end(),
-                    [](const auto& word) { return word.starts_with("--exec-jobs"); }))
-        throw Stop{kExitUsage, "everything after --exec is the command: put --exec-jobs before it"};
-    if (typed.size() > 1) return typed;
-    if (const std::string hint = shell_hint(typed.front()); !hint.empty())
-        std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
-    return split_words("--exec", typed.front());
+    return typed.size() > 1 ? typed : split_words("--exec", typed.front());
 }
 
 void answer(const Globals& globals, const AnswerOptions& options) {

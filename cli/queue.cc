@@ -90,9 +90,9 @@ api::JobRate rate_argument(const std::string& text) {
     const auto per_day = config::parse_job_rate(text);
     if (per_day && api::JobRate{*per_day}.per_second() <= api::JobRate::kPerSecondMax)
         return {*per_day};
-    throw CLI::ValidationError("--max-rate", printable(text) +
-                                                 " is not a rate from 1/d to 1000000/s, such as "
-                                                 "10/s or 100/min; 0 removes the limit");
+    const auto error = per_day ? config::UnitError::too_large : per_day.error();
+    throw CLI::ValidationError(
+        "--max-rate", printable(text) + " " + std::string(config::job_rate_problem(error)));
 }
 
 Json settings_of(const QueueOptions& options) {
@@ -109,6 +109,8 @@ Json settings_of(const QueueOptions& options) {
         if (!bytes)
             throw CLI::ValidationError(
                 "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
+        if (const std::string doubt = config::point_doubt(*options.max_bytes); !doubt.empty())
+            throw CLI::ValidationError("--max-bytes", printable(doubt));
         request["max_bytes"] = *bytes;
     }
     if (options.is_keyed) request["keyed"] = true;

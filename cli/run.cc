@@ -125,6 +125,7 @@ void start_run(const Globals& globals, const RunOptions& options, const Selectio
                                options.script.substr(options.script.rfind('/') + 1));
     if (!options.is_sealed && request.command.back() == "--sealed")
         warn_once("this is not sealed: after --, --sealed is an argument of the command");
+    if (!options.sends_input) refuse_unsent_input();
     const std::string input = options.sends_input ? read_run_input() : "";
     std::vector<const char*> environment;
     environment.reserve(options.environment.size());

@@ -250,7 +250,8 @@ void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
         verb.add_option(
                 "--exec", options.exec,
                 "Run this command for each message, job or event, which it reads from standard "
-                "input. Put the command and its arguments in one pair of quotes; no shell is used")
+                "input. Put the command and its arguments in one pair of quotes, behind the "
+                "topics; no shell is used")
             ->type_name("COMMAND")
             ->excludes(json);
     verb.add_option("--exec-jobs", options.exec_jobs, "Run at most N commands at once (default: 4)")
@@ -342,7 +343,7 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
     };
     add_kind("--queue", options.queue,
              "Be a worker of the durable queue NAME, which keeps each job on disk until one worker "
-             "has done it. A TOPIC creates the queue or is added to it");
+             "has done it; needs --exec. A TOPIC creates the queue or is added to it");
     add_kind("--group", options.group,
              "Be a worker of the queue group NAME: each message goes to one worker, and waits in "
              "memory only for its lifetime")
@@ -387,13 +388,17 @@ void check(const SubscribeOptions& options) {
     else if (options.attempts != 0 || !options.confirm_timeout.empty())
         throw CLI::RequiresError(options.attempts != 0 ? "--attempts" : "--confirm-timeout",
                                  "--group or --queue");
+    // What is written to a pipe may never be read, and a confirmed job is deleted.
+    if (options.queue && !options.exec)
+        throw CLI::ValidationError(
+            "--queue needs --exec, since a worker deletes each job that it has done. To look at "
+            "the jobs, run `hearsay queue show " +
+            printable(shell_word(*options.queue)) + "`; to print and delete them, add --exec cat");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())
         std::fprintf(stderr, "hearsay: %s; unless that is fixed, this exits at the first message\n",
                      why.c_str());
-    if (const std::string hint = shell_hint(*options.exec); !hint.empty())
-        std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
 }
 
 }  // namespace

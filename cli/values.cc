@@ -54,7 +54,8 @@ void set(const Globals& globals, const SetOptions& options) {
     const std::string& value = options.value;
     if (struct stat input{}; value == "-" && fstat(STDIN_FILENO, &input) == 0 &&
                              (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
-        warn_once(R"-(the value is "-": standard input is not read; for that, write "$(cat)")-");
+        throw Stop{kExitUsage, R"-(standard input is not read; write "$(cat)" for its text, )-"
+                               R"(or add </dev/null to store "-")"};
     Visit visit(globals);
     visit.use([&](Client& client) { client.set(key, value, how); });
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", value}});

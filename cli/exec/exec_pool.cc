@@ -21,6 +21,24 @@ constexpr auto kTellInterval = 1s;
 
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n'; }
 
+// As in `sh -c` and `bash -ec`: the next word is for a shell.
+bool introduces_script(const std::string& word) {
+    return word.starts_with('-') && !word.starts_with("--") && word.ends_with('c');
+}
+
+[[noreturn]] void refuse_shell_syntax(const std::string& option, const std::string& text,
+                                      char sign) {
+    std::string script;
+    for (const char c : text) {
+        if (c == '"' || c == '\\') script += '\\';
+        script += c;
+    }
+    throw CLI::ValidationError(printable(
+        option + " does not use a shell, so " + sign + " would be passed to the program. If that " +
+        "is meant, write \\" + sign + "; for a shell, write: " + option + " " +
+        shell_word("sh -c \"" + script + "\"")));
+}
+
 }  // namespace
 
 std::vector<std::string> split_words(const std::string& option, const std::string& text) {
@@ -39,6 +57,11 @@ std::vector<std::string> split_words(const std::string& option, const std::strin
         } else if (quote != 0 ? c == quote : c == '\'' || c == '"') {
             quote = quote == 0 ? c : char{0};
         } else {
+            const bool is_operator = quote == 0 && std::strchr("|&;<>", c) != nullptr;
+            const bool is_substitution = quote != '\'' && (c == '$' || c == '`');
+            if (is_operator ||
+                (is_substitution && (words.empty() || !introduces_script(words.back()))))
+                refuse_shell_syntax(option, text, c);
             *word += c;
         }
     }
@@ -46,34 +69,6 @@ std::vector<std::string> split_words(const std::string& option, const std::strin
     if (word) words.push_back(*word);
     if (words.empty()) throw CLI::ValidationError(option, "a command is needed");
     return words;
-}
-
-std::string shell_hint(const std::string& text) {
-    const std::vector<std::string> words = split_words("--exec", text);
-    if (words.size() > 1 && words[1] == "-c") return {};  // has its shell
-    bool is_literal = false;
-    bool is_quoted = false;
-    bool needs_shell = false;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const char c = text[i];
-        if (c == '\\' && !is_literal)
-            ++i;
-        else if (c == '\'' && !is_quoted)
-            is_literal = !is_literal;
-        else if (c == '"' && !is_literal)
-            is_quoted = !is_quoted;
-        else if (!is_literal)
-            needs_shell |=
-                c == '$' || c == '`' || (!is_quoted && std::strchr("|&;<>", c) != nullptr);
-    }
-    if (!needs_shell) return {};
-    std::string typed;
-    for (const char c : text) {
-        if (c == '"' || c == '\\') typed += '\\';
-        typed += c == '\'' ? "'\\''" : std::string(1, c);
-    }
-    return "--exec does not use a shell, so $, | and && do not work; use: --exec 'sh -c \"" +
-           typed + "\"'";
 }
 
 // This program may itself run for a message, whose headers are not those of its own commands.

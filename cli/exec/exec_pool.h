@@ -10,11 +10,9 @@ namespace hearsay::client {
 
 // Words as they are typed: parted by blanks, grouped by '...' or "...", a backslash takes the next
 // character as it is (not within '...'). Nothing is expanded. Throws CLI::ValidationError when a
-// quote is not closed or there is no word.
+// quote is not closed, there is no word, or the text asks for what only a shell does: a pipe, a
+// redirection, a list or a substitution.
 std::vector<std::string> split_words(const std::string& option, const std::string& text);
-
-// For a command that asks a shell for something: what to type to have one. Else empty.
-std::string shell_hint(const std::string& text);
 
 struct ExecOptions {
     std::vector<std::string> words;

@@ -13,7 +13,7 @@ namespace hearsay::client {
 void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
                   std::chrono::milliseconds confirm_timeout, IdleNotice& idle);
 
-// Shows each job, and confirms it once it is written. It ends in the same ways.
+// Shows each job of a queue group, and confirms it once it is written. It ends in the same ways.
 void show_jobs(Visit& visit, const ListenLimits& limits, IdleNotice& idle,
                const std::function<void(const hearsay_item&)>& show);
 

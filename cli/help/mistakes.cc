@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <numeric>
 #include <optional>
 #include <span>
 
@@ -18,15 +17,8 @@
 namespace hearsay::client {
 namespace {
 
-// Without arguments, each of these runs its standard input.
-constexpr std::string_view kInterpreters =
-    "python pypy node nodejs deno bun ruby perl php lua tclsh Rscript sh bash dash ash ksh zsh "
-    "fish";
-constexpr std::string_view kScriptSuffixes =
-    ".py .pyc .pyz .js .mjs .cjs .ts .rb .pl .php .phar .lua .tcl .R .r .sh .bash .ksh .zsh .fish";
-
 constexpr std::string_view kNameCharacters =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
 
 struct TypedOption {
     const CLI::Option* option;
@@ -42,7 +34,11 @@ struct TypedLine {
     std::vector<TypedOption> options{};
     std::vector<std::size_t> operands{};     // the places of the positional arguments
     std::span<const std::string> command{};  // the words behind an option that takes all the rest
+    std::size_t separator = words.size();    // the place of "--"
 
+    bool has(std::string_view option) const {
+        return std::ranges::count(options, option, &TypedOption::name) > 0;
+    }
     // The positional arguments that stand from `begin` to the next option.
     std::span<const std::string> operands_from(std::size_t begin) const {
         std::size_t end = begin;
@@ -64,7 +60,10 @@ TypedLine split_line(const std::vector<std::string>& words, const CLI::App& verb
             if (option == nullptr && has_options && name.size() > 2 && name.starts_with("--"))
                 option = level->get_option_no_throw(name);
         if (option == nullptr) {
-            if (words[i] == "--" && std::exchange(has_options, false)) continue;
+            if (words[i] == "--" && std::exchange(has_options, false)) {
+                line.separator = i;
+                continue;
+            }
             if (names_left-- > 0) continue;
             line.operands.push_back(i);
             has_options = has_options && verb.get_name() != "run";
@@ -83,9 +82,13 @@ TypedLine split_line(const std::vector<std::string>& words, const CLI::App& verb
     return line;
 }
 
-bool is_existing_file(const std::string& path) {
-    std::error_code ignored;
-    return std::filesystem::is_regular_file(path, ignored);
+[[noreturn]] void refuse_slip(const std::string& text) {
+    throw CLI::ValidationError(printable(text));
+}
+
+// Refuses a positional argument that can also be meant as it stands.
+[[noreturn]] void refuse_operand(const std::string& text) {
+    refuse_slip(text + ". If it is meant as typed, put it last, behind --");
 }
 
 // Whether each word that no option takes silently becomes a further pattern.
@@ -96,82 +99,25 @@ bool takes_patterns(const CLI::App& verb) {
     });
 }
 
-// Also with a directory or a version, as in /usr/bin/python3.11.
-bool is_bare_interpreter(const std::string& command) {
-    const std::string name = command.substr(command.rfind('/') + 1);
-    return command.find(' ') == command.npos &&
-           is_among(kInterpreters, name.substr(0, name.find_last_not_of("0123456789.") + 1));
-}
-
-bool is_env(const std::string& word) { return word == "env" || word.ends_with("/env"); }
-
-// An interpreter with at most options, as in `python3 -u` or `/usr/bin/env node`.
-bool lacks_script(const std::string& command) {
-    const std::vector<std::string> words = CLI::detail::split(command, ' ');
-    auto word = words.begin();
-    if (word != words.end() && is_env(*word)) ++word;
-    return word != words.end() && is_bare_interpreter(*word) &&
-           std::all_of(word + 1, words.end(),
-                       [](const std::string& option) { return option.starts_with('-'); });
-}
-
-bool has_script_suffix(const std::string& word) {
-    return is_among(kScriptSuffixes, std::filesystem::path(word).extension());
-}
-
-// How many of the words behind `command` are plainly part of it. A suffix alone does not make a
-// script, since logs.php is also a topic.
-std::size_t words_up_to_script(std::string command, std::span<const std::string> behind) {
-    for (std::size_t i = 0; i < behind.size(); ++i) {
-        const bool has_suffix = has_script_suffix(behind[i]);
-        const bool exists = is_existing_file(behind[i]);
-        if (lacks_script(command) ? has_suffix || exists : has_suffix && exists) return i + 1;
-        command += " " + behind[i];
-    }
-    return 0;
-}
-
-// The whole line, with the words at `places` moved into the value of `exec`.
-std::string with_arguments_in_exec(const TypedLine& line, const TypedOption& exec,
-                                   const std::vector<std::size_t>& places) {
+// `subscribe --exec` takes one word, so `--exec bash worker` would run each payload as a script.
+// A topic that begins with a dash can stand nowhere else.
+void check_exec(const TypedLine& line, const TypedOption& exec) {
+    const std::span behind(std::ranges::lower_bound(line.operands, exec.end), line.operands.end());
+    const auto has_dash = [&](std::size_t place) { return line.words[place].starts_with('-'); };
+    if (std::ranges::all_of(behind, has_dash)) return;
     std::string command = exec.value.value_or("");
-    for (const std::size_t place : places) command += " " + shell_word(line.words[place]);
-    std::string text = "hearsay";
+    for (const std::size_t place : behind) command += " " + shell_word(line.words[place]);
+    const bool lacks_topic = behind.size() == line.operands.size() && !line.has("--queue");
+    std::string quoted = "hearsay";
     for (std::size_t i = 0; i < line.words.size(); ++i)
         if (i == exec.begin)
-            text += " --exec " + shell_word(command);
-        else if ((i < exec.begin || i >= exec.end) && std::ranges::count(places, i) == 0)
-            text += " " + shell_word(line.words[i]);
-    return text;
-}
-
-// `answer --exec` takes the rest of the line, whereas `subscribe --exec` takes one word.
-void check_exec(const TypedLine& line, const TypedOption& exec) {
-    const auto next = std::ranges::lower_bound(line.operands, exec.end);
-    if (next == line.operands.end()) return;
-    const std::string& topic = line.words[*next];
-    const std::string command = exec.value.value_or("");
-    const bool has_topics_before = next != line.operands.begin();
-    const bool has_queue = std::ranges::count(line.options, "--queue", &TypedOption::name) > 0;
-    const auto run = line.operands_from(*next);
-    const std::size_t plain = words_up_to_script(command, run);
-    // Without other topics or a queue, the remaining words are the subscriber's only topics.
-    std::vector<std::size_t> places(
-        has_topics_before || has_queue ? run.size() : std::max<std::size_t>(plain, 1));
-    std::iota(places.begin(), places.end(), *next);
-    const std::string advice =
-        ". Put the command in quotes: " + with_arguments_in_exec(line, exec, places);
-    if (is_bare_interpreter(command) && has_script_suffix(topic) && is_existing_file(topic))
-        throw CLI::ValidationError(
-            "--exec", printable("takes one word, so " + topic + " would be a topic, and " +
-                                command + " would run each payload as a program" + advice));
-    // A program is often named after its topic.
-    const bool is_other_file =
-        is_existing_file(topic) && std::filesystem::path(command).filename() != topic;
-    const bool lacks_program = is_env(command) && is_bare_interpreter(topic);
-    const bool is_misplaced = has_topics_before || (has_queue && is_other_file);
-    if (plain > 0 || lacks_program || (*next == exec.end && is_misplaced))
-        warn_once(topic + " is a topic, and no argument of " + command + advice);
+            quoted += (lacks_topic ? " TOPIC --exec " : " --exec ") + shell_word(command);
+        else if (i < exec.begin ||
+                 (i >= exec.end && i != line.separator && std::ranges::count(behind, i) == 0))
+            quoted += " " + shell_word(line.words[i]);
+    refuse_slip(
+        "--exec takes one word, so " + line.words[behind.front()] +
+        " would be a topic. Put topics before --exec, and the command in quotes: " + quoted);
 }
 
 // `--delay 5 min` is five seconds, and `--since 2026-03-01 09:00` is midnight.
@@ -179,17 +125,27 @@ void check_unit(const TypedOption& typed, std::span<const std::string> behind) {
     const std::string kind = value_syntax(*typed.option).name;
     const std::string& next = behind.front();
     std::string whole = typed.value.value_or("") + " " + next;
+    const bool takes_duration = kind.find("DURATION") != kind.npos;
     const bool takes_time = kind.ends_with("TIME");
     const bool is_clock =
         next.find(':') != next.npos && next.find_first_not_of("0123456789:") == next.npos;
-    const bool is_meant_whole = kind == "SIZE" ? config::parse_size(whole).has_value()
-                                               : kind.find("DURATION") != kind.npos &&
-                                                     (config::parse_duration(whole).has_value() ||
-                                                      (takes_time && (next == "ago" || is_clock)));
+    const bool is_meant_whole = (kind == "SIZE" && config::parse_size(whole)) ||
+                                (kind == "RATE" && config::parse_job_rate(whole)) ||
+                                (takes_duration && config::parse_duration(whole)) ||
+                                (takes_time && (next == "ago" || is_clock));
+    const std::string cause = next + " is no part of " + typed.name + ", which takes one word; ";
+    if (takes_duration && is_among("week weeks month months year years", next))
+        refuse_operand(cause + "write it in days, as " + typed.name + " 30d");
     if (!is_meant_whole) return;
     if (takes_time && behind.size() > 1 && behind[1] == "ago") whole += " ago";
-    warn_once(next + " is no part of " + typed.name + ", which takes one word; write " +
-              typed.name + " " + shell_word(whole));
+    refuse_operand(cause + "write " + typed.name + " " + shell_word(whole));
+}
+
+// Spares the daemon a question about each payload.
+bool may_be_selector(const std::string& word) {
+    constexpr std::size_t kSelectorSizeMax = 255;
+    return word.size() <= kSelectorSizeMax &&
+           word.find_first_not_of(std::string(kNameCharacters) + ".=@#,") == word.npos;
 }
 
 // An option that takes one value at a time, with a second value behind it.
@@ -198,33 +154,41 @@ void check_second_value(const Globals& globals, const CLI::App& verb, const Type
     const std::string kind = value_syntax(*typed.option).name;
     const std::string value = typed.value.value_or("");
     if (kind == "NAME=VALUE" && value.ends_with(':'))
-        return warn_once("the header " + value +
-                         " is empty; write --header NAME=VALUE as one word");
-    const std::size_t name_end =
-        next.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
+        refuse_slip(typed.name + " " + value + " has no value; write " + typed.name +
+                    " NAME=VALUE as one word");
+    const std::size_t name_end = next.find_first_not_of(kNameCharacters);
     const bool is_setting = name_end != 0 && name_end != next.npos && next[name_end] == '=';
     // Only the name is repeated, since the value may be a secret.
     if (kind == "NAME=VALUE" && is_setting)
-        warn_once(next.substr(0, name_end) + "=... is no value of " + typed.name + "; write " +
-                  typed.name + " before each one, or -- before what follows them");
-    // `run` refuses such a word, and a payload behind an exception has a warning of its own.
-    const bool may_be_recipient =
-        typed.name == "--to" && is_among("publish ask clients", verb.get_name()) && next != value;
-    if (may_be_recipient && name_end == next.npos && names_a_host(globals, next))
-        warn_once(next + " is not selected by --to; write --to before each host, or -- before " +
-                  next);
+        refuse_operand(next.substr(0, name_end) + "=... is no value of " + typed.name + "; write " +
+                       typed.name + " before each one");
+    // `run` has a check of its own, since its program may be called like a host.
+    const bool may_be_recipient = is_among("--to --to-file", typed.name) && next != value &&
+                                  is_among("publish ask clients", verb.get_name());
+    if (may_be_recipient && may_be_selector(next) && names_a_host(globals, next))
+        refuse_operand(next + " is not selected by " + typed.name + "; write " + typed.name + " " +
+                       shell_word(value) + " --to " + shell_word(next));
     if (kind == "HOST" && names_a_host(globals, next))
-        warn_once(next + " is no value of " + typed.name + "; write " + typed.name + " " +
-                  shell_word(value + "," + next));
+        refuse_slip(next + " is no value of " + typed.name + "; write " + typed.name + " " +
+                    shell_word(value + "," + next) + ", or put " + next + " before " + typed.name);
+}
+
+void check_value(const TypedOption& typed, const CLI::App& verb) {
+    const std::string value = typed.value.value_or("");
+    // An unset variable leaves the next option in the place of the value.
+    if (typed.end - typed.begin == 2 && value.starts_with("--") && has_option(verb, value))
+        refuse_slip(typed.name + " needs a value, and " + value + " is an option");
+    // CLI11 reads 010 as eight.
+    const std::size_t first_digit = value.find_first_not_of('0');
+    if (value_syntax(*typed.option).name == "N" && first_digit > 0 && first_digit < value.size() &&
+        value.find_first_not_of("0123456789") == value.npos)
+        refuse_slip(value + " would be read as an octal number; write " + typed.name + " " +
+                    value.substr(first_digit));
 }
 
 void check_option(const Globals& globals, const TypedLine& line, const TypedOption& typed,
                   const CLI::App& verb) {
-    // An unset variable leaves the next option in the place of the value.
-    if (typed.end - typed.begin == 2 && line.words[typed.begin + 1].starts_with("--") &&
-        has_option(verb, line.words[typed.begin + 1]))
-        warn_once(line.words[typed.begin + 1] + " is the value of " + typed.name +
-                  ", and no option; is a value missing?");
+    check_value(typed, verb);
     if (typed.name == "--exec") return check_exec(line, typed);
     const auto behind = line.operands_from(typed.end);
     if (behind.empty() || typed.option->get_allow_extra_args()) return;
@@ -232,58 +196,78 @@ void check_option(const Globals& globals, const TypedLine& line, const TypedOpti
     if (typed.value) {
         check_unit(typed, behind);
         check_second_value(globals, verb, typed, next);
+        // Whatever else goes on a number, as in `--max-jobs 5 million`, would become a pattern.
+        if (takes_patterns(verb) && line.operands.front() < typed.begin &&
+            typed.value->find_first_of("0123456789") == 0 && next.find_first_of("*?") == next.npos)
+            refuse_operand(next + " would be a pattern, and no part of " + typed.name +
+                           "; write the value of " + typed.name + " as one word");
     } else if (takes_patterns(verb) && is_among("true false yes no", next)) {
-        warn_once(next + " is no value of " + typed.name + ", which takes none; leave it out");
+        refuse_operand(next + " is no value of " + typed.name + ", which takes none; leave it out");
     } else if (typed.name == "--follow" && line.operands.size() > 1 &&
                next.find_first_of("/*?") == next.npos) {
-        warn_once(next + " is a topic; to name a durable subscription, write --follow=" + next +
-                  ", and otherwise put the topics before --follow");
+        refuse_slip(next + " would be a topic; to name a durable subscription, write --follow=" +
+                    next + ", and otherwise put the topics before --follow");
     }
 }
 
-// The pattern that the shell has replaced by these names of files. Empty if there is none.
-std::string expanded_pattern(const std::vector<std::string>& operands) {
-    for (const std::string& operand : operands) {
-        std::error_code ignored;
-        if (!std::filesystem::exists(operand, ignored)) continue;
-        std::string pattern = operand.substr(0, operand.rfind('/') + 1) + "*";
-        glob_t found{};
-        const bool has_found = glob(pattern.c_str(), 0, nullptr, &found) == 0;
-        const std::span files(found.gl_pathv, has_found ? found.gl_pathc : 0);
-        // One file is as likely the script that is named after its topic.
-        const bool is_whole = files.size() > 1 && std::ranges::all_of(files, [&](const char* file) {
-                                  return std::ranges::count(operands, file) > 0;
-                              });
-        globfree(&found);
-        if (is_whole) return pattern;
-    }
-    return "";
+// The pattern that the shell has replaced by `file` and its neighbours among `operands`. Empty if
+// there is none. A queue would miss its jobs for good, so for a queue one path is reason enough.
+std::string expanded_pattern(const std::string& file, const std::vector<std::string>& operands,
+                             bool is_for_queue) {
+    std::error_code ignored;
+    if (!std::filesystem::exists(file, ignored)) return "";
+    const std::string pattern = file.substr(0, file.rfind('/') + 1) + "*";
+    glob_t found{};
+    const bool has_found = glob(pattern.c_str(), 0, nullptr, &found) == 0;
+    const std::span files(found.gl_pathv, has_found ? found.gl_pathc : 0);
+    const bool is_whole = files.size() > 1 && std::ranges::all_of(files, [&](const char* one) {
+                              return std::ranges::count(operands, one) > 0;
+                          });
+    globfree(&found);
+    if (is_whole || (is_for_queue && pattern != "*")) return pattern;
+    const std::size_t dot = file.find('.');
+    return is_for_queue && dot != file.npos ? file.substr(0, dot) + ".*" : "";
 }
 
 void check_operands(const TypedLine& line, const CLI::App& verb) {
     std::vector<std::string> operands;
-    for (const std::size_t place : line.operands) operands.push_back(line.words[place]);
-    if (verb.get_name() == "publish" && !operands.empty() && operands.front().ends_with('*'))
-        warn_once("* is no wildcard in publish: the message goes to the one topic " +
-                  operands.front());
+    for (const std::size_t place : line.operands)
+        if (place < line.separator) operands.push_back(line.words[place]);
+    if (operands.empty()) return;
+    if (verb.get_name() == "publish" && operands.front().ends_with('*'))
+        refuse_operand("* is no wildcard in publish; name one topic in the place of " +
+                       operands.front());
     if (!takes_patterns(verb)) return;
-    if (const std::string pattern = expanded_pattern(operands); !pattern.empty())
-        warn_once("the shell has replaced " + pattern + " by the names of files; write " +
-                  shell_word(pattern));
-    // Word processors and chats turn -- into a long dash.
-    for (const std::string& operand : operands)
+    const bool has_queue_name = command_path(verb).starts_with("queue ");
+    for (const std::string& operand : std::span(operands).subspan(has_queue_name ? 1 : 0)) {
+        // A worker's script is often named after its topic.
+        const bool is_script = std::ranges::any_of(line.options, [&](const TypedOption& typed) {
+            return typed.name == "--exec" && typed.value.value_or("").ends_with(operand);
+        });
+        const bool is_for_queue = has_queue_name || (line.has("--queue") && !is_script);
+        if (const auto pattern = expanded_pattern(operand, operands, is_for_queue);
+            !pattern.empty())
+            refuse_operand(operand + " is a file, as if the shell had expanded a pattern; write " +
+                           shell_word(pattern));
+        // Word processors and chats turn -- into a long dash.
         if (const std::string name = option_name_in(operand);
             !operand.starts_with('-') && name.starts_with("--") && has_option(verb, name))
-            warn_once((operand + " is no option; write ").append(name + " with two plain hyphens"));
+            refuse_slip(
+                (operand + " is no option; write ").append(name + " with two plain hyphens"));
+    }
 }
 
-// Many commands have a --json or --help of their own.
+// Many commands have a --json or --help of their own, and neither changes what hearsay does.
 void check_command(const TypedLine& line, const CLI::App& verb) {
-    for (const std::string& word : line.command)
-        if (word.starts_with("--") && !is_among("-- --json --help", word) && has_option(verb, word))
-            warn_once(option_name_in(word) +
-                      " is passed to the command; options of hearsay go before " +
-                      command_option(verb)->get_name());
+    if (line.command.empty() || line.command.front() == "--") return;
+    const std::string option = command_option(verb)->get_name();
+    const auto word = std::ranges::find_if(line.command, [&](const std::string& one) {
+        return is_own_option(verb, one) && !is_among("--json --help", one);
+    });
+    if (word != line.command.end())
+        refuse_slip("everything after " + option + " is the command: put " + option_name_in(*word) +
+                    " before it. If the option is for the command, write " + option + " -- " +
+                    shell_word(line.command.front()) + " ...");
 }
 
 }  // namespace

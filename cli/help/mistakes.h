@@ -6,10 +6,9 @@
 
 namespace hearsay::client {
 
-// Warns of words in a valid command line that the parser reads otherwise than they were plainly
-// meant, such as "min" in `--delay 5 min`, and says what to write. The command then runs as typed,
-// since scripts may rely on that. The one exception is thrown as a CLI::ValidationError: a
-// subscriber that would run each payload as a program.
+// Refuses a valid command line with words that the parser reads otherwise than they were plainly
+// meant, such as "min" in `--delay 5 min`. The CLI::ValidationError says what to write. Positional
+// arguments behind `--` are taken as typed, except for topics behind --exec.
 void check_for_mistakes(const Globals& globals, const CLI::App& verb);
 
 }  // namespace hearsay::client

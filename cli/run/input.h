@@ -11,5 +11,8 @@ std::string read_run_input();
 std::string read_run_script(const std::string& path);
 // Whether a pipe or file on standard input has bytes. It consumes none.
 bool is_input_waiting();
+// For a run without --stdin. Refuses input that was meant for its command, which would get none:
+// `run -- tee FILE <new` would empty FILE on each target.
+void refuse_unsent_input();
 
 }  // namespace hearsay::client

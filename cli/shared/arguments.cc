@@ -85,9 +85,9 @@ Result<Duration, config::UnitError> parse_typed_duration(const std::string& text
     return config::parse_duration(is_bare ? text + "s" : text);
 }
 
-void warn_of_months(const std::string& option, const std::string& text) {
+void refuse_ambiguous_duration(const std::string& option, const std::string& text) {
     const std::string doubt = config::duration_doubt(text);
-    if (!doubt.empty()) warn_once(option + ": " + doubt);
+    if (!doubt.empty()) throw CLI::ValidationError(option, printable(doubt));
 }
 
 }  // namespace
@@ -103,17 +103,20 @@ CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& 
 }
 
 Milliseconds duration_argument(const std::string& option, const std::string& text) {
-    warn_of_months(option, text);
+    refuse_ambiguous_duration(option, text);
     const auto duration = parse_typed_duration(text);
     if (!duration)
         throw CLI::ValidationError(option, printable(text) + " " +
                                                std::string(to_text(duration.error())) +
                                                "; write 10s, 500ms, 2min or 7d");
+    // Rounded down to 0, it would often mean no limit.
+    if (*duration > Duration::zero() && *duration < Milliseconds(1))
+        throw CLI::ValidationError(option, printable(text) + " is too short; write 1ms or 0");
     return std::chrono::duration_cast<Milliseconds>(*duration);
 }
 
 Milliseconds ago_argument(const std::string& option, const std::string& text) {
-    warn_of_months(option, without_ago(text));
+    refuse_ambiguous_duration(option, without_ago(text));
     const std::string typed = config::small_letters(config::trimmed(config::as_typed(text)));
     if (const auto ago = parse_typed_duration(without_ago(typed)))
         return std::chrono::duration_cast<Milliseconds>(*ago);
@@ -166,6 +169,7 @@ std::vector<std::string> guarded(const std::vector<std::string>& words, const CL
         if (has_options && command != nullptr && command->check_name(*word) &&
             word + 1 != words.end()) {
             result.insert(result.end(), {*word, ""});
+            if (word[1] == "--" && word + 2 != words.end()) ++word;
             while (++word != words.end()) result.back() += *word + kGuard;
             break;
         }

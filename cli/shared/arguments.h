@@ -15,7 +15,8 @@ using Milliseconds = std::chrono::milliseconds;
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& text,
                           const std::string& help);
 
-// "10s", "1.5min", "10 m", or a number of seconds. Throws CLI::ValidationError.
+// "10s", "1.5min", "10 m", or a number of seconds. Throws CLI::ValidationError, also for what can
+// be read in two ways, as "1M" can.
 Milliseconds duration_argument(const std::string& option, const std::string& text);
 
 // How long ago: a time as above, also "5 minutes ago", or a date, a time of day or both,
@@ -29,6 +30,7 @@ CLI::Option* add_json_flag(CLI::App& verb, bool& is_json);
 CLI::Option* add_reconnect_flag(CLI::App& verb, bool& reconnects);
 
 // An option whose value is all that stands behind it, options too, as sudo and timeout have it.
+// A `--` may stand before the command.
 CLI::Option* add_command(CLI::App& verb, const std::string& name, std::vector<std::string>& words,
                          const std::string& help);
 

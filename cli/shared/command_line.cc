@@ -42,46 +42,33 @@ FirstOperand first_operand(const LineWords& words, const CLI::App& verb) {
     return found;
 }
 
-// With an unset variable in `--as $NAME --to=web1`, the library would take the selection for the
-// name, and all hosts would be meant.
-std::string swallowed_option(const LineWords& words, const CLI::App& verb) {
-    const auto end =
-        verb.get_name() == "run" ? first_operand(words, verb).at : std::ranges::find(words, "--");
-    for (auto word = words.begin(); word != end && word + 1 != end; ++word) {
-        if (!takes_next_word(verb, *word)) continue;
-        const std::string& option = *word;
-        ++word;
-        if (word->starts_with("--") && has_option(verb, *word))
-            return option + " needs a value, and " + printable(*word) + " is an option";
-    }
-    return "";
-}
-
-// mysqldump has --where=CONDITION. Behind a command for named hosts it is left to
-// refuse_hosts_in_command(), which asks whether it means anything here.
-bool may_be_own_where(const LineWords& words, LineWords::const_iterator command,
-                      const std::string& word) {
-    return word.starts_with("--where=") &&
-           std::any_of(words.begin(), command,
-                       [](const std::string& before) { return before.starts_with("--to"); });
-}
-
+// The error for options of hearsay behind the command of `run`, with both lines that may be meant.
 std::string option_behind_command(const LineWords& words, const CLI::App& verb) {
     const auto command = first_operand(words, verb).at;
     if (command == words.end() || *command == "--") return "";
-    // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
-    constexpr std::array kRefused{"--later", "--at-once", "--timeout", "--results",
-                                  "--stop",  "--json",    "--help",    "--sealed"};
+    const auto is_ours = [&](const std::string& word) { return is_own_option(verb, word); };
+    const auto first = std::find_if(command, words.end(), is_ours);
+    if (first == words.end()) return "";
+    const std::string question =
+        "is " + option_name_in(*first) + " for hearsay or for the command?";
+    // The line is not repeated if it is likely to hold a secret.
+    if (std::ranges::any_of(words, [](const std::string& word) {
+            return option_name_in(word) == "--env" || word == "--sealed";
+        }))
+        return question + " Separate them: hearsay run OPTIONS -- COMMAND";
+    std::string start = "hearsay";
+    for (auto word = words.begin(); word != command; ++word) start += " " + shell_word(*word);
+    std::string all;
+    std::string ours;
+    std::string theirs;
+    bool is_value = false;
     for (auto word = command; word != words.end(); ++word) {
-        if (may_be_own_where(words, command, *word)) continue;
-        if (is_selection_option(*word) ||
-            std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0)
-            return doubt_about_option(*word);
-        if (word->starts_with("--") && has_option(verb, *word))
-            warn_once(printable(*word) +
-                      " is passed to the command; options of hearsay go before the command");
+        all += " " + shell_word(*word);
+        (is_value || is_ours(*word) ? ours : theirs) += " " + shell_word(*word);
+        is_value = is_ours(*word) && takes_next_word(verb, *word);
     }
-    return "";
+    return question + "\n  For hearsay:     " + printable(start + ours + " --" + theirs) +
+           "\n  For the command: " + printable(start + " --" + all);
 }
 
 }  // namespace
@@ -93,9 +80,11 @@ std::string option_name_in(const std::string& word) {
     return name.substr(0, name.find_first_of("= \t"));
 }
 
-std::string doubt_about_option(const std::string& word) {
-    return "is " + printable(word) +
-           " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
+// Of the options that all verbs share, only --socket changes what is done.
+bool is_own_option(const CLI::App& verb, const std::string& word) {
+    const std::string name = option_name_in(word);
+    return name == "--socket" ||
+           (name.size() > 2 && name.starts_with("--") && has_option(verb, name));
 }
 
 bool has_option(const CLI::App& verb, const std::string& word) {
@@ -109,9 +98,7 @@ std::string slip_in_line(const std::vector<std::string>& words, const CLI::App& 
         const bool is_parted = word != words.end() && *word == "--";
         return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
     }
-    if (!has_option(verb, "--to")) return "";
-    std::string slip = swallowed_option(words, verb);
-    return slip.empty() && name == "run" ? option_behind_command(words, verb) : slip;
+    return name == "run" ? option_behind_command(words, verb) : "";
 }
 
 void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
@@ -128,10 +115,7 @@ void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) 
 SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb) {
     const auto [first, option] = first_operand(words, verb);
     SelectionTail tail;
-    if (first == words.end() || *first == "--") return tail;
-    for (auto word = first; word != words.end(); ++word)
-        if (may_be_own_where(words, first, *word)) tail.conditions.push_back(*word);
-    if (!is_selection_option(option)) return tail;
+    if (first == words.end() || *first == "--" || !is_selection_option(option)) return tail;
     const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
     const auto end = std::find_if(first, words.end(), is_option);
     tail.option = option_name_in(option);

@@ -20,8 +20,8 @@ bool has_option(const CLI::App& verb, const std::string& word);
 // and from a quoted variable or a broken continuation line, with blanks inside the word.
 std::string option_name_in(const std::string& word);
 
-// The sentence for an option of hearsay behind the command.
-std::string doubt_about_option(const std::string& word);
+// Whether a word among the arguments of a command that `verb` starts is also an option of hearsay.
+bool is_own_option(const CLI::App& verb, const std::string& word);
 
 // Slips that would run another command than is meant, or on other hosts. Empty: none.
 std::string slip_in_line(const std::vector<std::string>& words, const CLI::App& verb);
@@ -36,7 +36,6 @@ struct SelectionTail {
     std::vector<std::string> words;
     // The line would be whole without them: it goes on with a word of hearsay's, or is a dry run.
     bool needs_no_program = false;
-    std::vector<std::string> conditions;  // each --where=VALUE that slip_in_line() has let pass
 };
 SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb);
 

@@ -39,7 +39,7 @@ replaces() {
 
 runs_each_job_once() {
     diff <(seq $((jobs + 1))) <(on_root f "hearsay publish --queue work jobs $((jobs + 1)) >/dev/null &&
-        hearsay subscribe --queue work --count $((jobs + 1)) --lines" | sort -n)
+        hearsay subscribe --queue work --count $((jobs + 1)) --exec 'awk 1'" | sort -n)
 }
 
 hosts_are_up a b c d e f || exit 0

@@ -107,10 +107,9 @@ class Stalled(JobsCase):
 
 class IdleWorker(JobsCase):
     def assert_says(self, host, text):
-        for words in ([], ["--exec", "true"]):
-            worker = Background(self, *host.command_line("subscribe", "--queue", "work", *words))
-            worker.wait_for(text)
-            worker.stop()
+        worker = Background(self, *host.command_line("subscribe", "--queue", "work", "--exec", "true"))
+        worker.wait_for(text)
+        worker.stop()
 
     def test_it_says_that_the_backlog_is_withheld_after_a_boot(self):
         a, b, c = self.queue_network("a", "b", "c")
@@ -120,12 +119,12 @@ class IdleWorker(JobsCase):
             host.stop(signal.SIGKILL)
         a.start()
         self.assert_says(a, "the backlog of the queue work is withheld, as this host has just started")
-        done = a.command("subscribe", "--queue", "work", "--timeout", "2s")
+        done = a.command("subscribe", "--queue", "work", "--timeout", "2s", "--exec", "cat")
         self.assertEqual((done.returncode, done.stdout, done.stderr.count("withheld")), (0, "", 1), done)
 
     def test_it_says_that_the_queue_is_paused_or_the_host_draining_and_else_nothing(self):
         a, _ = self.queue_network("a", "b")
-        self.assertEqual(a.command("subscribe", "--queue", "work", "--timeout", "1s").stderr, "")
+        self.assertEqual(a.command("subscribe", "--queue", "work", "--timeout", "1s", "--exec", "cat").stderr, "")
         a.command("queue", "pause", "work")
         eventually(lambda: queue_on(a).get("paused"), "the pause")
         self.assert_says(a, "the queue work is paused")

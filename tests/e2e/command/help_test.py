@@ -12,7 +12,7 @@ HINTS = {"pub t x": '"publish"', "sub t": '"subscribe"', "req t": '"ask --one"',
          "reply t": '"answer"', "queue ls": '"queue list"', "queue info mail": '"queue show"',
          "lpush mail x": "--queue NAME", "queue add mail x": "--queue NAME", "stream ls": '"queue"', "del k": '"unset"',
          "publish t x --countdown 5": '"--delay"', "set k v --ex 10": '"--for"',
-         "queue work mail": '"subscribe --queue NAME"', "queues mail": "hearsay queue show NAME",
+         "queue work mail": "--queue NAME --exec", "queues mail": "hearsay queue show NAME",
          "publish t x --dealy 5s": 'did you mean "--delay"', "publish t --dealy=5s x": 'did you mean "--delay"',
          "subscribe t -queue mail": 'did you mean "--queue"', "--sokcet x status": 'did you mean "--socket"',
          "subscribe t --retries 3": 'did you mean "--attempts"', "queue show mail --failed": '"--state failed"',
@@ -60,7 +60,7 @@ class Metrics(Case):
     def test_the_help_of_each_metric_names_what_is_measured_and_its_unit(self):
         [alpha] = self.network_of("alpha")
         alpha.call("queue.create", queue="mail", topics=["mail/*"])
-        for words in ("subscribe", "t", "--group", "workers"), ("subscribe", "--queue", "mail"):
+        for words in ("subscribe", "t", "--group", "workers"), ("subscribe", "--queue", "mail", "--exec", "cat"):
             alpha.command(*words, "--timeout", "100ms")
         texts = dict(re.findall(r"^# HELP hearsay_(\S+) (.*)", alpha.command("metrics").stdout, re.M))
         self.assertGreater(len(texts), 100)

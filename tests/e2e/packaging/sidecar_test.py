@@ -26,7 +26,7 @@ NEEDS = ("podman", "runc", "catatonit", machine.module("yaml"), machine.NAMESPAC
 
 
 def image_archive():
-    programs = {"usr/sbin/hearsayd": HEARSAYD, "usr/bin/hearsay": HEARSAY}
+    programs = {"usr/sbin/hearsayd": HEARSAYD, "usr/bin/hearsay": HEARSAY, "usr/bin/cat": "/bin/cat"}
     libraries = re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", *programs.values()], text=True))
     files = {**programs, **{path[1:]: path for path in libraries},
              "etc/hearsay/hearsay.toml": ROOT / "packaging/hearsay.toml"}
@@ -59,7 +59,7 @@ class Sidecar(JobsCase):
         pod = deployment["spec"]["template"]["spec"]
         (daemon,), (app,) = pod.pop("initContainers"), pod["containers"]
         self.assertEqual((daemon.pop("restartPolicy"), daemon["image"]), ("Always", IMAGE))
-        app.update(image=IMAGE, command=["hearsay", "subscribe", "--queue", "work", "--lines"])
+        app.update(image=IMAGE, command=["hearsay", "subscribe", "--queue", "work", "--exec", "cat"])
         pod["containers"] = [{key: value for key, value in daemon.items() if not key.endswith("Probe")}, app]
         secret = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "token"}, "data": {"token": token}}
         volume, = (each for each in pod["volumes"] if each.pop("secret", None))
@@ -91,7 +91,7 @@ class Sidecar(JobsCase):
             self.podman("exec", daemon, *recipe["livenessProbe"]["exec"]["command"])
 
         def do_job(number):
-            host.call("publish", b"job %d" % number, topic="jobs/a")
+            host.call("publish", b"job %d\n" % number, topic="jobs/a")
             eventually(lambda: count_on(host, "done") == number, "the job to be done")
 
         start_daemon()

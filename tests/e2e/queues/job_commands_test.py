@@ -100,7 +100,7 @@ class Exec(Commands, JobsCase, HandlersCase):
 
     def test_mistakes_are_named(self):
         (host,) = self.queue_network("a")
-        for words, code, text in (("--queue wrok", 1, "work"), ("", 2, "TOPIC"), ("--group g", 2, "TOPIC"),
+        for words, code, text in (("--queue wrok --exec true", 1, "work"), ("", 2, "TOPIC"), ("--group g", 2, "TOPIC"),
                                   ("t --group g --grace 1s", 2, "--queue"), ("--queue work --grace 31d", 2, "30d"),
                                   ("--queue work --cut-off-wait never", 2, "--cut-off-wait"),
                                   ("t --exec true --final-exit-code 3", 2, "--group or --queue")):
@@ -112,10 +112,9 @@ class Exec(Commands, JobsCase, HandlersCase):
         host, other = self.queue_network("a", "b")
         other.stop()
         self.restart(host)  # it waits for the other, and so cannot tell
-        for more in ((), ("--exec", "true")):
-            result = host.command("subscribe", "--queue", "wrok", "--timeout", "300ms", *more)
-            self.assertEqual(result.returncode, 1, result)
-            self.assertIn('did you mean "work"', result.stderr)
+        result = host.command("subscribe", "--queue", "wrok", "--timeout", "300ms", "--exec", "true")
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn('did you mean "work"', result.stderr)
 
 
 class Handlers(Commands, JobsCase, HandlersCase):

@@ -15,7 +15,7 @@ class MistypedWorkers(HandlersCase):
         eventually(lambda: self.beta.call("queues")["queues"], "the queue on beta")
 
     def work(self, *words):
-        done = self.beta.command("subscribe", *words, "--timeout", "100ms")
+        done = self.beta.command("subscribe", *words, "--timeout", "100ms", "--exec", "cat")
         self.assertEqual((done.returncode, done.stdout), (0, ""), done.stderr)
         return done.stderr
 
@@ -31,6 +31,15 @@ class MistypedWorkers(HandlersCase):
         service.write("send", "true", 'queue = "mial"', topic="mail/*")
         service.start()
         eventually(lambda: "queue mial, but the queue mail already" in service.log, "the warning")
+
+    def test_a_handler_makes_no_queue_on_a_wildcard_of_nats_and_the_others_go_on(self):
+        service = self.handlers_at(self.beta)
+        service.write("bill", "true", 'queue = "orders"', topic="orders.>")
+        service.write("send", "true", 'queue = "mail"', topic="mail/*")
+        service.start()
+        eventually(lambda: "If topics do have that character" in service.log, "the refusal")
+        eventually(lambda: [(queue["name"], queue["workers"]) for queue in self.beta.call("queues")["queues"]]
+                   == [("mail", 1)], "the worker of the other handler")
 
     def test_a_second_group_is_doubted_only_for_a_similar_name(self):
         self.work("--group", "resize", "jobs/*")

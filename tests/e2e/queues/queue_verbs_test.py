@@ -108,7 +108,7 @@ class Verbs(HandlersCase):
         await_counts(a, waiting=1, delayed=1100)
         self.assertEqual(len({job["id"] for job in self.jobs(a, "--state", "delayed", "--limit", "5000")}), 1100)
         self.assertIn("There are more jobs", self.do(a, "queue", "show", "q"))
-        self.assertEqual(self.do(a, "subscribe", "jobs/*", "--queue", "q", "--lines", "--count", "1"), "first\n")
+        self.assertEqual(self.do(a, "subscribe", "jobs/*", "--queue", "q", "--exec", "cat", "--count", "1"), "first")
 
     def test_jobs_are_deleted_only_by_id_or_with_yes(self):
         (a,) = self.with_queue("a")
@@ -176,7 +176,7 @@ class Readme(Typed):
         script.chmod(0o755)
         self.finish(b, self.type(b, create), create)
         self.finish(b, self.type(b, fix_topics), fix_topics)
-        b.command("subscribe", "*", "--queue", "resize", "--timeout", "100ms")
+        b.command("subscribe", "*", "--queue", "resize", "--timeout", "100ms", "--exec", "true")
         self.assertEqual(queue_of(b)["topics"], ["jobs/*"])
         eventually(lambda: queue_of(a).get("topics") == ["jobs/*"], "the queue on a")
         self.type(b, work)

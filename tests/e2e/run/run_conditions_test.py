@@ -1,5 +1,7 @@
 """Where the options of `hearsay run` meet shutdowns, absences and typing mistakes."""
 import pathlib
+import re
+import shlex
 import shutil
 import unittest
 
@@ -13,11 +15,14 @@ class Scenarios(Conditions, Selections, RunCase):
 
 
 class Command(RunCase):
-    def test_options_behind_the_command_belong_to_it(self):
+    def test_our_options_behind_the_command_are_refused_with_both_right_lines(self):
         self.hosts("beta")
-        done = self.on_web("echo", "--dry-run", "--list", "--env")
-        self.assertEqual((done.returncode, done.stdout), (0, "beta: exit 0\n  --dry-run --list --env\n"))
-        self.assertIn("--dry-run is passed to the command", done.stderr)
+        for option in "--dry-run", "--list", "--env", "--stdin", "--chdir=/", "--where=id=5", "--socket":
+            self.assertEqual(self.on_web("echo", option).returncode, 2, option)
+        ours, theirs = re.findall(r": +hearsay .* (run .*)", self.on_web("echo", "up", "--dry-run").stderr)
+        self.assertIn("dry run: 1 selected", self.a.command(*shlex.split(ours)).stderr)
+        self.assertEqual(self.a.call("runs")["runs"], [])
+        self.assertEqual(self.a.command(*shlex.split(theirs)).stdout, "beta: exit 0\n  up --dry-run\n")
 
     def test_a_script_is_a_real_file_while_it_runs(self):
         self.hosts("beta")

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import shlex
 import signal
 import subprocess
 import unittest
@@ -32,11 +33,30 @@ class Streams(RunCase):
         self.assertIn("goes on: beta\nnot run: gamma\n", errors)
         self.assertEqual(self.hinted(errors, "--stop").returncode, 0)
 
+    def test_input_that_would_not_be_sent_is_refused_unless_a_script_is_reading_it(self):
+        self.hosts("beta")
+        pathlib.Path(self.folder, "new").write_text("one\ntwo\n")
+        kept = pathlib.Path(self.folder, "kept")
+        kept.write_text("old")
+        run = shlex.join(map(str, self.a.command_line("run", "--to", "beta", "--")))
+
+        def shell(line):
+            return subprocess.run(["bash", "-c", line + "; exit $?"], stdin=subprocess.DEVNULL, cwd=self.folder,
+                                  capture_output=True, text=True, timeout=PATIENCE, check=False)
+
+        for line in "{} <new", "timeout 1m {} <new", "{} <<<text":
+            done = shell(line.format(f"{run} tee {kept}"))
+            self.assertEqual((done.returncode, kept.read_text()), (2, "old"), line)
+            self.assertIn("--stdin", done.stderr)
+        loop = f"while read word; do {run} echo $word; done"
+        for line in f"{loop} <new", f"cat new | {loop}":
+            self.assertEqual(shell(line).stdout, "beta: exit 0\n  one\nbeta: exit 0\n  two\n", line)
+
     def test_input_script_directory_and_variables_arrive_and_unsent_input_is_left_alone(self):
         self.hosts("beta")
         waiting = self.pipe_of(b"new\n")
         done = self.with_input(waiting, "cat")
-        self.assertEqual((done.stdout, done.stderr.count("--stdin")), ("beta: exit 0\n", 1))
+        self.assertEqual((done.returncode, done.stdout, done.stderr.count("--stdin")), (2, "", 1))
         done = self.with_input(waiting, "--stdin", "cat")
         self.assertEqual((done.stdout, done.stderr), ("beta: exit 0\n  new\n", ""))
 

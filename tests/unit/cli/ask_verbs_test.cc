@@ -184,7 +184,8 @@ TEST_CASE("the output of a command is the answer, and its input the question") {
 }
 
 TEST_CASE("options behind the command are its own") {
-    CHECK(reply_to("", "echo --json -x --socket", "--exec-jobs 1").payload ==
+    CHECK(reply_to("", "echo --json -x").payload == "--json -x\n");
+    CHECK(reply_to("", "-- echo --json -x --socket", "--exec-jobs 1").payload ==
           "--json -x --socket\n");
     CHECK_THAT(run("answer --exec uptime load").err,
                Catch::Contains("TOPIC is required; everything after --exec is the command"));

@@ -62,7 +62,7 @@ TEST_CASE("a command is split into words at blanks, quotes group, a backslash ke
     CHECK(split_words("--exec", "  a  bc ") == Words{"a", "bc"});
     CHECK(split_words("--exec", "a 'b c' \"d 'e\" f\\ g ''") ==
           Words{"a", "b c", "d 'e", "f g", ""});
-    CHECK(split_words("--exec", "a'b'c '\\x' $HOME *") == Words{"abc", "\\x", "$HOME", "*"});
+    CHECK(split_words("--exec", "a'b'c '\\x' \\$HOME *") == Words{"abc", "\\x", "$HOME", "*"});
     CHECK_THROWS_AS(split_words("--exec", "a 'b"), CLI::ValidationError);
     CHECK_THROWS_AS(split_words("--exec", " "), CLI::ValidationError);
 }
@@ -170,7 +170,7 @@ TEST_CASE("subscribe --exec gives payload and facts to the command, and expands 
     const std::string script =
         folder.script("cat >\"$1/in\"; env | grep ^HEARSAY_ | sort >\"$1/env\"; echo \"$2\"");
     const Outcome outcome =
-        listen("subscribe t --count 1 --exec '" + script + " " + folder.path + " \"$HOME *\"'",
+        listen("subscribe t --count 1 --exec '" + script + " " + folder.path + " \"\\$HOME *\"'",
                message("a\n\xff"));
     CHECK(outcome.exit_code == 0);
     CHECK(outcome.out == "$HOME *\n");

@@ -247,8 +247,8 @@ TEST_CASE("a payload that begins with a dash is told where to stand") {
     CHECK(asked("publish t --lifetime 5s -- -x", R"("ok":true,"message":"a/0")")["size"] == 2);
 }
 
-TEST_CASE("1M on the command line is one minute, with a warning") {
-    CHECK(asked("publish t x --lifetime 1M", R"("ok":true,"message":"a/0")")["lifetime"] == 60);
+TEST_CASE("1M on the command line is refused") {
+    CHECK(run("publish t x --lifetime 1M --socket /nowhere").exit_code == 2);
     CHECK_THAT(run("publish t x --lifetime 1M --socket /nowhere").err,
                Catch::Contains("--lifetime: \"1M\" is read as minutes"));
     CHECK_THAT(run("publish t x --lifetime 1m --socket /nowhere").err, !Catch::Contains("minutes"));
@@ -271,12 +271,11 @@ TEST_CASE("words in brackets are taken as typed") {
 }
 
 TEST_CASE("a command that needs a shell is told how to have one") {
-    CHECK(shell_hint("notify-send 'a | $b' done").empty());
-    CHECK(shell_hint("sh -c \"echo $HEARSAY_TOPIC && date\"").empty());
-    const std::string hint = shell_hint("echo \"$HEARSAY_TOPIC\" && date");
-    const std::string typed = hint.substr(hint.find("--exec '") + 8);
-    CHECK(split_words("", typed.substr(0, typed.size() - 1)) ==
-          std::vector<std::string>{"sh", "-c", "echo \"$HEARSAY_TOPIC\" && date"});
+    CHECK(split_words("--exec", "notify-send 'a | $b' done").size() == 3);
+    CHECK_THROWS_WITH(split_words("--exec", R"(echo "$HEARSAY_TOPIC" && date)"),
+                      Catch::EndsWith(R"(--exec 'sh -c "echo \"$HEARSAY_TOPIC\" && date"')"));
+    CHECK(split_words("--exec", R"(sh -c "echo \"$HEARSAY_TOPIC\" && date")") ==
+          std::vector<std::string>{"sh", "-c", R"(echo "$HEARSAY_TOPIC" && date)"});
 }
 
 TEST_CASE("a terminal that is dumb gets no colours, and each the lines that fit") {

@@ -142,9 +142,10 @@ TEST_CASE("the last line of a raw watch is the newest value that stands, or empt
     CHECK(ask(daemon, "get k --watch --raw").out == "db4\ndb3\n\n");
 }
 
-TEST_CASE("a dash is a value, with a warning if input is given") {
+TEST_CASE("a dash is a value, and is refused if input is given") {
     const std::string set = "--socket /nowhere set k -";
     CHECK_THAT(run(set, "</etc/passwd").err, Catch::Contains("standard input is not read"));
+    CHECK(run(set, "</etc/passwd").exit_code == 2);
     CHECK_THAT(run(set).err, !Catch::Contains("standard input"));
 }
 
