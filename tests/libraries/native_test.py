@@ -13,6 +13,7 @@ from support.documents import ROOT, printed
 from support.harness import HEARSAYD
 from support.installed import GO_CACHE, commit_checkout
 
+IN_GVISOR = "runsc --network=none --ignore-cgroups do"
 GO = """package outside
 
 import (
@@ -68,6 +69,12 @@ class Native(unittest.TestCase):
         for tags in ("", "hearsay_portable"):
             said = self.typed(f"cd '{ROOT}/client/go' && go test -tags '{tags}' -v ./...")
             self.assertIn("--- PASS: TestARequestAndItsAnswerAllocateLittle", said)
+
+    @machine.needs(machine.Need("gVisor's runsc, and root", (*IN_GVISOR.split(), "true")))
+    def test_the_sockets_of_go_work_in_gvisor(self):
+        said = self.typed(f"cd '{ROOT}/client/go' && go test -c -o ~/tests ./hearsay && "
+                          f"{IN_GVISOR} ~/tests -test.v -test.run RawSocket")
+        self.assertIn("--- PASS: TestARawSocketWakesForEachInput", said)
 
     def test_the_go_module_and_its_tests_compile_for_other_platforms(self):
         for system, processor in (("darwin", "arm64"), ("windows", "amd64"), ("linux", "arm64")):

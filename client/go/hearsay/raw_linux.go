@@ -22,6 +22,7 @@ type rawSocket struct {
 	rawFile          syscall.RawConn
 	rawInput         syscall.RawConn
 	reading, writing rawCall
+	event            syscall.EpollEvent // room for the result of hasInput
 	tryRead          func(uintptr) (isDone bool)
 }
 
@@ -58,10 +59,18 @@ func withRawCalls(socket net.Conn) io.ReadWriteCloser {
 	s.rawInput, _ = input.SyscallConn()
 	s.reading.prepare(syscall.SYS_RECVFROM)
 	s.writing.prepare(syscall.SYS_SENDTO)
-	s.tryRead = func(uintptr) bool {
-		return s.rawFile.Control(s.reading.run) != nil || s.reading.errno != syscall.EAGAIN
+	s.tryRead = func(epoll uintptr) bool {
+		return s.hasInput(epoll) && (s.rawFile.Control(s.reading.run) != nil || s.reading.errno != syscall.EAGAIN)
 	}
 	return s
+}
+
+// hasInput asks the epoll instance, and not the socket. Go's poller is edge-triggered, so a reader may
+// wait only once the instance itself has had nothing to report. Otherwise gVisor keeps the last event
+// pending, and never wakes the poller again.
+func (s *rawSocket) hasInput(epoll uintptr) bool {
+	count, _, _ := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, epoll, uintptr(unsafe.Pointer(&s.event)), 1, 0, 0, 0)
+	return count != 0 // after a failure, the read finds out
 }
 
 // duplicate returns -1 if it fails.

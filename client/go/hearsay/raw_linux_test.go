@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 )
 
 func socketPair(t *testing.T) (net.Conn, *os.File) {
@@ -71,6 +72,21 @@ func TestClosingARawSocketEndsItsCallsAndFreesItsDescriptors(t *testing.T) {
 	}
 	if after := descriptors(); after > before {
 		t.Fatal(after-before, "descriptors are left")
+	}
+}
+
+// Only gVisor has failed this test, so tests/libraries/native_test.py also runs it there.
+func TestARawSocketWakesForEachInput(t *testing.T) {
+	socket, far := rawPair(t)
+	defer far.Close()
+	defer socket.Close()
+	defer time.AfterFunc(time.Minute, func() { socket.Close() }).Stop()
+	for i := 0; i < 20; i++ {
+		// The pause lets the reader wait first. The reader notices a failure.
+		time.AfterFunc(2*time.Millisecond, func() { _, _ = far.WriteString("x") })
+		if _, err := socket.Read(make([]byte, 8)); err != nil {
+			t.Fatal("input", i, "has not woken the reader")
+		}
 	}
 }
 
