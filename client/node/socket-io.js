@@ -29,9 +29,14 @@ const PART_WAIT_MS = 120000; // for a missing part: twice the usual lifetime of 
 const PACKET_MAX = 16 << 20; // fetchSockets() of 10,000 browsers, with 1.5 KiB of handshake each
 
 /** @type {import("./socket-io").createAdapter} */
-function createAdapter(client, options = {}) {
+function createAdapter(client, options = { topic: "" }) {
   checkOptions(options, "topic", "heartbeatInterval", "heartbeatTimeout");
-  const { topic = "socket.io", heartbeatInterval = 5000, heartbeatTimeout = 10000 } = options;
+  const { topic, heartbeatInterval = 5000, heartbeatTimeout = 10000 } = options;
+  if (!topic) {
+    throw new TypeError('createAdapter() needs the option "topic", since servers with one topic share their events. '
+      + 'Name your application: createAdapter(client, { topic: "NAME" }). To join servers that run without a topic, '
+      + 'use "socket.io".');
+  }
   /** @type {WeakMap<object, Shared>} */
   const servers = new WeakMap();
   return function (namespace) { // Socket.IO calls it with `new`
@@ -239,7 +244,8 @@ class Adapter extends Operations {
     this.#heard.set(uid, sequence);
     if (this.#heard.size > SERVERS_MAX) this.#heard.delete(this.#heard.keys().next().value);
     const whole = message.type === "part" ? this.#assemble(message) : message;
-    if (whole) this.#handle(whole);
+    // The namespace "/b/c" of the application "a" has the same topic as the namespace "/c" of the application "a/b".
+    if (whole && whole.nsp === this.nsp.name) this.#handle(whole);
   }
 
   /** @param {ClusterMessage} message */

@@ -25,6 +25,9 @@ class SocketIo(unittest.TestCase):
     def test_peers(self):
         self.check("peers_test.js", 7)
 
+    def test_applications(self):
+        self.check("applications_test.js", 2)
+
     @machine.needs(machine.OTHER_USERS)
     def test_rights(self):
         self.check("rights_test.js", 7)

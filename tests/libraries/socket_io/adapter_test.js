@@ -20,7 +20,7 @@ function withServers(name, body) {
       const client = await connect({ socket, restartWaitMs: 200 });
       const http = createServer().listen(0, "127.0.0.1");
       await once(http, "listening");
-      const adapter = createAdapter(client, { heartbeatTimeout: 600000 });
+      const adapter = createAdapter(client, { topic: "socket.io", heartbeatTimeout: 600000 });
       const server = Object.assign(new Server(http, { adapter }), { client, told: [] });
       server.on("tell", (word) => server.told.push(word));
       return server;

@@ -28,9 +28,10 @@ class Cluster {
     return Object.assign(server, { url: `http://127.0.0.1:${http.address().port}` });
   }
 
-  async adapter(host) {
+  /** The default `topic` is the one that servers of 0.6.0 have without that option. */
+  async adapter(host, topic = "socket.io") {
     const url = process.env.REDIS_URL;
-    if (!url) return createAdapter(await host.connect(), NO_HEARTBEATS);
+    if (!url) return createAdapter(await host.connect(), { topic, ...NO_HEARTBEATS });
     const clients = await Promise.all([1, 2].map(() => require("redis").createClient({ url }).connect()));
     this.cleanups.push(() => Promise.all(clients.map((client) => client.quit())));
     return require("@socket.io/redis-adapter").createAdapter(...clients);

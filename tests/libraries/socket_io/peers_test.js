@@ -72,7 +72,8 @@ withCluster("a message that follows the news of an exit does not bring its serve
   const hold = client.hold.bind(client);
   let held;
   client.hold = async (...words) => ({ ...(held = await hold(...words)), closed: new Promise(() => {}) });
-  const there = await cluster.server(hosts[1], { adapter: createAdapter(client, NO_HEARTBEATS) });
+  const adapter = createAdapter(client, { topic: "socket.io", ...NO_HEARTBEATS });
+  const there = await cluster.server(hosts[1], { adapter });
   const user = await cluster.user(here);
   await counts(here, 2);
   await cluster.announced(2);

@@ -31,7 +31,8 @@ async function main() {
   const { REDIS_URL, SERVER_UID, OPTIONS = "{}" } = process.env;
   if (SERVER_UID) process.setuid(Number(SERVER_UID));
   const { adapter: options, ...others } = JSON.parse(OPTIONS);
-  const adapter = REDIS_URL ? await redisAdapter(REDIS_URL) : createAdapter(await connect(), options);
+  const adapter = REDIS_URL ? await redisAdapter(REDIS_URL)
+    : createAdapter(await connect(), { topic: "socket.io", ...options });
   const http = createServer();
   const io = new Server(http, { ...others, adapter });
   for (const namespace of [io.of("/"), io.of("/café *")]) {
