@@ -61,7 +61,8 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
 const client = await connect();
-const [first, second] = [1, 2].map(() => new Server(createServer(), { adapter: createAdapter(client) }));
+const adapter = createAdapter(client, { topic: "app" });
+const [first, second] = [1, 2].map(() => new Server(createServer(), { adapter }));
 const heard = new Promise((resolve) => second.on("greetings", resolve));
 while (await first.sockets.adapter.serverCount() < 2) await new Promise((resolve) => setTimeout(resolve, 10));
 first.serverSideEmit("greetings", "hello");
@@ -72,7 +73,8 @@ await client.close();
 KOMBU = """
 import hearsay.kombu, kombu
 
-with kombu.Connection("hearsay://") as connection, connection.SimpleQueue("greetings") as queue:
+connection = kombu.Connection("hearsay://", transport_options={"prefix": "app"})
+with connection, connection.SimpleQueue("greetings") as queue:
     queue.put("hello")
     print(queue.get(timeout=10).payload)
 """

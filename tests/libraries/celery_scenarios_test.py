@@ -173,9 +173,6 @@ class WebServer(Broker):
 
 
 class Kombu(Broker):
-    def connect(self):
-        return self.enterContext(kombu.Connection(self.url))
-
     def test_a_poll_finds_what_was_put_and_requeued(self):
         for queue in (self.connect().SimpleQueue("durable"), self.connect().SimpleBuffer("transient", no_ack=False)):
             for _ in ("alone", "beside a consumer"):

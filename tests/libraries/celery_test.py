@@ -7,6 +7,7 @@ import itertools
 import os
 import signal
 import socket
+import subprocess
 import threading
 import time
 import unittest
@@ -78,7 +79,32 @@ class Features(Case):
         self.begin(1)
         (self.folder / "shop.py").write_text(printed("docs/use/CELERY.md", "Celery", "python"))
         self.start_worker(self.hosts[0], "one", [*WORKER[:4], "shop", *WORKER[5:]])
-        self.assertEqual(self.app.send_task("shop.add", (2, 3)).get(WAIT), 5)
+        self.assertEqual(self.application("shop").send_task("shop.add", (2, 3)).get(WAIT), 5)
+
+    def test_an_application_without_a_prefix_does_not_start(self):
+        self.begin(1)
+        for options in ({}, {"prefix": None}, {"prefix": ""}):
+            app = celery.Celery(broker=self.url, broker_transport_options=options)
+            self.assertRaisesRegex(ValueError, 'broker_transport_options.*use "kombu"', app.send_task, "add", (2, 3))
+        ended = subprocess.run(WORKER, env={**self.environment(self.hosts[0]), "BROKER_PREFIX": ""}, text=True,
+                               capture_output=True, timeout=3 * WAIT)
+        self.assertEqual(ended.returncode, 1)
+        self.assertIn("needs the transport option `prefix`", ended.stdout + ended.stderr)
+        self.assertEqual(self.client.queues(), [])
+
+    def test_two_applications_each_do_all_their_tasks(self):
+        self.begin(1)
+        (self.folder / "shop.py").write_text(printed("docs/use/CELERY.md", "Celery", "python"))
+        self.start_worker(self.hosts[0], "shop", [*WORKER[:4], "shop", *WORKER[5:]])
+        self.start_worker(self.hosts[0], "tasks")
+        eventually(lambda: [queue["workers"] for queue in self.client.queues()] == [1, 1], "both workers")
+        # The name and the topics of the first queue are those under which 0.6.0 stored tasks by default.
+        self.assertEqual({queue["name"]: set(queue["topics"]) for queue in self.client.queues()},
+                         {"celery": {"kombu//celery", "kombu/celery/celery"},
+                          "shop.celery": {"shop//celery", "shop/celery/celery"}})
+        for app, task in ((self.app, "add"), (self.application("shop"), "shop.add")):
+            results = [app.send_task(task, (number, 0)) for number in range(20)]
+            self.assertEqual([result.get(WAIT) for result in results], list(range(20)))
 
     def test_routing_and_what_is_refused(self):
         def received(key, durable, expected=()):
@@ -96,7 +122,7 @@ class Features(Case):
             return sorted(each for each in got if each != "end")
 
         self.begin(1)
-        connection, names = self.enterContext(kombu.Connection(self.url)), []
+        connection, names = self.connect(), []
         keys = ["*", "a", "a.a", "a.b", "a.b.c", "ab", "c"]
         for kind, key, expected in (("direct", "*", ["*"]), ("fanout", "a", keys), ("topic", "#", keys),
                                     ("topic", "a.#", ["a", "a.a", "a.b", "a.b.c"]), ("topic", "#.c", ["a.b.c", "c"]),
@@ -202,7 +228,7 @@ class Leases(Case):
     def test_the_time_that_a_daemon_takes_to_stop_is_no_outage(self):
         self.begin(1)
         host, threads = self.hosts[0], self.enterContext(concurrent.futures.ThreadPoolExecutor(3))
-        queue = self.enterContext(kombu.Connection(self.url)).SimpleQueue("q")
+        queue = self.connect().SimpleQueue("q")
         # As during a handover, it has no socket and leaves its connections unanswered.
         host._process.send_signal(signal.SIGSTOP)
         os.unlink(host.path)
@@ -230,9 +256,6 @@ class Kombu(Case):
     def setUp(self):
         self.begin(1)
 
-    def connect(self, **options):
-        return self.enterContext(kombu.Connection(self.url, transport_options=options))
-
     def test_workers_share_a_queue_that_is_not_durable(self):
         self.connect().Producer().publish("", routing_key="q", declare=[kombu.Queue("q", durable=False)])
         self.assertEqual(len(self.client.queue_jobs("q")), 1)
@@ -257,7 +280,7 @@ class Kombu(Case):
         self.assertTrue(queue.get(timeout=WAIT).delivery_info["redelivered"])
 
     def test_a_message_that_a_closed_consumer_had_is_redelivered(self):
-        with kombu.Connection(self.url) as connection:
+        with self.connect() as connection:
             queue = connection.SimpleQueue("q")
             queue.put("")
             queue.get(timeout=WAIT)
@@ -329,13 +352,26 @@ class Kombu(Case):
 
     def test_a_late_state_from_another_host_does_not_undo_a_result(self):
         self.begin(2)
-        queue = self.connect().SimpleBuffer("replies")
-        there = self.enterContext(kombu.Connection(f"hearsay://{self.hosts[1].path}")).Producer()
-        queue.put({"task_id": "retried", "status": "SUCCESS"})
-        queue.get(timeout=WAIT)
-        for task in ("retried", "other"):
-            there.publish({"task_id": task, "status": "STARTED"}, routing_key="replies")
-        self.assertEqual(queue.get(timeout=WAIT).payload["task_id"], "other")
+        name, there = kombu.uuid(), self.connect(self.hosts[1]).Producer()
+        queue = self.connect().SimpleBuffer(name)
+        for keys in itertools.permutations(("task_id", "status", "result")):  # Celery's releases differ in this
+            def state(task, status):
+                values = {"task_id": task, "status": status, "result": {"task_id": "inner", "status": "SUCCESS"}}
+                return {key: values[key] for key in keys}
+
+            retried = f'"é" {keys}'
+            queue.put(state(retried, "SUCCESS"))
+            queue.get(timeout=WAIT)
+            for task in (retried, "other"):
+                there.publish(state(task, "RETRY"), routing_key=name, compression="zlib")
+            self.assertEqual(queue.get(timeout=WAIT).payload["task_id"], "other")
+
+    def test_a_result_that_is_no_state_is_delivered(self):
+        queue = self.connect().SimpleBuffer(kombu.uuid())
+        for body, content_type in ((b"[]", "json"), (b'{"task_id": []}', "json"), (b"{", "json"),
+                                   (b"N.", "x-python-serialize")):
+            queue.put(body, content_type=f"application/{content_type}", content_encoding="binary")
+            self.assertEqual(queue.get_nowait().body, body)
 
     def test_results_that_nobody_reads_expire(self):
         connection = self.connect()
@@ -364,7 +400,7 @@ class Kombu(Case):
 class Crash(Case):
     def test_a_command_is_not_obeyed_again_after_a_crash_of_the_daemon(self):
         self.begin(2)
-        here, there = (self.enterContext(kombu.Connection(f"hearsay://{host.path}")) for host in self.hosts)
+        here, there = map(self.connect, self.hosts)
         there.Producer().publish("for an earlier worker", routing_key="commands")
         with hearsay.subscribe("kombu//commands", path=self.hosts[0].path, since=60) as witness:
             self.assertTrue(witness.receive(WAIT))

@@ -132,7 +132,8 @@ class Forwarded(unittest.TestCase):
     def test_kombu_as_on_macos(self):
         (self.home / "app.py").write_text(
             "import kombu, kombu.asynchronous, hearsay.kombu\n"
-            "with kombu.Connection('hearsay://') as connection, connection.SimpleQueue('q') as queue:\n"
+            "connection = kombu.Connection('hearsay://', transport_options={'prefix': 'app'})\n"
+            "with connection, connection.SimpleQueue('q') as queue:\n"
             "    connection.register_with_event_loop(kombu.asynchronous.Hub())\n"
             "    queue.put('hello')\n"
             "    print(queue.get(timeout=60).payload)\n")

@@ -9,7 +9,8 @@ import hearsay.kombu  # noqa: F401
 
 WORKER = [sys.executable, "-m", "celery", "-A", "support.celery_app", "worker", "--concurrency", "2"]
 
-app = celery.Celery("tasks", broker=os.environ.get("BROKER", "hearsay://"), backend=os.environ.get("BACKEND", "rpc://"))
+app = celery.Celery("tasks", broker=os.environ.get("BROKER", "hearsay://"), backend=os.environ.get("BACKEND", "rpc://"),
+                    broker_transport_options={"prefix": os.environ.get("BROKER_PREFIX", "kombu")})
 
 
 @app.task(name="add")

@@ -14,6 +14,7 @@ from support.waiting import PATIENCE, SLACK, eventually
 
 with contextlib.suppress(ImportError):  # main() then skips the cases
     import celery
+    import kombu
 
     from support.celery_app import WORKER
 
@@ -37,9 +38,17 @@ class Case(unittest.TestCase):
         self.client = self.enterContext(hearsay.Client(self.hosts[0].path))
         self.use(f"hearsay://{self.hosts[0].path}")
 
+    def application(self, prefix):
+        return self.enterContext(
+            celery.Celery(broker=self.url, backend="rpc://", broker_transport_options={"prefix": prefix}))
+
+    def connect(self, host=None, **options):
+        url = f"hearsay://{host.path}" if host else self.url
+        return self.enterContext(kombu.Connection(url, transport_options={"prefix": "kombu", **options}))
+
     def use(self, url):
         self.url = url
-        self.app = self.enterContext(celery.Celery(broker=url, backend="rpc://"))
+        self.app = self.application("kombu")
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "notes").touch()
 

@@ -9,12 +9,16 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from kombu import serialization
+from kombu.exceptions import KombuError
+
 from ._errors import _log
 from ._jobs import _DELAY_MAX
 from ._worker import _Claim
 
-_STATE = re.compile(rb'\{"task_id": "([^"]+)", "status": "([^"]+)"')  # how a message of rpc:// begins
-_FINAL_STATES = (b"SUCCESS", b"FAILURE", b"REVOKED")
+_FINAL_STATES = ("SUCCESS", "FAILURE", "REVOKED")
+# The formats whose decoding runs no code. Only the application may decide to load a pickle.
+_DATA_FORMATS = frozenset(["application/json", "application/x-msgpack", "application/x-yaml"])
 # These pools run tasks in the worker's own process, and accept them before a thread is free.
 _THREAD_POOLS = ("celery.concurrency.thread", "celery.concurrency.gevent", "celery.concurrency.eventlet")
 _FINISHED_MAX = 4096  # a guess at the results of one thread while a lost message is repaired
@@ -122,13 +126,18 @@ class _States:
     retry on another. Celery believes the last that comes."""
 
     def __init__(self) -> None:
-        self._finished_on: collections.OrderedDict[bytes, str] = collections.OrderedDict()
+        self._finished_on: collections.OrderedDict[str, str] = collections.OrderedDict()
 
-    def is_outdated(self, body: object, host: str) -> bool:
-        if not isinstance(body, bytes) or not (found := _STATE.match(body)):
+    def is_outdated(self, message: Any, host: str) -> bool:
+        """`message` is one of kombu, from that host."""
+        try:
+            body = serialization.loads(message.body, message.content_type, message.content_encoding,
+                                       accept=_DATA_FORMATS)
+        except KombuError:  # Celery decodes it, or says why it cannot
             return False
-        task, state = found.groups()
-        if state not in _FINAL_STATES:
+        if not isinstance(body, dict) or not isinstance(task := body.get("task_id"), str):
+            return False
+        if body.get("status") not in _FINAL_STATES:
             return self._finished_on.get(task, host) != host
         self._finished_on[task] = host
         if len(self._finished_on) > _FINISHED_MAX:

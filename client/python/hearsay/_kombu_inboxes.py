@@ -15,7 +15,7 @@ from typing import Any
 from ._background import _background_loop
 from ._errors import Closed, Error, Refused
 from ._jobs import Job, Jobs
-from ._kombu_celery import _obey_signals, _States, _Task
+from ._kombu_celery import _is_for_results, _obey_signals, _States, _Task
 from ._protocol import ANSWER_TIMEOUT
 from ._records import Message
 from ._subscriptions import AsyncSubscription, subscribe_async
@@ -57,7 +57,7 @@ class _Inbox:
             raise item
         return item
 
-    def hand_over(self, tag: str, message: Message, body: object) -> bool:
+    def hand_over(self, tag: str, message: Message, for_kombu: Any) -> bool:
         """False: kombu is not to get it."""
         raise NotImplementedError
 
@@ -143,7 +143,7 @@ class _Share(_Inbox):
             self.worker._await_replies(_POLL_MAX)
             self.wait_for(lambda: self.items or len(self.worker._unsettled) <= len(self.held), _POLL_MAX)
 
-    def hand_over(self, tag: str, message: Message, body: object) -> bool:
+    def hand_over(self, tag: str, message: Message, for_kombu: Any) -> bool:
         assert isinstance(message, Job)
         if not message._claim.start():
             return False
@@ -213,7 +213,7 @@ class _Transient(_Inbox):
         self._is_ordered, self._lifetime, self._expires = is_ordered, lifetime, expires
         self._began = time.time()
         self._seen: collections.OrderedDict[str, float] = collections.OrderedDict()  # when each id came
-        self._states = _States()
+        self._states = _States() if _is_for_results(name) else None
 
     def bind(self, pattern: str, path: str) -> None:
         if pattern not in self._subscriptions:
@@ -269,8 +269,8 @@ class _Transient(_Inbox):
         with self._changed:
             return super().take()
 
-    def hand_over(self, tag: str, message: Message, body: object) -> bool:
-        return not self._states.is_outdated(body, message.publisher)
+    def hand_over(self, tag: str, message: Message, for_kombu: Any) -> bool:
+        return self._states is None or not self._states.is_outdated(for_kombu, message.publisher)
 
     def settle(self, tag: str, message: Message, requeue: bool) -> None:
         """rpc:// requeues a task's last state, which must stay ahead of a later one."""

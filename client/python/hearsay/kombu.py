@@ -3,7 +3,7 @@
     import celery
     import hearsay.kombu
 
-    app = celery.Celery("shop", broker="hearsay://", backend="rpc://")
+    app = celery.Celery("shop", broker="hearsay://", backend="rpc://", broker_transport_options={"prefix": "shop"})
 
 A message has the topic PREFIX/EXCHANGE/ROUTING_KEY and a binding is a pattern, so hearsay does the routing. An
 exclusive or auto-delete queue, as for results and remote control, is a subscription of this process, and so is that of
@@ -49,7 +49,7 @@ __all__ = ["Channel", "Transport"]
 
 kombu.transport.TRANSPORT_ALIASES["hearsay"] = f"{__name__}:Transport"
 
-_PREFIX = "kombu"
+_BARE_PREFIX = "kombu"  # its durable queues have kombu's names as they are, which is how 0.6.0 stored them by default
 _JOB_ID = "hearsay_job_id"  # a property of a message
 # A `#` stands for some words or for none, and a `*` for one or, as on Redis, for several.
 _WILDCARDS: dict[str, tuple[str | None, ...]] = {"#": ("*", None), "*": ("?*",)}
@@ -96,7 +96,7 @@ class Channel(virtual.Channel):
 
     do_restore = False  # the daemon takes back what a worker has not confirmed
     supports_fanout = True
-    prefix = _PREFIX
+    prefix: str  # the application's name, which Transport demands
     copies = 1
     grace: float | None = None
     cut_off_wait: float | None = 300.0
@@ -237,7 +237,7 @@ class Channel(virtual.Channel):
 
     def _name(self, queue: str) -> str:
         """Of the durable queue. Every application has one that Celery calls `celery`."""
-        return queue if self.prefix == _PREFIX else f"{self.prefix.replace('/', '.')}.{queue}"
+        return queue if self.prefix == _BARE_PREFIX else f"{self.prefix.replace('/', '.')}.{queue}"
 
     def _topic(self, exchange: str, routing_key: str) -> str:
         return f"{self.prefix}/{_quoted(exchange)}/{_quoted(routing_key)}"
@@ -377,7 +377,7 @@ class Channel(virtual.Channel):
                 if isinstance(message, Job):
                     message.release(final=True, error="no message of kombu")
                 continue
-            if not inbox.hand_over(tag, message, taken.body):
+            if not inbox.hand_over(tag, message, taken):
                 continue
             self._unacknowledged[tag] = inbox, message
             if no_ack:
@@ -436,6 +436,7 @@ class Transport(virtual.Transport):
     channel_errors = (*virtual.Transport.channel_errors, Refused)
 
     def __init__(self, client: Any, **options: Any) -> None:
+        _check_prefix(client.transport_options.get("prefix"))
         super().__init__(client, **options)
         path = (client.virtual_host or "").strip("/")
         self.path = _socket_path(f"/{path}" if path else None)
@@ -479,6 +480,16 @@ class Transport(virtual.Transport):
             if has_more:  # otherwise Celery's loop would make a turn for nothing after each task
                 self.waker.wake()
         return has_delivered
+
+
+def _check_prefix(prefix: object) -> None:
+    """Applications with one prefix take each other's tasks, and Celery discards those that it does not know. The
+    error is none of a connection, which Celery would retry for ever."""
+    if not isinstance(prefix, str) or not prefix:
+        raise ValueError(
+            "hearsay:// needs the transport option `prefix`, which keeps the applications of a network apart. In "
+            'Celery, set broker_transport_options = {"prefix": "NAME"} with the name of your application. If it has '
+            f'run on hearsay without a prefix, use "{_BARE_PREFIX}", which finds its stored tasks.')
 
 
 @functools.lru_cache(maxsize=256)

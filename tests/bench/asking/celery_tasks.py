@@ -38,7 +38,7 @@ def pool_of(size):
 def application(broker, backend):
     import celery
     from support import python_client, celery_app  # noqa: F401
-    return celery.Celery(broker=broker, backend=backend)
+    return celery.Celery(broker=broker, backend=backend, broker_transport_options={"prefix": "kombu"})
 
 
 def send(urls, count):
